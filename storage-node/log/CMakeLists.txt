@@ -2,7 +2,7 @@
 # < compaction, recovery.
 millrace_library(partition_log
     SOURCES
-        segment/batch_cursor.c segment/cold_read.c segment/file_cache.c segment/index_file.c segment/offset_index.c
+        segment/batch_cursor.c segment/cold_read.c segment/file_cache.c segment/index_errand.c segment/index_file.c segment/offset_index.c
         segment/segment.c segment/segment_name.c segment/time_index.c segment/txn_index.c
         producers/producer_snapshot.c producers/producer_state.c
         directory/checkpoint.c directory/epoch_cache.c directory/join_file.c directory/log_directory.c

@@ -169,7 +169,7 @@ static enum status target_add(struct compaction_job *job, struct bytes batch)
                                  .position = job->target->size,
                                  .size = (uint32_t)batch.size};
     buffer_append(&job->unwritten, batch.data, batch.size);
-    status = segment_note(&job->files, job->target, &place, job->index_interval);
+    status = segment_note(&job->files, job->target, &place, job->index_interval, INDEX_WAITING_DUE);
     return status == STATUS_OK && job->unwritten.size >= WRITE_SIZE ? target_flush(job) : status;
 }
 

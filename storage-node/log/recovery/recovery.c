@@ -228,7 +228,7 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
         }
         if (status == STATUS_OK) {
             log_note_epoch(log, &header);
-            status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes);
+            status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes, INDEX_WAITING_DUE);
         }
     }
     if ((status == STATUS_CORRUPT || status == STATUS_TRUNCATED) && batch_cursor_at_old_message(&cursor)) {

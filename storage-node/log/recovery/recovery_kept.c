@@ -136,7 +136,7 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
         }
         if (status == STATUS_OK) {
             recovery->last_epoch = header.partition_leader_epoch;
-            status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes);
+            status = segment_note(&log->files, segment, &place, log->config.index_interval_bytes, INDEX_WAITING_DUE);
         }
         if (status != STATUS_OK) {
             break;

@@ -179,28 +179,80 @@ void index_file_drop_renewed(struct log_files *files, struct index_file *index)
     }
 }
 
-enum status index_file_write(struct log_files *files, struct index_file *index)
+/* What waits and where it belongs; file and entries are borrowed. */
+static enum status index_file_show(struct log_files *files, struct index_file *index, struct index_copy *shown)
 {
-    struct file *file;
+    struct file *file = NULL;
     uint32_t count;
     enum status status = index_file_open(files, index, FILE_WRITE | FILE_CREATE, &file);
 
     if (status == STATUS_OK) {
         status = index_file_count(files, index, &count);
     }
-    if (status == STATUS_OK && index->waiting_count > 0) {
-        const struct bytes part = bytes_of(index->waiting, (size_t)index->waiting_count * index->entry_size);
+    *shown = (struct index_copy){.file = file,
+                                 .entries = index->waiting,
+                                 .first = index->stored,
+                                 .count = index->waiting_count,
+                                 .entry_size = index->entry_size};
+    return status;
+}
 
-        status = file_write(file, (uint64_t)index->stored * index->entry_size, &part, 1);
+static void index_file_note_written(struct index_file *index)
+{
+    index->stored += index->waiting_count;
+    index->waiting_count = 0;
+    index->waiting_capacity = 0;
+    memory_free(index->waiting);
+    index->waiting = NULL;
+}
+
+enum status index_file_write(struct log_files *files, struct index_file *index)
+{
+    struct index_copy shown;
+    enum status status = index_file_show(files, index, &shown);
+
+    if (status == STATUS_OK) {
+        status = index_copy_write(&shown);
     }
     if (status == STATUS_OK) {
-        index->stored += index->waiting_count;
-        index->waiting_count = 0;
-        index->waiting_capacity = 0;
-        memory_free(index->waiting);
-        index->waiting = NULL;
+        index_file_note_written(index);
     }
     return status;
+}
+
+enum status index_file_copy(struct log_files *files, struct index_file *index, struct index_copy *copy)
+{
+    const enum status status = index_file_show(files, index, copy);
+
+    if (status != STATUS_OK) {
+        *copy = (struct index_copy){0};
+        return status;
+    }
+    copy->file = file_ref(copy->file);
+    copy->entries = memory_copy(copy->entries, (size_t)copy->count * copy->entry_size);
+    return STATUS_OK;
+}
+
+enum status index_copy_write(const struct index_copy *copy)
+{
+    const struct bytes part = bytes_of(copy->entries, (size_t)copy->count * copy->entry_size);
+
+    return part.size > 0 ? file_write(copy->file, (uint64_t)copy->first * copy->entry_size, &part, 1) : STATUS_OK;
+}
+
+void index_file_note_copy(struct index_file *index, const struct index_copy *copy)
+{
+    /* Else the loop has written them meanwhile, or has made the index anew. */
+    if (copy->count > 0 && !index->renewed && index->stored == copy->first && index->waiting_count == copy->count) {
+        index_file_note_written(index);
+    }
+}
+
+void index_copy_deinit(struct index_copy *copy)
+{
+    file_unref(copy->file);
+    memory_free(copy->entries);
+    *copy = (struct index_copy){0};
 }
 
 /* A search under way: `before` holds below `low`, whose last entry is `last`, and does not hold from `high` on. */

@@ -11,9 +11,11 @@
 #include "storage-node/log/segment/segment_name.h"
 
 #define INDEX_ENTRY_SIZE_MAX 12
-/* Entries that wait in memory at most: 1 KiB of an offset index, which stands for 512 KiB of log or more. The start
- * after a kill has to walk that much. */
-#define INDEX_WAITING_MAX 128
+/* So many entries that wait in memory are to be written: 1 KiB of an offset index, which stands for 512 KiB of log or
+ * more. The start after a kill has to walk that much. */
+#define INDEX_WAITING_DUE 128
+/* So many are written by whoever adds another one, also where that was left to a worker. */
+#define INDEX_WAITING_MAX 2048
 /* `stored` before anybody looked. */
 #define INDEX_COUNT_UNKNOWN UINT32_MAX
 
@@ -50,6 +52,23 @@ MUST_USE enum status index_file_replace(struct log_files *files, struct index_fi
 void index_file_drop_renewed(struct log_files *files, struct index_file *index);
 /* Writes what waits; makes the file if it is missing. */
 MUST_USE enum status index_file_write(struct log_files *files, struct index_file *index);
+
+/* The entries that waited at some time, for another thread to write. Zeroed: none did. */
+struct index_copy {
+    struct file *file; /* one reference */
+    uint8_t *entries;
+    uint32_t first; /* so many lie in front of them */
+    uint16_t count;
+    uint8_t entry_size;
+};
+
+/* Makes the file if it is missing. On failure `copy` is zeroed. */
+MUST_USE enum status index_file_copy(struct log_files *files, struct index_file *index, struct index_copy *copy);
+/* Any thread. Blocking. */
+MUST_USE enum status index_copy_write(const struct index_copy *copy);
+/* The copy is written, and nothing was appended since it was made: its entries wait no longer. */
+void index_file_note_copy(struct index_file *index, const struct index_copy *copy);
+void index_copy_deinit(struct index_copy *copy);
 
 /* True if `entry` lies before what is looked for. Holds for the first n entries and for none behind them. */
 typedef bool (*index_before)(const uint8_t *entry, const void *key);

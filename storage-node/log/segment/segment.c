@@ -97,7 +97,7 @@ void segment_drop_beside(struct log_files *files, struct segment *segment, const
 }
 
 enum status segment_note(struct log_files *files, struct segment *segment, const struct batch_place *place,
-                         uint32_t index_interval)
+                         uint32_t index_interval, uint16_t waiting_max)
 {
     enum status status = STATUS_OK;
 
@@ -112,7 +112,7 @@ enum status segment_note(struct log_files *files, struct segment *segment, const
         segment->max_timestamp_offset = place->last_offset;
     }
     if (segment->unindexed > index_interval) {
-        if (segment->offsets.file.waiting_count == INDEX_WAITING_MAX) {
+        if (segment->offsets.file.waiting_count >= waiting_max) {
             status = segment_write_indexes(files, segment);
         }
         if (status == STATUS_OK) {

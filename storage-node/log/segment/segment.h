@@ -59,9 +59,9 @@ void segment_destroy(struct log_files *files, struct segment *segment);
 MUST_USE enum status segment_open(struct log_files *files, struct segment *segment, unsigned flags, struct file **file);
 
 /* Takes note of a batch that is in the file at the end: sizes, largest timestamp, index entries. The caller wrote
- * it. */
+ * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_errand.h. */
 MUST_USE enum status segment_note(struct log_files *files, struct segment *segment, const struct batch_place *place,
-                                  uint32_t index_interval);
+                                  uint32_t index_interval, uint16_t waiting_max);
 /* Cuts off what lies behind the batches in the .log, if there is something. */
 MUST_USE enum status segment_trim(struct log_files *files, struct segment *segment);
 /* The same in any case: also blocks that were only reserved. */

@@ -2,6 +2,7 @@
 #include "tests/unit/storage-log/world.h"
 
 #include "common/base/memory.h"
+#include "storage-node/log/segment/segment.h"
 
 static struct disk_pace pace;
 static size_t told;
@@ -205,6 +206,83 @@ static void files_that_grow_fast_are_written_by_workers(void **state)
     assert_int_equal(partition_log_written_end(world->log), 130);
 }
 
+static uint64_t size_of(struct world *world, const char *name)
+{
+    uint64_t size = 0;
+
+    return disk_file_size(&world->faults.disk, world_path(name), &size) == STATUS_OK ? size : 0;
+}
+
+/* Appends so many batches, each with a later time than the one before, in one turn. */
+static void append_turn(struct world *world, int count)
+{
+    for (int i = 0; i < count; i++) {
+        const struct batch_recipe made = recipe(200, 2000 + (int64_t)world->sent_count);
+        struct append_result result;
+
+        assert_int_equal(world_append(world, &made, &result), APPEND_OK);
+    }
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+}
+
+/* Runs the one job that there is; returns the writes that it took, of which the loop made none. */
+static uint64_t run_writer(struct world *world)
+{
+    struct env_job *job = LIST_ENTRY(list_take_first(&world->jobs), struct env_job, link);
+    const uint64_t before = world->faults.writes;
+    uint64_t worked;
+
+    job->work(job);
+    worked = world->faults.writes;
+    job->done(job);
+    assert_int_equal(world->faults.writes, worked);
+    return worked - before;
+}
+
+/* A write to an index sleeps like any other while the system finds blocks for that file. */
+static void workers_write_the_indexes_too(void **state)
+{
+    struct world *world = *state;
+    uint64_t writes;
+
+    open_busy(world, 1 << 20);
+    writes = world->faults.writes;
+    for (int i = 0; i < 3; i++) {
+        append_turn(world, 3 * INDEX_WAITING_DUE);
+        assert_int_equal(world->faults.writes, writes);
+        assert_int_equal(run_writer(world), i == 0 ? 1 : 3);
+        writes = world->faults.writes;
+        world_check_contents(world);
+    }
+    assert_true(size_of(world, "00000000000000000000.index") >= 2 * INDEX_WAITING_DUE * OFFSET_INDEX_ENTRY_SIZE);
+    assert_true(size_of(world, "00000000000000000000.timeindex") >= 2 * INDEX_WAITING_DUE * TIME_INDEX_ENTRY_SIZE);
+    world->kept = true;
+    world_close(world);
+    world_open(world, false);
+    world_check_contents(world);
+}
+
+/* An index is a hint: a disk without room for it fails nobody, and loses no entry. */
+static void entries_that_a_worker_could_not_write_go_with_the_next_batches(void **state)
+{
+    struct world *world = *state;
+
+    open_busy(world, 1 << 20);
+    append_turn(world, 3 * INDEX_WAITING_DUE);
+    world_work(world);
+    append_turn(world, 1);
+    world->faults.fail_with = STATUS_NO_SPACE;
+    world->faults.fail_at = world->faults.calls + 2;
+    world_work(world);
+    assert_true(world->faults.failed);
+    assert_int_equal(told_last, STATUS_OK);
+    assert_int_equal(size_of(world, "00000000000000000000.index"), 0);
+    append_turn(world, 1);
+    assert_int_equal(run_writer(world), 3);
+    assert_true(size_of(world, "00000000000000000000.index") >= INDEX_WAITING_DUE * OFFSET_INDEX_ENTRY_SIZE);
+    world_check_contents(world);
+}
+
 /* What it had noted of the lost batches must not make their second copies duplicates. */
 static void a_full_disk_costs_what_was_not_written_and_a_new_start(void **state)
 {
@@ -287,6 +365,8 @@ int test_writer(void)
         WRITER(a_calm_disk_is_written_to_at_once),
         WRITER(a_disk_that_is_slow_again_is_left_alone_for_longer),
         WRITER(files_that_grow_fast_are_written_by_workers),
+        WRITER(workers_write_the_indexes_too),
+        WRITER(entries_that_a_worker_could_not_write_go_with_the_next_batches),
         WRITER(a_full_disk_costs_what_was_not_written_and_a_new_start),
         WRITER(a_failed_write_takes_the_log_offline),
         WRITER(a_log_may_be_closed_while_a_worker_writes),
