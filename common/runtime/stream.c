@@ -16,14 +16,17 @@
  *      '---------' '---'  '----------------------' '---'
  *       sendmsg    sendfile        sendmsg          sendfile
  *
- * where sendmsg carries MSG_MORE if a file part follows, so that a header and its records share packets. When the
- * system takes no more (`waiting`) only a writable event starts it again. */
+ * where sendmsg carries MSG_MORE if a file part follows, so that a header and its records share packets. sendfile has no
+ * such flag, so the socket is corked if something follows it: the three bytes that end a fetch's answer would be a packet
+ * of their own, and wake the peer a second time. When the system takes no more (`waiting`) only a writable event starts
+ * it again. */
 #include "common/runtime/secure.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <sys/sendfile.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -407,11 +410,21 @@ static enum write_result stream_write_file(struct tcp_stream *stream, struct sen
     return WRITE_GOES_ON;
 }
 
+/* While it is corked only full packets leave; the rest does when the cork is pulled. Keeps errno. */
+static void stream_cork(const struct tcp_stream *stream, int corked)
+{
+    const int error = errno;
+
+    (void)setsockopt(stream->descriptor, IPPROTO_TCP, TCP_CORK, &corked, sizeof(corked));
+    errno = error;
+}
+
 /* Writes until everything is taken, the system has enough, or the turn's share is used up. */
 static enum write_result stream_write(struct tcp_stream *stream, struct list *taken)
 {
     enum write_result result = WRITE_GOES_ON;
     size_t written = 0;
+    bool corked = false;
 
     if (stream->secure != NULL && !secure_is_kernels(stream)) {
         return secure_write(stream, taken);
@@ -421,9 +434,16 @@ static enum write_result stream_write(struct tcp_stream *stream, struct list *ta
         struct send *send = LIST_ENTRY(stream->sends.next, struct send, link);
         struct send_part *part = &send->parts[stream->part];
 
+        if (!corked && part->file != NULL && stream->unsent > part->size) {
+            corked = true;
+            stream_cork(stream, 1);
+        }
         result = part->file != NULL ? stream_write_file(stream, part, taken, &written)
                                     : stream_write_memory(stream, taken, &written);
         written += SEND_BYTES_OF_CALL;
+    }
+    if (corked) {
+        stream_cork(stream, 0);
     }
     return result;
 }

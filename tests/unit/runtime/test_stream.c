@@ -1,6 +1,7 @@
 /* Streams, listeners and connects over loopback: both ends on one loop, raw sockets where a peer must misbehave. */
 #include "tests/unit/runtime/ends.h"
 
+#include <linux/tcp.h>
 #include <netinet/in.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -120,6 +121,45 @@ static void file_parts_and_memory_parts_arrive_in_order(void **state)
     assert_memory_equal(pair.server.into, data, size);
     assert_string_equal(pair.client.log, "sent(ok) sent(ok) ");
     pair_close(&pair, world);
+    file_unref(file);
+    memory_free(data);
+}
+
+/* As the answer to a fetch is, which ends with three bytes behind the records. */
+static void a_file_and_what_surrounds_it_share_a_packet(void **state)
+{
+    struct world *world = *state;
+    uint8_t *data = pattern_create(303);
+    struct file *file = temporary_file(world, data, 303);
+    struct listener *listener;
+    struct message *message;
+    struct tcp_info facts;
+    socklen_t size = sizeof(facts);
+    uint8_t got[303];
+    struct end end;
+    int raw;
+
+    end_init(&end, world, 10);
+    assert_int_equal(net_listen(world->env->net, "127.0.0.1", 0, accept_end, &end, &listener), STATUS_OK);
+    raw = raw_connect(listener_port(listener));
+    while (!end.open) {
+        world_run_for(world, NS_PER_MS);
+    }
+    message = message_create(&end, 3);
+    message->parts[0] = (struct send_part){.data = data, .size = 100};
+    message->parts[1] = (struct send_part){.file = file, .offset = 100, .size = 200};
+    message->parts[2] = (struct send_part){.data = data + 300, .size = 3};
+    message->stop = true;
+    stream_send(end.stream, &message->send);
+    world_run(world);
+    assert_int_equal(recv(raw, got, sizeof(got), MSG_WAITALL), sizeof(got));
+    assert_memory_equal(got, data, sizeof(got));
+    assert_int_equal(getsockopt(raw, IPPROTO_TCP, TCP_INFO, &facts, &size), 0);
+    assert_int_equal(facts.tcpi_data_segs_in, 1);
+    close(raw);
+    end.stop_when_closed = true;
+    world_run(world);
+    end_deinit(&end);
     file_unref(file);
     memory_free(data);
 }
@@ -824,6 +864,7 @@ int main(void)
         BOTH(without_space_reading_stops_until_it_is_resumed),
         BOTH(a_handler_may_resume_before_anyone_noticed_the_pause),
         BOTH(file_parts_and_memory_parts_arrive_in_order),
+        cmocka_unit_test_setup_teardown(a_file_and_what_surrounds_it_share_a_packet, world_open, world_close),
         BOTH(a_file_shorter_than_promised_closes_the_stream),
         BOTH(closing_calls_back_the_sends_and_then_closed),
         BOTH(a_stream_closed_in_received_gets_nothing_more),
