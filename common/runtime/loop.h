@@ -65,6 +65,7 @@ struct runtime_loop {
 
     uint64_t idle_ns;      /* spent waiting for work */
     struct secure_desk *desk; /* NULL: no stream had TLS yet */
+    size_t shake_steps;       /* of handshakes, that workers have */
 
     uint64_t busy_poll_ns;
     uint64_t worked_ns;    /* time of the last turn that had work */

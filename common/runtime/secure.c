@@ -28,6 +28,9 @@
 #define WARM_BYTES ((size_t)1024 * 1024)
 /* For a handshake, from the first byte to the last. */
 #define SHAKE_PATIENCE_NS (10 * NS_PER_SECOND)
+/* While fewer steps of a loop's handshakes are under way, each lets others have the processor first: the loop would
+ * else wait for a run of them. Not when more are: beside a loop that never sleeps, giving way costs a whole slice. */
+#define SHAKE_STEPS_POLITE 128
 /* So long a client that was refused may take to read why. */
 #define PART_PATIENCE_NS NS_PER_SECOND
 /* The first byte of every client that speaks TLS. */
@@ -53,6 +56,7 @@ struct secure {
     struct tls_session *session; /* NULL before the handshake */
     struct env_job job;          /* the handshake's next step */
     bool busy;                   /* a worker has the socket */
+    bool polite;                 /* ... and gives way first */
     enum tls_progress progress;
     struct env_timer patience;
     enum status parting;         /* not OK: why the client is refused, who has not gone yet */
@@ -147,6 +151,9 @@ static void secure_step(struct env_job *job)
     struct secure *secure = CONTAINER_OF(job, struct secure, job);
     const int descriptor = secure->stream->descriptor;
 
+    if (secure->polite) {
+        env_give_way(job->env);
+    }
     if (secure->session == NULL) {
         secure->session = secure->host[0] == '\0' ? tls_session_accept(secure->tls, descriptor)
                                                   : tls_session_connect(secure->tls, descriptor, secure->host);
@@ -168,6 +175,7 @@ static void secure_stepped(struct env_job *job)
     struct tcp_stream *stream = secure->stream;
 
     secure->busy = false;
+    stream->loop->shake_steps--;
     if (stream->state == STREAM_CLOSING) {
         stream_unbind(stream);
         return;
@@ -196,6 +204,7 @@ static void secure_submit(struct secure *secure)
     struct tcp_stream *stream = secure->stream;
 
     secure->busy = true;
+    secure->polite = stream->loop->shake_steps++ < SHAKE_STEPS_POLITE;
     stream->reading = false;
     stream->waiting = false;
     stream_watch(stream);

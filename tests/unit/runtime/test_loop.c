@@ -394,6 +394,56 @@ static void a_lane_has_as_many_threads_as_it_was_given(void **state)
     assert_int_equal(most, MEETING_SIZE);
 }
 
+struct niceness {
+    struct env_job job;
+    int nice;
+};
+
+static void niceness_work(struct env_job *job)
+{
+    CONTAINER_OF(job, struct niceness, job)->nice = getpriority(PRIO_PROCESS, 0);
+}
+
+static void niceness_done(struct env_job *job)
+{
+    env_stop(job->env);
+}
+
+static void *niceness_of_lanes(void *context)
+{
+    static const enum env_lane lanes[] = {ENV_LANE_SYNC, ENV_LANE_WRITE, ENV_LANE_COMPACTION};
+    struct runtime_workers *workers = runtime_workers_create(NULL);
+    struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
+    int *nices = context;
+
+    (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + 7);
+    nices[0] = getpriority(PRIO_PROCESS, 0);
+    for (size_t i = 0; i < ARRAY_COUNT(lanes); i++) {
+        struct niceness asked = {.job = {.work = niceness_work, .done = niceness_done}};
+
+        env_submit(runtime_loop_env(loop), lanes[i], &asked.job);
+        runtime_loop_run(loop);
+        nices[i + 1] = asked.nice;
+    }
+    runtime_loop_destroy(loop);
+    runtime_workers_destroy(workers);
+    return NULL;
+}
+
+/* Whatever priority the process was given. On a thread of its own, which cannot have its priority back. */
+static void workers_that_can_wait_are_nicer_than_their_loop(void **state)
+{
+    pthread_t thread;
+    int nices[4];
+
+    (void)state;
+    assert_int_equal(pthread_create(&thread, NULL, niceness_of_lanes, nices), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(nices[1], nices[0]);
+    assert_int_equal(nices[2], nices[0] + 5 < 19 ? nices[0] + 5 : 19);
+    assert_int_equal(nices[3], 19);
+}
+
 static void task_work_slowly(struct env_job *job)
 {
     usleep(20000);
@@ -740,6 +790,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(clocks_and_randomness_are_the_systems, world_open, world_close),
         cmocka_unit_test_setup_teardown(jobs_work_on_workers_and_are_done_on_the_loop, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_lane_has_as_many_threads_as_it_was_given, world_open, world_close),
+        cmocka_unit_test(workers_that_can_wait_are_nicer_than_their_loop),
         cmocka_unit_test_setup_teardown(drain_waits_for_jobs, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_loop_does_not_wait_for_who_woke_it, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_loop_stays_until_no_worker_is_at_it, world_open, world_close),
