@@ -79,10 +79,9 @@ def measure(bench, ours):
 
 
 def compacted_log(bench):
-    ours = run.Ours(bench, check_ms=1000)
+    ours = run.Ours(bench, check_ms=1000, pinned=False)
     try:
         ours.start()
-        os.sched_setaffinity(ours.node.pid, range(os.cpu_count()))
         fill(bench, ours)
         return measure(bench, ours)
     finally:

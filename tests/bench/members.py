@@ -16,7 +16,7 @@ import time
 import lives
 import run
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "conformance"))
+sys.path.append(run.CONFORMANCE)
 import wire  # noqa: E402
 
 TOPIC = "shared"

@@ -3,6 +3,8 @@ replica and on one of three, in turn. Called by run.py."""
 import os
 import shutil
 import statistics
+import subprocess
+import time
 
 import run
 
@@ -11,17 +13,29 @@ NODES = 3
 # replicas too: else one topic would pay for new pages and the other not.
 KEPT = ["durability=memory", f"segment.bytes={16 << 20}", f"retention.bytes={32 << 20}", "file.delete.delay.ms=0"]
 WARMUP_S = 6
+PATIENCE_S = 30
 SHAPES = {"W14-16k": (15, 5), "W14-250k": (250, 2)}  # records of 1 KiB in a request, requests in flight
 
 
 class Fleet:
-    """A controller and three nodes; all of them are measured together."""
+    """A controller and three nodes, for a `with`; all of them are measured together."""
     name = "fleet"
 
     def __init__(self, bench):
         self.bench = bench
         self.directory = os.path.join(bench.scratch, "fleet")
         self.processes = []
+
+    def __enter__(self):
+        try:
+            self.start()
+        except BaseException:
+            self.stop()
+            raise
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
 
     def start(self):
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -38,6 +52,17 @@ class Fleet:
                 f"log.dirs={self.directory}/node-{number}", f"num.loops={self.bench.loops}",
                 "log.retention.check.interval.ms=100"])
             run.wait_listening(self.port, node)
+        self.bootstrap = f"127.0.0.1:{self.port}"
+        # Only nodes that have registered get partitions, and a topic of three replicas needs them all.
+        until = time.monotonic() + PATIENCE_S
+        while self.create("ready", 1, [], check=time.monotonic() > until).returncode != 0:
+            time.sleep(0.1)
+
+    def create(self, topic, partitions, configs, check=True):
+        words = [self.bench.program("millrace"), "topic", "create", topic, "--partitions", str(partitions),
+                 "--replicas", str(NODES), "--bootstrap", self.bootstrap]
+        return subprocess.run(words + [word for config in configs for word in ("--config", config)],
+                              capture_output=True, check=check)
 
     def spawn(self, program, name, lines):
         path = os.path.join(self.directory, name + ".properties")
@@ -49,7 +74,7 @@ class Fleet:
 
     def measure(self, shape, replicas, configs, pair):
         records, depth = SHAPES[shape]
-        arguments = ["--bootstrap", f"127.0.0.1:{self.port}", "--create", "--replicas", str(replicas), "--acks", "-1",
+        arguments = ["--bootstrap", self.bootstrap, "--create", "--replicas", str(replicas), "--acks", "-1",
                      "--topic", f"{shape}-{replicas}".lower(), "--record-size", "1024", "--records", str(records),
                      "--connections", "8", "--depth", str(depth), "--label", f"{shape}/{replicas}",
                      "--seconds", str(self.bench.options.seconds),
@@ -73,16 +98,12 @@ class Fleet:
 
 def run_shape(bench, shape):
     """CPU seconds per GB over all processes, and how many times those of one replica three cost."""
-    fleet = Fleet(bench)
     rows = []
-    try:
-        fleet.start()
+    with Fleet(bench) as fleet:
         for pair in range(bench.options.pairs):
             order = (1, 3) if pair % 2 == 0 else (3, 1)
             costs = {replicas: fleet.measure(shape, replicas, KEPT, pair) for replicas in order}
             rows.append((costs[1], costs[3]))
-    finally:
-        fleet.stop()
     ratios = [three / one for one, three in rows]
     return {"one": statistics.median(row[0] for row in rows), "three": statistics.median(row[1] for row in rows),
             "ratio": statistics.median(ratios), "least": min(ratios), "most": max(ratios), "goal": 2.5}

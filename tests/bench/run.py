@@ -4,6 +4,8 @@
     tests/bench/run.py [WORKLOAD...]          default: all steady ones (W1 to W5, W7, W13)
     tests/bench/run.py W9 W10 W11 W15         partitions, connections, start, files that grow: ours alone
     tests/bench/run.py W14                    three replicas beside one
+    tests/bench/run.py W19                    a disk that is behind: the loop's sleeps, another client's latency
+    tests/bench/run.py W22                    end to end through three replicas; fetches librdkafka
     tests/bench/run.py W21                    transactions beside the same records without; fetches librdkafka
     tests/bench/run.py W17 W18                TLS beside plain; a client's latency while others shake hands
     tests/bench/run.py --pairs 5 --seconds 10 what numbers for the record need
@@ -14,6 +16,7 @@ that the generator said, and the summary. Needs nothing but Python, and root for
 the choice of cubic; it says so if it cannot.
 """
 import argparse
+import importlib
 import json
 import os
 import shutil
@@ -32,6 +35,10 @@ MEMORY = ["durability=memory", f"segment.bytes={SEGMENT}", f"retention.bytes={KE
 WHOLE = ["durability=memory"]
 FSYNC = ["durability=fsync"]
 FILL = 2_000_000_000
+CONFORMANCE = os.path.join(ROOT, "tests", "conformance")
+# Workloads that are not held against the null broker, by the file that has them.
+OTHERS = {"lives": ("W9", "W10", "W11", "W15", "W16", "W20"), "replicas": ("W14",), "secure": ("W17", "W18"),
+          "busy_disk": ("W19",), "transactions": ("W21",), "end_to_end": ("W22",)}
 
 
 class Workload:
@@ -84,6 +91,12 @@ WORKLOADS = [
 
 def say(text):
     print(text, file=sys.stderr, flush=True)
+
+
+def python_with_clients():
+    """The one that the conformance tests have fetched librdkafka for."""
+    sys.path.append(CONFORMANCE)  # last: it has files with the names of ours
+    return importlib.import_module("clients").venv_python()
 
 
 def free_port():
@@ -139,8 +152,9 @@ class Ours:
     """One controller, one node; the node alone is what is measured."""
     name = "ours"
 
-    def __init__(self, bench, node_extra=(), check_ms=100):
+    def __init__(self, bench, node_extra=(), check_ms=100, pinned=True):
         self.bench = bench
+        self.core = 0 if pinned and bench.loops == 1 else None  # of the node
         self.check_ms = check_ms  # the default of five minutes would let logs grow; it is what an idle node has
         self.directory = os.path.join(bench.scratch, "ours")
         self.node_extra = list(node_extra)
@@ -178,7 +192,7 @@ class Ours:
 
     def start_node(self):
         self.node = spawn([self.bench.program("millrace-node"), "--config", self.path("node.properties")], self.log,
-                          0 if self.bench.loops == 1 else None)
+                          self.core)
 
     def arguments(self, configs):
         arguments = ["--bootstrap", f"127.0.0.1:{self.port}", "--pid", str(self.node.pid), "--create"]
@@ -368,13 +382,11 @@ def selects(name, workload):
 def main():
     options = parse()
     chosen = [w for w in WORKLOADS if not options.workloads or any(selects(n, w.name) for n in options.workloads)]
-    wanted = [name for name in ("W9", "W10", "W11", "W15", "W16", "W20") if name in options.workloads]
-    fleets = [name for name in options.workloads if name.startswith("W14")]
-    secure = [name for name in options.workloads if name.startswith(("W17", "W18"))]
-    transactional = [name for name in options.workloads if name.startswith("W21")]
-    if not chosen and not wanted and not fleets and not secure and not transactional:
-        raise SystemExit("no such workload; there are " + " ".join(w.name for w in WORKLOADS) +
-                         " W9 W10 W11 W14 W15 W16 W17 W18 W20 W21")
+    others = {module: names for module, known in OTHERS.items()
+              if (names := [name for name in options.workloads if name.split("-")[0] in known])}
+    if not chosen and not others:
+        raise SystemExit("no such workload; there are " +
+                         " ".join([w.name for w in WORKLOADS] + [name for known in OTHERS.values() for name in known]))
     state = prepare_machine()
     bench = Bench(options)
     rows = []
@@ -389,18 +401,8 @@ def main():
             except (RuntimeError, OSError, subprocess.TimeoutExpired) as error:
                 say(f"{group[0].name}: {error}")
                 rows += [{"workload": w.name, "pairs": 0, "checks": []} for w in group]
-        if wanted:
-            import lives
-            more = lives.run_all(bench, wanted)
-        if fleets:
-            import replicas
-            more.update(replicas.run_all(bench, fleets))
-        if secure:
-            import secure as encrypted
-            more.update(encrypted.run_all(bench, secure))
-        if transactional:
-            import transactions
-            more.update(transactions.run_all(bench, transactional))
+        for module, names in others.items():
+            more.update(importlib.import_module(module).run_all(bench, names))
     finally:
         restore_machine(state)
         shutil.rmtree(bench.scratch, ignore_errors=True)

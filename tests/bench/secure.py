@@ -3,12 +3,13 @@ others come, a thousand handshakes a second. Called by run.py."""
 import ctypes
 import json
 import os
-import socket
 import ssl
 import statistics
 import struct
 import subprocess
 import time
+
+import neighbour
 
 import run
 
@@ -121,22 +122,10 @@ def slices(nice, slice_ns):
     ctypes.CDLL(None).syscall(number, 0, struct.pack("IIQiIQQQ", 48, 0, 0, nice, 0, slice_ns, 0, 0), 0)
 
 
-def round_trips(node, seconds):
-    """Milliseconds that a client with TLS waits for each answer to ApiVersions; it asks, and sleeps for 2 ms."""
+def neighbour_p99_ms(node, seconds):
     context = ssl.create_default_context(cafile=node.path("authority.pem"))
-    waits = []
-    plain = socket.create_connection(("127.0.0.1", node.tls_port))
-    plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-    with context.wrap_socket(plain, server_hostname="127.0.0.1") as one:
-        until = time.monotonic() + seconds
-        while (began := time.monotonic()) < until:
-            one.sendall(b"\0\0\0\x0a\0\x12\0\0\0\0\0\x07\xff\xff")
-            size = int.from_bytes(one.recv(4), "big")
-            while size > 0:
-                size -= len(one.recv(size))
-            waits.append(1000 * (time.monotonic() - began))
-            time.sleep(0.002)
-    return sorted(waits)
+    with context.wrap_socket(neighbour.connect(node.tls_port), server_hostname="127.0.0.1") as stream:
+        return neighbour.p99_ms(stream, seconds)
 
 
 def crowd_of(bench, node, seconds):
@@ -157,14 +146,14 @@ def handshakes(bench):
         os.sched_setaffinity(0, {1 % os.cpu_count()})
         slices(os.getpriority(os.PRIO_PROCESS, 0), 100_000)
         for _ in range(bench.options.pairs):
-            quiet = round_trips(node, seconds)
+            quiet = neighbour_p99_ms(node, seconds)
             crowd = crowd_of(bench, node, seconds + 1)
             time.sleep(0.5)
-            busy = round_trips(node, seconds)
+            busy = neighbour_p99_ms(node, seconds)
             told = crowd.communicate(timeout=60)[0]
             if crowd.returncode != 0:
                 raise RuntimeError("W18: not all who came got in; is the machine busy?")
-            rows.append([quiet[len(quiet) * 99 // 100], busy[len(busy) * 99 // 100], json.loads(told)])
+            rows.append([quiet, busy, json.loads(told)])
     finally:
         os.sched_setaffinity(0, range(os.cpu_count()))
         node.stop()

@@ -13,7 +13,6 @@ import time
 import replicas
 import run
 
-CONFORMANCE = os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "conformance")
 PRODUCERS = 4
 RECORDS, PARTITIONS, SIZE = 100, 3, 1024
 SHAPES = {"W21-flat": 0.0, "W21-paced": 0.1}  # seconds between commits
@@ -81,7 +80,7 @@ def cpu_seconds(processes):
 def measure(bench, fleet, python, shape, transactional):
     """Hundreds of records a second, and microseconds of the servers' CPU for each."""
     topic = f"{shape}-{int(transactional)}".lower()
-    words = [python, os.path.abspath(__file__), f"127.0.0.1:{fleet.port}", topic, str(int(transactional)),
+    words = [python, os.path.abspath(__file__), fleet.bootstrap, topic, str(int(transactional)),
              str(SHAPES[shape]), str(bench.options.warmup), str(bench.options.seconds)]
     with subprocess.Popen(words, stdout=subprocess.PIPE, text=True) as client:
         if client.stdout.readline() != "begin\n":
@@ -93,22 +92,10 @@ def measure(bench, fleet, python, shape, transactional):
     return {"per_s": count / seconds, "cpu_us": cpu / count * 1e6}
 
 
-def create(bench, fleet, topic):
-    arguments = ["--bootstrap", f"127.0.0.1:{fleet.port}", "--create", "--replicas", "3", "--partitions",
-                 str(PARTITIONS), "--topic", topic, "--bytes", "1"]
-    for config in run.FSYNC + [f"retention.bytes={run.KEPT}"]:
-        arguments += ["--config", config]
-    until = time.monotonic() + PATIENCE_S
-    while bench.load("fill", arguments) is None:  # not all nodes may be there yet
-        if time.monotonic() > until:
-            raise RuntimeError(f"{topic} cannot be created")
-        time.sleep(1)
-
-
 def run_shape(bench, fleet, python, shape):
     rows = []
     for transactional in (False, True):
-        create(bench, fleet, f"{shape}-{int(transactional)}".lower())
+        fleet.create(f"{shape}-{int(transactional)}".lower(), PARTITIONS, run.FSYNC + [f"retention.bytes={run.KEPT}"])
     for pair in range(bench.options.pairs):
         order = (False, True) if pair % 2 == 0 else (True, False)
         found = {transactional: measure(bench, fleet, python, shape, transactional) for transactional in order}
@@ -121,16 +108,10 @@ def run_shape(bench, fleet, python, shape):
 
 
 def run_all(bench, names):
-    sys.path.append(CONFORMANCE)
-    import clients  # noqa: PLC0415 (behind the path that it is on)
-    python = clients.venv_python()
-    fleet = replicas.Fleet(bench)
-    try:
-        fleet.start()
+    python = run.python_with_clients()
+    with replicas.Fleet(bench) as fleet:
         return {shape: run_shape(bench, fleet, python, shape) for shape in SHAPES
                 if any(run.selects(name, shape) for name in names)}
-    finally:
-        fleet.stop()
 
 
 if __name__ == "__main__":

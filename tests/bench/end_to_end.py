@@ -1,0 +1,91 @@
+"""W22, from one application to another through three replicas: librdkafka writes 20,000 records of 1 KiB a second with
+acks=all and reads them. A record's time runs from the moment it was due until the reader has it. Called by run.py."""
+import json
+import multiprocessing
+import os
+import statistics
+import struct
+import subprocess
+import sys
+import time
+
+import replicas
+
+import run
+
+RATE, SIZE, PARTITIONS = 20_000, 1024, 6
+SHAPES = {f"W22-{durability}-{linger_ms}ms": (durability, linger_ms)
+          for durability in ("memory", "fsync") for linger_ms in (0, 5)}
+TICK_S = 0.0005
+PATIENCE_S = 30
+DUE = struct.Struct("d")
+
+
+# --- the applications: this file again, in a process that has librdkafka ---
+
+def write(bootstrap, topic, linger_ms, begin, count):
+    from confluent_kafka import Producer  # noqa: PLC0415 (only that process has it)
+
+    producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True,
+                         "linger.ms": linger_ms, "socket.nagle.disable": True})
+    rest, sent = os.urandom(SIZE - DUE.size), 0
+    while sent < count:
+        while sent < count and (due := begin + sent / RATE) <= time.monotonic():
+            producer.produce(topic, DUE.pack(due) + rest)
+            sent += 1
+        producer.poll(0)
+        time.sleep(TICK_S)
+    producer.flush(PATIENCE_S)
+
+
+def read(bootstrap, topic, counted_from, count):
+    """Milliseconds that each record took, the shortest first."""
+    from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition  # noqa: PLC0415
+
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "enable.auto.commit": False,
+                         "socket.nagle.disable": True})
+    consumer.assign([TopicPartition(topic, number, OFFSET_BEGINNING) for number in range(PARTITIONS)])
+    waits = []
+    for _ in range(count):
+        record = consumer.poll(PATIENCE_S)
+        if record is None or record.error():
+            raise SystemExit(f"{topic}: not all that was written can be read")
+        if (due := DUE.unpack_from(record.value())[0]) >= counted_from:
+            waits.append(1000 * (time.monotonic() - due))
+    return sorted(waits)
+
+
+def main(bootstrap, topic, linger_ms, warmup, seconds):
+    begin, count = time.monotonic() + 0.5, int(RATE * (float(warmup) + float(seconds)))
+    writer = multiprocessing.Process(target=write, args=(bootstrap, topic, int(linger_ms), begin, count))
+    writer.start()
+    waits = read(bootstrap, topic, begin + float(warmup), count)
+    writer.join()
+    print(json.dumps({"p50_ms": waits[len(waits) // 2], "p99_ms": waits[len(waits) * 99 // 100]}))
+
+
+# --- the measurement ---
+
+def measure(bench, fleet, python, shape, turn):
+    durability, linger_ms = SHAPES[shape]
+    topic = f"{shape}-{turn}".lower()
+    fleet.create(topic, PARTITIONS, [f"durability={durability}"])
+    return json.loads(subprocess.run([python, os.path.abspath(__file__), fleet.bootstrap, topic, str(linger_ms),
+                                      str(bench.options.warmup), str(bench.options.seconds)],
+                                     stdout=subprocess.PIPE, check=True).stdout)
+
+
+def run_shape(bench, fleet, python, shape):
+    rows = [measure(bench, fleet, python, shape, turn) for turn in range(bench.options.pairs)]
+    return {name: round(statistics.median(row[name] for row in rows), 1) for name in rows[0]}
+
+
+def run_all(bench, names):
+    python = run.python_with_clients()
+    with replicas.Fleet(bench) as fleet:
+        return {shape: run_shape(bench, fleet, python, shape) for shape in SHAPES
+                if any(run.selects(name, shape) for name in names)}
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
