@@ -1,3 +1,4 @@
+#!/usr/bin/env python3
 """How long an application waits when a member of the cluster goes: three controllers and three nodes, a topic of 1,000
 partitions with three replicas each, and producers with their default settings, librdkafka and the Java client, that
 write to 6 of them all the time. For each event the longest time in ms in which one partition acknowledged nothing.

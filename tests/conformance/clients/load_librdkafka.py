@@ -56,8 +56,10 @@ def produce(idempotent, bootstrap, topic, partitions, rate, name, path):
                     sequence += 1
                 except BufferError:
                     break
-            producer.poll(0)
-            time.sleep(TURN_SECONDS)
+            # Not asleep: an acknowledgement is heard when it comes, not with the next turn.
+            until = time.monotonic() + TURN_SECONDS
+            while (rest := until - time.monotonic()) > 0:
+                producer.poll(max(rest, 0.001))
         left = producer.flush(DELIVERY_SECONDS)
     print(f'{sequence} sent, {len(failures)} failed, {left} left {failures[:3]}, longest pause {pause * 1000:.0f} ms')
     sys.exit(1 if failures or left else 0)
