@@ -82,6 +82,7 @@ struct disk {
 struct file {
     const struct file_ops *ops;
     int references;
+    uint16_t drive; /* for env_submit_to; 0 unless who has opened it says otherwise, before he shares it */
 };
 
 /* Opens with one reference. Parent directories must exist. */

@@ -77,12 +77,16 @@ enum env_lane {
     ENV_LANE_COUNT
 };
 
+/* A process's disks are numbered from 1 to this; 0 stands for none, or several. */
+#define ENV_DRIVES_MAX 64
+
 /* Blocking work on a worker thread. `work` sees only what the job carries, which nobody else may touch until `done`
  * runs on the loop that submitted it. `done` may be NULL only if the job's memory needs no owner. Embedded in its
  * owner. */
 struct env_job {
     struct list link;
-    struct env *env; /* set by env_submit */
+    struct env *env; /* set by env_submit, ... */
+    uint16_t drive;  /* ... as is this */
     void (*work)(struct env_job *job);
     void (*done)(struct env_job *job);
 };
@@ -199,11 +203,19 @@ void env_step_later(struct env *env, struct env_step *step);
 bool env_step_spend(struct env *env, struct env_step *step, uint32_t cost);
 void env_step_cancel(struct env_step *step); /* does nothing if it does not wait */
 
-/* Hands `job` to a worker; jobs of one lane start in order, but may finish in any. */
-static inline void env_submit(struct env *env, enum env_lane lane, struct env_job *job)
+/* Hands `job`, which may wait for the disk `drive`, to a worker. Each drive has lanes of its own: one that is slow, or
+ * hangs, takes no thread from another. Jobs of one lane start in order, but may finish in any. */
+static inline void env_submit_to(struct env *env, enum env_lane lane, uint16_t drive, struct env_job *job)
 {
     job->env = env;
+    job->drive = drive;
     env->ops->submit(env, lane, job);
+}
+
+/* The same for a job that is no single drive's. */
+static inline void env_submit(struct env *env, enum env_lane lane, struct env_job *job)
+{
+    env_submit_to(env, lane, 0, job);
 }
 
 /* From within a job that nobody waits for, every few hundred microseconds: whoever wants the processor has it first.

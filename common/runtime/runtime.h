@@ -42,6 +42,9 @@ struct runtime_options {
 struct runtime_workers *runtime_workers_create(const unsigned threads[ENV_LANE_COUNT]);
 /* Changes how many threads a lane may have, 1 to 64, before it has had any work. */
 void runtime_workers_limit(struct runtime_workers *workers, enum env_lane lane, unsigned threads_max);
+/* Gives the drives 1 to `count` (env_submit_to) lanes of their own, with the limits that the others have now. Once,
+ * before there is a loop that submits to them. */
+void runtime_workers_add_drives(struct runtime_workers *workers, size_t count);
 /* Finishes what was submitted, then ends the threads. All loops must be gone. */
 void runtime_workers_destroy(struct runtime_workers *workers);
 

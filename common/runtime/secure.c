@@ -419,7 +419,7 @@ static void secure_wait_for(struct secure *secure, const struct send_part *part)
         .size = part->size < WARM_BYTES ? part->size : WARM_BYTES,
     };
     secure->warming = warming;
-    env_submit(&secure->stream->loop->env, ENV_LANE_READ, &warming->job);
+    env_submit_to(&secure->stream->loop->env, ENV_LANE_READ, part->file->drive, &warming->job);
 }
 
 /* Adds bytes of `part` to the piece that is being gathered in `plain`. OK: all that fit, or all there is. */

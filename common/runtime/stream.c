@@ -16,10 +16,10 @@
  *      '---------' '---'  '----------------------' '---'
  *       sendmsg    sendfile        sendmsg          sendfile
  *
- * where sendmsg carries MSG_MORE if a file part follows, so that a header and its records share packets. sendfile has no
- * such flag, so the socket is corked if something follows it: the three bytes that end a fetch's answer would be a packet
- * of their own, and wake the peer a second time. When the system takes no more (`waiting`) only a writable event starts
- * it again. */
+ * where sendmsg carries MSG_MORE if a file part follows, so that a header and its records share packets. sendfile has
+ * no such flag, so the socket is corked if something follows it: the three bytes that end a fetch's answer would be a
+ * packet of their own, and wake the peer a second time. When the system takes no more (`waiting`) only a writable event
+ * starts it again. */
 #include "common/runtime/secure.h"
 
 #include "common/base/assert.h"

@@ -143,7 +143,7 @@ static void follow_kept(struct append_wait *wait, enum status status)
 {
     struct follow *follow = CONTAINER_OF(wait, struct follow, wait);
 
-    feeds_keep(follow->feeds, -(int64_t)follow->keeping);
+    feeds_keep(follow->feeds, follow->keeping_in, -(int64_t)follow->keeping);
     follow->keeping = 0;
     if (status == STATUS_OK && !follow->trouble) {
         follow->pause_ms = 0;
@@ -193,7 +193,8 @@ static void follow_keep(struct follow *follow, size_t size)
 {
     follow->state = FOLLOW_KEEPING;
     follow->keeping = size;
-    feeds_keep(follow->feeds, (int64_t)size);
+    follow->keeping_in = follow->feed->directory;
+    feeds_keep(follow->feeds, follow->keeping_in, (int64_t)size);
     follow->wait = (struct append_wait){.kept = true, .done = follow_kept};
     list_init(&follow->wait.link);
     partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->wait);
@@ -436,7 +437,7 @@ struct follow *follow_create(struct leader_feeds *feeds, struct partition *parti
 void follow_free(struct follow *follow)
 {
     feed_leave(follow);
-    feeds_keep(follow->feeds, -(int64_t)follow->keeping);
+    feeds_keep(follow->feeds, follow->keeping_in, -(int64_t)follow->keeping);
     env_timer_stop(follow->feeds->options.env, &follow->timer);
     list_remove(&follow->link);
     list_remove(&follow->wait.link);

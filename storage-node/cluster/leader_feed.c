@@ -21,7 +21,7 @@
 /* Partitions that one fetch names, and that are taken from an answer in a turn. */
 #define FEED_PARTITIONS_AT_ONCE 1024
 #define FEED_BYTES_AT_ONCE ((size_t)1024 * 1024)
-/* Of answers as large as they may be: what is being written and synced while more is fetched. */
+/* Of answers as large as they may be: what is being written and synced in a log directory while more is fetched. */
 #define FEEDS_KEEPING_MAX 4
 
 /* A fetch, and its answer until all of it is stored. */
@@ -350,17 +350,17 @@ static void feed_fetch(struct leader_feed *feed)
     arena_deinit(&arena);
 }
 
-static bool feeds_are_full(const struct leader_feeds *feeds)
+static bool feeds_are_full(const struct leader_feeds *feeds, uint16_t directory)
 {
-    return feeds->keeping > FEEDS_KEEPING_MAX * (int64_t)feeds->options.answer_bytes_max;
+    return feeds->keeping[directory] > FEEDS_KEEPING_MAX * (int64_t)feeds->options.answer_bytes_max;
 }
 
-void feeds_keep(struct leader_feeds *feeds, int64_t bytes)
+void feeds_keep(struct leader_feeds *feeds, uint16_t directory, int64_t bytes)
 {
-    const bool full = feeds_are_full(feeds);
+    const bool full = feeds_are_full(feeds, directory);
 
-    feeds->keeping += bytes;
-    if (full && !feeds_are_full(feeds)) {
+    feeds->keeping[directory] += bytes;
+    if (full && !feeds_are_full(feeds, directory)) {
         LIST_EACH(link, &feeds->feeds)
         {
             feed_look(LIST_ENTRY(link, struct leader_feed, link));
@@ -378,10 +378,10 @@ static void feed_free(struct leader_feed *feed)
     memory_free(feed);
 }
 
-/* Not while the disks are so far behind that memory would fill up. Before the first answer the session has no name. */
+/* Not while its disk is so far behind that memory would fill up. Before the first answer the session has no name. */
 static bool feed_may_fetch(const struct leader_feed *feed)
 {
-    return feed->open && !feeds_are_full(feed->feeds) && feed->in_flight < FEED_FETCHES_MAX &&
+    return feed->open && !feeds_are_full(feed->feeds, feed->directory) && feed->in_flight < FEED_FETCHES_MAX &&
            (feed->session_id != 0 || feed->unanswered == 0);
 }
 
@@ -423,12 +423,13 @@ static void feed_try_again(void *context)
 
 /* --- partitions --- */
 
-static struct leader_feed *feed_create(struct leader_feeds *feeds, int32_t node_id)
+static struct leader_feed *feed_create(struct leader_feeds *feeds, int32_t node_id, uint16_t directory)
 {
     struct leader_feed *feed = memory_alloc_zero(1, sizeof(*feed));
 
     feed->feeds = feeds;
     feed->node_id = node_id;
+    feed->directory = directory;
     feed->node_epoch = -1;
     list_init(&feed->due);
     list_init(&feed->others);
@@ -443,15 +444,18 @@ static struct leader_feed *feed_create(struct leader_feeds *feeds, int32_t node_
 
 void feed_join(struct leader_feeds *feeds, int32_t node_id, struct follow *follow)
 {
+    const uint16_t directory = follow->partition->directory;
     struct leader_feed *feed = NULL;
 
     LIST_EACH(link, &feeds->feeds)
     {
-        if (LIST_ENTRY(link, struct leader_feed, link)->node_id == node_id) {
-            feed = LIST_ENTRY(link, struct leader_feed, link);
+        struct leader_feed *each = LIST_ENTRY(link, struct leader_feed, link);
+
+        if (each->node_id == node_id && each->directory == directory) {
+            feed = each;
         }
     }
-    follow->feed = feed != NULL ? feed : feed_create(feeds, node_id);
+    follow->feed = feed != NULL ? feed : feed_create(feeds, node_id, directory);
     /* It may be back, and its first answer one for what it asked before. */
     follow->feed->spoiled = follow->feed->spoiled || (follow->feed->owes && follow->owed);
     list_remove(&follow->link);

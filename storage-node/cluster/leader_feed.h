@@ -1,5 +1,6 @@
 /* What a loop fetches from the leaders of its partitions, as Kafka's followers do (KIP-227 sessions, KIP-320 epochs,
- * KIP-903 replica state): a connection for each node that leads any of them, with a few fetches on their way.
+ * KIP-903 replica state): a connection for each node that leads any of them and each log directory that they lie in,
+ * with a few fetches on their way. Those of a directory whose disk is far behind rest.
  *
  *     due --named in a fetch--> named --answered--> keeping --written, or synced--> due
  *                                 |                                                  ^

@@ -32,7 +32,8 @@ struct follow {
     struct replica_cut cut;
     int64_t leader_start;     /* the leader's log start as told last; -1: not yet */
     int64_t said_start;       /* where ours begins, as the last fetch that named it said */
-    size_t keeping;           /* bytes that are being written and synced */
+    size_t keeping;           /* bytes that are being written and synced, ... */
+    uint16_t keeping_in;      /* ... counted for this log directory */
     int32_t leader_epoch;     /* that it follows in */
     uint32_t pause_ms;        /* the last pause; 0: all is well */
     enum follow_state state;
@@ -40,11 +41,13 @@ struct follow {
     bool owed;                /* it was named to a node that it does not follow any more */
 };
 
-/* The connection to a node that leads. */
+/* The connection to a node that leads, for the partitions of one of our log directories. One that moves to another
+ * directory stays until its leader changes: that one would take it for gone in between. */
 struct leader_feed {
     struct leader_feeds *feeds;
     struct list link;
     int32_t node_id;
+    uint16_t directory;
     int64_t node_epoch;       /* the registration of the node that was tried last */
     struct rpc_client *client;
     bool open;
@@ -76,15 +79,15 @@ struct leader_feeds {
     struct list feeds;
     struct list idle; /* of struct follow: those without a feed */
     uint32_t count;   /* of feeds */
-    int64_t keeping;  /* bytes that were fetched and are not kept yet */
+    int64_t keeping[REPLICA_DIRECTORIES_MAX]; /* bytes that were fetched and are not kept yet */
     bool stopping;
 };
 
 /* leader_feed.c */
 void feed_join(struct leader_feeds *feeds, int32_t node_id, struct follow *follow);
 void feed_leave(struct follow *follow);
-/* So many bytes more, or less, are being kept. While they are too many nothing more is asked for. */
-void feeds_keep(struct leader_feeds *feeds, int64_t bytes);
+/* So many bytes more, or less, are being kept in a log directory. While they are too many its feeds ask for nothing. */
+void feeds_keep(struct leader_feeds *feeds, uint16_t directory, int64_t bytes);
 /* The follow is to be named. */
 void feed_add_due(struct follow *follow);
 

@@ -171,7 +171,11 @@ static void load_submit(struct coordinator *coordinator, const struct log_slice 
     coordinator->references++;
     coordinator->set->jobs++;
     coordinator->loading = true;
-    env_submit(coordinator->set->env, slice->file != NULL ? ENV_LANE_READ : ENV_LANE_COMPUTE, &load->job);
+    if (slice->file != NULL) {
+        env_submit_to(coordinator->set->env, ENV_LANE_READ, slice->file->drive, &load->job);
+    } else {
+        env_submit(coordinator->set->env, ENV_LANE_COMPUTE, &load->job);
+    }
 }
 
 void coordinator_load(struct coordinator *coordinator)

@@ -100,6 +100,8 @@ MUST_USE enum append_verdict partition_log_append(struct partition_log *log, str
  * checked. / */
 MUST_USE enum append_verdict partition_log_append_own(struct partition_log *log, struct space batch,
                                                       int32_t leader_epoch, struct append_result *result);
+/* The log's jobs, and those that read its slices, are for the workers of this drive from now on: env_submit_to. */
+void partition_log_set_drive(struct partition_log *log, uint16_t drive);
 /* Whether the disk of a log directory takes writes at once, as the loop that owns this has seen it. */
 struct disk_pace {
     uint64_t busy_until_ns;    /* monotonic: until then workers write */

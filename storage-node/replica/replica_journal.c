@@ -51,7 +51,7 @@ static void journal_done(struct env_job *base)
 
 static void journal_submit(struct replica_journal *journal)
 {
-    env_submit(journal->set->env, ENV_LANE_BACKGROUND, &journal->job);
+    env_submit_to(journal->set->env, ENV_LANE_BACKGROUND, replica_drive(journal->directory), &journal->job);
 }
 
 /* Adds the partition if it is of this directory and the file has something newer of it than its snapshots. */

@@ -108,6 +108,13 @@ struct replica_set {
 };
 
 _Static_assert(REPLICA_DIRECTORIES_MAX <= 64, "a bit for each directory");
+_Static_assert(REPLICA_DIRECTORIES_MAX <= ENV_DRIVES_MAX, "a drive for each directory");
+
+/* Whose workers wait for a log directory: env_submit_to. */
+static inline uint16_t replica_drive(uint16_t directory)
+{
+    return (uint16_t)(directory + 1);
+}
 
 /* What replica_set_open needs to know of a partition. Borrowed for the call. */
 struct replica_options {

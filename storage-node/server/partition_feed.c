@@ -391,7 +391,7 @@ static void followed_warm(struct followed *followed, const struct log_slice *col
     warming->job.done = warming_done;
     followed->warming = warming;
     followed->feed->warmings++;
-    env_submit(feed_env(followed->feed), ENV_LANE_READ, &warming->job);
+    env_submit_to(feed_env(followed->feed), ENV_LANE_READ, cold->file->drive, &warming->job);
 }
 
 /* KIP-73: of partitions that are being moved the node sends so much a second; not to those who are in sync. */

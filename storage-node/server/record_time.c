@@ -42,7 +42,7 @@ static void time_warm_later(struct shard *shard, const struct log_slice *slice)
     warming = memory_alloc_zero(1, sizeof(*warming));
     *warming = (struct time_warming){.job = {.work = time_warm, .done = time_warmed}, .shard = shard, .slice = *slice};
     shard->warmings++;
-    env_submit(shard->env, ENV_LANE_READ, &warming->job);
+    env_submit_to(shard->env, ENV_LANE_READ, slice->file->drive, &warming->job);
 }
 
 static int64_t time_in_batch(const struct batch_header *header, int64_t offset)

@@ -1,7 +1,7 @@
 """W19, a disk that is behind: one topic whose files grow, and what that costs the loop and another client. Ours alone.
 Called by run.py.
 
-W19-flat writes as fast as the disk takes it. W19-100m writes 100 MB a second: --scratch names a disk that takes less."""
+W19-flat writes as fast as the disk takes it. W19-100m writes 100 MB a second, for a slower --scratch."""
 import multiprocessing
 import os
 import statistics

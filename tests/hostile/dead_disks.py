@@ -1,5 +1,6 @@
-"""Disks that answer every call with an I/O error from one moment on, by way of clock_shim.c."""
+"""Disks that answer every call with an I/O error from one moment on, or late, by way of clock_shim.c."""
 import os
+import threading
 import time
 
 import drills
@@ -15,18 +16,19 @@ from trap_support import NONE
 PARTITIONS = 8
 SEEN_SECONDS = 10
 EXIT_SECONDS = 10
+HANG_MS = 6000
 
 
 class Node:
     """A cluster whose node has two log directories and a shim."""
 
-    def __init__(self, suite, name):
+    def __init__(self, suite, name, partitions=PARTITIONS):
         self.paths = [os.path.join(suite.directory, name, part) for part in ('one', 'two')]
         self.cluster = Cluster(suite, name, settings={'log.dirs': ','.join(self.paths)})
         self.node = self.cluster.nodes[0]
         self.shim = Shim(self.node)
         self.cluster.start()
-        topics.create(self.cluster, 'dead', PARTITIONS)
+        topics.create(self.cluster, 'dead', partitions)
         self.here, self.there = both_sides(self.cluster, 'dead', self.paths[0])
         self.writer = Writer(self.cluster, 'dead')
         for index in self.here + self.there:
@@ -68,6 +70,29 @@ def dies_alone(suite, kinds):
             by_itself(again, index, f'{index}, after a new start,')
             again.check(index)
     finally:
+        made.cluster.stop()
+
+
+def hangs_alone(suite):
+    """More of its partitions wait for a sync than a disk has workers."""
+    made = Node(suite, 'hanging', 3 * PARTITIONS)
+    errors = []
+    writers = [threading.Thread(target=lambda writer, index: errors.append(writer.produce(index)),
+                                args=(Writer(made.cluster, 'dead'), index)) for index in made.here]
+    try:
+        made.shim.fail(made.paths[0] + '/', SYNC, delay_ms=HANG_MS)
+        for writer in writers:
+            writer.start()
+        time.sleep(0.5)
+        for index in made.there:
+            expect(f'error of {index} in the other directory', NONE, made.writer.produce(index))
+        expect('answers of the disk that hangs, when the other one has given all of its own', [], errors)
+        made.shim.heal()
+        for writer in writers:
+            writer.join()
+        expect('errors of the disk that hung', [NONE] * len(writers), errors)
+    finally:
+        made.shim.heal()
         made.cluster.stop()
 
 
@@ -115,6 +140,7 @@ def a_controller_whose_disk_dies_ends_and_the_others_go_on(suite, kinds):
 def run(suite):
     suite.test('a log directory whose writes fail goes offline, alone', dies_alone, suite, WRITE)
     suite.test('a log directory whose syncs fail goes offline, alone', dies_alone, suite, SYNC)
+    suite.test('a log directory whose syncs hang holds up no other', hangs_alone, suite)
     suite.test('a node without any disk ends with a message', a_node_without_any_disk_ends, suite)
     suite.test('a controller whose writes fail ends, the others go on',
                a_controller_whose_disk_dies_ends_and_the_others_go_on, suite, WRITE)

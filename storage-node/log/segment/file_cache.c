@@ -64,8 +64,8 @@ bool file_cache_find(struct file_cache *cache, struct file_slot *slot, unsigned 
     return true;
 }
 
-enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, const char *path, unsigned flags,
-                           struct file **file)
+enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, uint16_t drive, const char *path,
+                           unsigned flags, struct file **file)
 {
     enum status status;
 
@@ -86,6 +86,7 @@ enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, con
         slot->file = NULL;
         return status;
     }
+    slot->file->drive = drive;
     slot->writable = (flags & FILE_WRITE) != 0;
     list_append(&cache->slots, &slot->link);
     cache->open_count++;

@@ -26,9 +26,9 @@ void file_cache_destroy(struct file_cache *cache);
 void file_slot_init(struct file_slot *slot);
 /* The slot's file, opened at `path` with file_flags `flags` if it is not, or not for writing and `flags` ask for that;
  * marks it used. Borrowed: take a reference to keep it beyond the turn. May close the least recently used slot of the
- * same cache. */
-MUST_USE enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, const char *path, unsigned flags,
-                                    struct file **file);
+ * same cache. A file that is opened here lies on `drive`. */
+MUST_USE enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, uint16_t drive, const char *path,
+                                    unsigned flags, struct file **file);
 /* The same without a path, which takes longer to write than a descriptor takes to find: false if the slot's file is not
  * open for what `flags` say. */
 bool file_cache_find(struct file_cache *cache, struct file_slot *slot, unsigned flags, struct file **file);

@@ -45,7 +45,7 @@ static enum status index_file_open(struct log_files *files, struct index_file *i
         return STATUS_OK;
     }
     segment_path(files, index->base_offset, (enum segment_part)index->part, index->renewed ? RENEWED_ENDING : "", path);
-    return file_cache_use(files->cache, &index->slot, path, flags, file);
+    return file_cache_use(files->cache, &index->slot, files->drive, path, flags, file);
 }
 
 enum status index_file_count(struct log_files *files, struct index_file *index, uint32_t *count)

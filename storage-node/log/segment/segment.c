@@ -44,7 +44,7 @@ enum status segment_open(struct log_files *files, struct segment *segment, unsig
         return STATUS_OK;
     }
     segment_path(files, segment->base_offset, SEGMENT_LOG, "", path);
-    return file_cache_use(files->cache, &segment->slot, path, flags, file);
+    return file_cache_use(files->cache, &segment->slot, files->drive, path, flags, file);
 }
 
 /* Times first: what the offset index has in its file, the time index has too (recovery_kept.c). */
@@ -80,7 +80,8 @@ enum status segment_begin_beside(struct log_files *files, struct segment *segmen
     segment_path(files, segment->base_offset, SEGMENT_LOG, ending, path);
     status = disk_remove(files->disk, path); /* what a crash has left */
     if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status = file_cache_use(files->cache, &segment->slot, path, FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file);
+        status = file_cache_use(files->cache, &segment->slot, files->drive, path,
+                                FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file);
     }
     return status == STATUS_OK ? segment_renew_indexes(files, segment) : status;
 }

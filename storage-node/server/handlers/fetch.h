@@ -77,7 +77,8 @@ struct fetch_part {
     bool urgent;  /* waiting would not make the answer better */
     bool good;    /* a partition may bring records */
     bool loading; /* a partition is being opened */
-    bool cold;    /* a look-up needs something that is not in memory */
+    bool cold;    /* a look-up needs something that is not in memory, ... */
+    uint16_t drive; /* ... the last one from here */
 };
 
 struct fetch {

@@ -318,7 +318,7 @@ void fetch_answer(struct fetch *fetch)
             fetch->state = FETCH_WARMING;
             fetch->warming.work = fetch_warm;
             fetch->warming.done = fetch_warmed;
-            env_submit(fetch->home->env, ENV_LANE_READ, &fetch->warming);
+            env_submit_to(fetch->home->env, ENV_LANE_READ, fetch->sliced[i]->slice.file->drive, &fetch->warming);
             return;
         }
     }

@@ -185,7 +185,7 @@ static void offsets_wait_for(struct shard *shard, struct tour *tour, struct offs
 
     *warming = (struct offsets_warming){
         .job = {.work = offsets_warm, .done = offsets_warmed}, .tour = tour, .item = item, .slice = *cold};
-    env_submit(shard->env, ENV_LANE_READ, &warming->job);
+    env_submit_to(shard->env, ENV_LANE_READ, cold->file->drive, &warming->job);
 }
 
 /* What leaders before us have shown may end later than what we know to be committed: then there is no answer yet. */
@@ -250,7 +250,7 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
     job->leader_epoch = partition_log_epoch_of(partition->log, slice.first_offset);
     job->job.work = offsets_work;
     job->job.done = offsets_done;
-    env_submit(shard->env, ENV_LANE_READ, &job->job);
+    env_submit_to(shard->env, ENV_LANE_READ, slice.file->drive, &job->job);
     return true;
 }
 

@@ -373,25 +373,41 @@ static void meeting_done(struct env_job *job)
     }
 }
 
-static void a_lane_has_as_many_threads_as_it_was_given(void **state)
+/* Asserts that all jobs run at once; the first is for drive 0, each next one for `drive_step` more. */
+static void meet(struct world *world, uint16_t drive_step)
 {
-    struct world *world = *state;
     struct meeting meetings[MEETING_SIZE];
     unsigned present = 0;
     unsigned most = 0;
     unsigned done = 0;
 
-    runtime_workers_limit(world->workers, ENV_LANE_BACKGROUND, MEETING_SIZE);
     for (unsigned i = 0; i < MEETING_SIZE; i++) {
         meetings[i] = (struct meeting){.job = {.work = meeting_work, .done = meeting_done},
                                        .world = world,
                                        .present = &present,
                                        .most = &most,
                                        .done = &done};
-        env_submit(world->env, ENV_LANE_BACKGROUND, &meetings[i].job);
+        env_submit_to(world->env, ENV_LANE_BACKGROUND, (uint16_t)(i * drive_step), &meetings[i].job);
     }
     world_run(world);
     assert_int_equal(most, MEETING_SIZE);
+}
+
+static void a_lane_has_as_many_threads_as_it_was_given(void **state)
+{
+    struct world *world = *state;
+
+    runtime_workers_limit(world->workers, ENV_LANE_BACKGROUND, MEETING_SIZE);
+    meet(world, 0);
+}
+
+static void no_drive_waits_for_the_threads_of_another(void **state)
+{
+    struct world *world = *state;
+
+    runtime_workers_limit(world->workers, ENV_LANE_BACKGROUND, 1);
+    runtime_workers_add_drives(world->workers, MEETING_SIZE - 1);
+    meet(world, 1);
 }
 
 struct niceness {
@@ -790,6 +806,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(clocks_and_randomness_are_the_systems, world_open, world_close),
         cmocka_unit_test_setup_teardown(jobs_work_on_workers_and_are_done_on_the_loop, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_lane_has_as_many_threads_as_it_was_given, world_open, world_close),
+        cmocka_unit_test_setup_teardown(no_drive_waits_for_the_threads_of_another, world_open, world_close),
         cmocka_unit_test(workers_that_can_wait_are_nicer_than_their_loop),
         cmocka_unit_test_setup_teardown(drain_waits_for_jobs, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_loop_does_not_wait_for_who_woke_it, world_open, world_close),

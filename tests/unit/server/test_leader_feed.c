@@ -413,6 +413,37 @@ static void a_disk_that_is_behind_stops_the_fetches(void **state)
     assert_int_equal(named()->fetch_offset, 1000);
 }
 
+static void a_disk_that_is_behind_does_not_stop_the_fetches_of_another(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct replica_options options = {.topic_id = topic_id(2),
+                                            .topic = STRING("others"),
+                                            .config = &fixture->config,
+                                            .log = &fixture->log,
+                                            .partition = 3,
+                                            .role = role_under(LEADER_ID, EPOCH),
+                                            .directory = 1,
+                                            .path = "/other/others-3",
+                                            .fresh = true};
+    const struct fake_stream *first = leader.stream;
+    struct buffer records;
+
+    assert_int_equal(disk_make_directories(&fixture->disk.disk, "/other"), STATUS_OK);
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 1000);
+    fixture->world.hold_jobs = true;
+    tell(&(struct told){.high_watermark = 0, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_false(take());
+    replica_set_open(&fixture->set, &options);
+    leader_feeds_look(leader.feeds, partition_of(fixture, 2));
+    world_run(&fixture->world);
+    greet();
+    assert_ptr_not_equal(leader.stream, first);
+    assert_int_equal(leader.request->topics_count, 1);
+    assert_memory_equal(leader.request->topics[0].topic_id.data, topic_id(2).data, 16);
+}
+
 static void a_bad_batch_is_not_stored_and_asked_for_less_and_less_often(void **state)
 {
     struct fixture *fixture = *state;
@@ -636,6 +667,7 @@ int main(void)
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),
+        FOLLOWS(a_disk_that_is_behind_does_not_stop_the_fetches_of_another),
         FOLLOWS(a_bad_batch_is_not_stored_and_asked_for_less_and_less_often),
         FOLLOWS(a_high_watermark_alone_is_no_answer),
         FOLLOWS(a_leader_that_has_deleted_records_hears_that_we_have),
