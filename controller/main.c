@@ -24,6 +24,7 @@
 extern char **environ;
 
 struct program {
+    uint64_t descriptor_limit;
     struct runtime_workers *workers;
     struct runtime_loop *loop;
     struct config *config;
@@ -90,7 +91,7 @@ static void on_fatal(void *context, const char *what, enum status why)
 /* Runs until a signal. A controller that cannot listen is closed as orderly as any other. */
 static int serve(struct program *program, struct controller_options *options, struct config_problem *problem)
 {
-    const uint64_t descriptors = runtime_raise_descriptor_limit();
+    const uint64_t descriptors = program->descriptor_limit;
     struct controller_monitor *monitor;
     enum status status;
 
@@ -196,6 +197,7 @@ int main(int count, char **texts)
         return complain(ARGUMENTS_USAGE, EXIT_USAGE);
     }
     runtime_draw_secret();
+    program.descriptor_limit = runtime_raise_descriptor_limit();
     quorum_use_memory();
     program.workers = runtime_workers_create(NULL);
     program.loop = runtime_loop_create(&(struct runtime_options){.workers = program.workers});

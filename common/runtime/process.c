@@ -6,7 +6,12 @@
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 
+#include <fcntl.h>
 #include <sys/resource.h>
+#include <unistd.h>
+
+/* The system's table has room for so many from the start: half a megabyte. */
+#define DESCRIPTORS_PREPARED 65536
 
 struct signal_watch {
     struct turn_event event;
@@ -104,6 +109,22 @@ void signal_close_all(struct runtime_loop *loop)
     }
 }
 
+/* Whenever the table of a process with threads doubles, who opens the file that needs it sleeps for some ticks of the
+ * system's clock. It never shrinks. */
+static void descriptors_prepare(rlim_t limit)
+{
+    const int any = open("/", O_PATH | O_CLOEXEC);
+    const int last = fcntl(any, F_DUPFD_CLOEXEC,
+                           (int)(limit < DESCRIPTORS_PREPARED ? limit : DESCRIPTORS_PREPARED) - 1);
+
+    if (last >= 0) {
+        (void)close(last);
+    }
+    if (any >= 0) {
+        (void)close(any);
+    }
+}
+
 uint64_t runtime_raise_descriptor_limit(void)
 {
     struct rlimit limit;
@@ -118,5 +139,6 @@ uint64_t runtime_raise_descriptor_limit(void)
             limit = raised;
         }
     }
+    descriptors_prepare(limit.rlim_cur);
     return limit.rlim_cur;
 }

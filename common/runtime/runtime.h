@@ -79,7 +79,8 @@ MUST_USE enum status runtime_on_signal(struct runtime_loop *loop, int signal_num
  * least 1. */
 unsigned runtime_processors(void);
 
-/* Raises the soft limit of open descriptors to the hard one and returns the limit that is now in force. */
+/* Raises the soft limit of open descriptors to the hard one and returns the limit that is now in force. Makes room
+ * for them, too, which takes no time as long as the process has one thread. */
 uint64_t runtime_raise_descriptor_limit(void);
 /* Bytes of memory that the process may use. */
 uint64_t runtime_memory_limit(void);
