@@ -109,19 +109,15 @@ void log_spare_expire(struct partition_log *log, int64_t now_ms)
     }
 }
 
-/* Renames the spare to be the .log of `base_offset`. Marked first: under its new name it is never without. */
+/* Renames the spare to be the .log of `base_offset`. */
 static enum status spare_rename(struct partition_log *log, const struct spare *spare, int64_t base_offset)
 {
     UNINITIALIZED char from[DISK_PATH_MAX];
     UNINITIALIZED char to[DISK_PATH_MAX];
-    enum status status = segment_mark_start(spare->file);
 
-    if (status == STATUS_OK) {
-        segment_path(&log->files, spare->base_offset, SEGMENT_LOG, SEGMENT_DELETED, from);
-        segment_path(&log->files, base_offset, SEGMENT_LOG, "", to);
-        status = disk_rename(log->files.disk, from, to);
-    }
-    return status;
+    segment_path(&log->files, spare->base_offset, SEGMENT_LOG, SEGMENT_DELETED, from);
+    segment_path(&log->files, base_offset, SEGMENT_LOG, "", to);
+    return disk_rename(log->files.disk, from, to);
 }
 
 /* The sync of the directory that makes a spare may take longer than the log takes to fill a segment. */

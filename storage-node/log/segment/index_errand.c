@@ -1,10 +1,10 @@
 /* Both indexes of a segment, from the loop to a worker and back. */
 #include "storage-node/log/segment/index_errand.h"
 
-void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment)
+void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment, uint16_t due)
 {
     *errand = (struct index_errand){0};
-    if (segment->offsets.file.waiting_count < INDEX_WAITING_DUE) {
+    if (!segment_entries_wait(segment, due)) {
         return;
     }
     errand->status = index_file_copy(files, &segment->times.file, &errand->times);

@@ -13,8 +13,9 @@ struct index_errand {
     enum status status;
 };
 
-/* Copies what waits in the indexes of `segment`, if that is due. No batch may be noted before index_errand_end. */
-void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment);
+/* Copies what waits in the indexes of `segment`, if one has `due` entries or more. No batch may be noted before
+ * index_errand_end. */
+void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment, uint16_t due);
 /* On a worker. Blocking. */
 void index_errand_run(struct index_errand *errand);
 /* The segment learns what is in its files now. After a failure, which is returned, the entries go on waiting. */

@@ -119,8 +119,8 @@ enum status segment_note(struct log_files *files, struct segment *segment, const
         if (status == STATUS_OK) {
             status = offset_index_append(files, &segment->offsets, place->last_offset, place->position);
         }
-        if (status == STATUS_OK && segment->max_timestamp > TIMESTAMP_NONE) {
-            status = time_index_append(files, &segment->times, segment->max_timestamp, segment->max_timestamp_offset);
+        if (status == STATUS_OK) {
+            status = segment_index_largest_time(files, segment);
         }
         segment->unindexed = 0;
     }
@@ -149,12 +149,24 @@ enum status segment_cut(struct log_files *files, struct segment *segment)
     return status;
 }
 
+bool segment_entries_wait(const struct segment *segment, uint16_t count)
+{
+    return segment->offsets.file.waiting_count >= count || segment->times.file.waiting_count >= count;
+}
+
+enum status segment_index_largest_time(struct log_files *files, struct segment *segment)
+{
+    return segment->max_timestamp > TIMESTAMP_NONE
+               ? time_index_append(files, &segment->times, segment->max_timestamp, segment->max_timestamp_offset)
+               : STATUS_OK;
+}
+
 enum status segment_seal(struct log_files *files, struct segment *segment)
 {
     enum status status = segment_trim(files, segment);
 
-    if (status == STATUS_OK && segment->max_timestamp > TIMESTAMP_NONE) {
-        status = time_index_append(files, &segment->times, segment->max_timestamp, segment->max_timestamp_offset);
+    if (status == STATUS_OK) {
+        status = segment_index_largest_time(files, segment);
     }
     return status == STATUS_OK ? segment_write_indexes(files, segment) : status;
 }

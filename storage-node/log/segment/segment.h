@@ -62,6 +62,10 @@ MUST_USE enum status segment_open(struct log_files *files, struct segment *segme
  * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_errand.h. */
 MUST_USE enum status segment_note(struct log_files *files, struct segment *segment, const struct batch_place *place,
                                   uint32_t index_interval, uint16_t waiting_max);
+/* Whether so many entries of one of its indexes are not in their file. */
+bool segment_entries_wait(const struct segment *segment, uint16_t count);
+/* Adds the largest timestamp up to now to the time index, unless that has it. */
+MUST_USE enum status segment_index_largest_time(struct log_files *files, struct segment *segment);
 /* Cuts off what lies behind the batches in the .log, if there is something. */
 MUST_USE enum status segment_trim(struct log_files *files, struct segment *segment);
 /* The same in any case: also blocks that were only reserved. */

@@ -225,7 +225,7 @@ static void append_turn(struct world *world, int count)
     assert_int_equal(partition_log_flush(world->log), STATUS_OK);
 }
 
-/* Runs the one job that there is; returns the writes that it took, of which the loop made none. */
+/* Runs the next job; returns the writes that it took, of which the loop made none. */
 static uint64_t run_writer(struct world *world)
 {
     struct env_job *job = LIST_ENTRY(list_take_first(&world->jobs), struct env_job, link);
@@ -259,6 +259,48 @@ static void workers_write_the_indexes_too(void **state)
     world->kept = true;
     world_close(world);
     world_open(world, false);
+    world_check_contents(world);
+}
+
+static void a_roll_writes_nothing_on_the_loop(void **state)
+{
+    struct world *world = *state;
+    uint64_t writes;
+    uint64_t worked = 0;
+
+    open_busy(world, 4000);
+    writes = world->faults.writes;
+    append_turn(world, 50);
+    while (partition_log_written_end(world->log) < 51) {
+        worked += run_writer(world);
+    }
+    assert_int_equal(world->faults.writes, writes + worked);
+    assert_true(partition_log_segment_count(world->log) > 3);
+    assert_true(size_of(world, "00000000000000000000.timeindex") > 0);
+    assert_true(world_sync(world));
+    world->recovery_point = partition_log_durable_end(world->log);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    world_open(world, false);
+    world_check_contents(world);
+}
+
+static void a_log_that_comes_to_rest_writes_nothing_on_the_loop(void **state)
+{
+    struct world *world = *state;
+    uint64_t writes;
+
+    open_busy(world, 1 << 20);
+    append_turn(world, 10);
+    world_work(world);
+    writes = world->faults.writes;
+    world->wall_ms += 5000;
+    (void)partition_log_maintain(world->log, world->wall_ms, 11);
+    assert_int_equal(world->faults.writes, writes);
+    assert_false(partition_log_quiet(world->log));
+    assert_int_equal(run_writer(world), 2);
+    (void)partition_log_maintain(world->log, world->wall_ms, 11);
+    assert_true(partition_log_quiet(world->log));
+    assert_int_equal(world->faults.writes, writes + 2);
     world_check_contents(world);
 }
 
@@ -366,6 +408,8 @@ int test_writer(void)
         WRITER(a_disk_that_is_slow_again_is_left_alone_for_longer),
         WRITER(files_that_grow_fast_are_written_by_workers),
         WRITER(workers_write_the_indexes_too),
+        WRITER(a_roll_writes_nothing_on_the_loop),
+        WRITER(a_log_that_comes_to_rest_writes_nothing_on_the_loop),
         WRITER(entries_that_a_worker_could_not_write_go_with_the_next_batches),
         WRITER(a_full_disk_costs_what_was_not_written_and_a_new_start),
         WRITER(a_failed_write_takes_the_log_offline),
