@@ -2,6 +2,7 @@
 #include "common/config/group_config.h"
 
 #include "common/base/attributes.h"
+#include "common/config/config.h"
 
 #define ROW(kind, key, least, default_text, text)                                                                     \
     {CONFIG_INT32(kind "." key, CONFIG_UNIT_MS, CONFIG_FLAG_DYNAMIC, default_text, least, INT32_MAX, text),            \
@@ -45,4 +46,23 @@ const struct group_config_definition *group_config_find(struct string name)
         }
     }
     return NULL;
+}
+
+struct string group_config_passed_limit(const struct config *config, struct string name, struct string value,
+                                        struct arena *arena)
+{
+    const struct group_config_definition *row = group_config_find(name);
+    struct config_problem problem;
+    struct config_value parsed;
+
+    if (row == NULL || config_value_parse(&row->definition, value, arena, &parsed, &problem) != STATUS_OK) {
+        return STRING_NULL;
+    }
+    if (row->min_key != NULL && parsed.integer < config_int32(config, row->min_key)) {
+        return arena_format(arena, "%s must be greater than or equal to %s", row->definition.name, row->min_key);
+    }
+    if (row->max_key != NULL && parsed.integer > config_int32(config, row->max_key)) {
+        return arena_format(arena, "%s must be less than or equal to %s", row->definition.name, row->max_key);
+    }
+    return STRING_NULL;
 }

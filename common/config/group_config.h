@@ -1,5 +1,6 @@
 /* Configs of single consumer and streams groups (resource type GROUP), which stand above the nodes' group.consumer.*
- * and group.streams.* keys. A node holds them within its own limits, group.consumer.min.* and so on. */
+ * and group.streams.* keys. A node refuses what passes its own limits, group.consumer.min.* and so on, and holds within
+ * them what was set at a controller, or under other limits. */
 #ifndef CONFIG_GROUP_CONFIG_H
 #define CONFIG_GROUP_CONFIG_H
 
@@ -25,5 +26,12 @@ struct group_config_definition {
 size_t group_config_count(void);
 const struct group_config_definition *group_config_at(size_t index);
 const struct group_config_definition *group_config_find(struct string name); /* NULL: unknown */
+
+struct config;
+
+/* Kafka's sentence, in `arena`, if `value` for the group config `name` is beyond a limit in the node's `config`. Null
+ * otherwise, also if it is no such config or no value for it. */
+struct string group_config_passed_limit(const struct config *config, struct string name, struct string value,
+                                        struct arena *arena);
 
 #endif

@@ -8,7 +8,7 @@ millrace_library(server
         handlers/describe_groups.c handlers/describe_log_dirs.c handlers/describe_producers.c
         handlers/describe_topic_partitions.c handlers/describe_transactions.c handlers/end_txn.c handlers/fetch.c
         handlers/fetch_aborted.c handlers/fetch_answer.c handlers/fetch_news.c handlers/fetch_part.c
-        handlers/find_coordinator.c handlers/forward.c handlers/heartbeat.c handlers/init_producer_id.c
+        handlers/find_coordinator.c handlers/forward.c handlers/heartbeat.c handlers/incremental_alter_configs.c handlers/init_producer_id.c
         handlers/join_group.c handlers/leave_group.c handlers/list_groups.c handlers/list_offsets.c
         handlers/list_transactions.c handlers/metadata.c handlers/offset_commit.c handlers/offset_delete.c
         handlers/offset_fetch.c handlers/offset_for_leader_epoch.c handlers/produce.c handlers/replica_fetch.c

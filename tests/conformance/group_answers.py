@@ -6,6 +6,7 @@ from suite import expect
 from trap_support import Topic
 
 NO_MEMBER = {'generation_id_or_member_epoch': -1, 'member_id': ''}
+GROUP = 32  # as a resource that has settings
 UNAVAILABLE = {14, 15, 16}  # it is loading, or another node has just taken over
 
 
@@ -103,3 +104,20 @@ def answers(suite):
             expect(f'a group that is gone, in version {version}', (error, 'Dead', error == 0),
                    (gone['groups'][0]['error_code'], gone['groups'][0]['group_state'],
                     gone['groups'][0]['authorized_operations'] > 0))
+
+
+def limits(suite):
+    """Each resource of a request has a result of its own."""
+    wishes = {'short': ('consumer.session.timeout.ms', '1000'), 'right': ('consumer.session.timeout.ms', '50000'),
+              'many': ('streams.num.standby.replicas', '5')}
+    with Topic(suite) as topic, wire.Connection(topics.first(suite.cluster.bootstrap)) as connection:
+        for names in (list(wishes), ['short']):
+            answer = connection.ask('IncrementalAlterConfigs', resources=[
+                {'resource_type': GROUP, 'resource_name': topic.name + name,
+                 'configs': [{'name': wishes[name][0], 'config_operation': 0, 'value': wishes[name][1]}]}
+                for name in names])
+            results = {row['resource_name'].removeprefix(topic.name): row for row in answer['responses']}
+            expect('errors', {name: 0 if name == 'right' else 40 for name in names},
+                   {name: row['error_code'] for name, row in results.items()})
+            expect('the reason', 'consumer.session.timeout.ms must be greater than or equal to '
+                   'group.consumer.min.session.timeout.ms', results['short']['error_message'])

@@ -311,6 +311,7 @@ def run(suite):
     suite.test('millrace group', command_line, suite)
     suite.test('offsets go with their topic', offsets_go_with_their_topic, suite)
     suite.test('answers to odd requests', group_answers.answers, suite)
+    suite.test("a group's settings are held to the nodes' limits", group_answers.limits, suite)
     wanted = os.environ.get('CONFORMANCE_CLIENTS', '').split() or CLIENTS
     for client in CLIENTS:
         if client in wanted:

@@ -14,16 +14,29 @@
 #define FORWARD_TIMEOUT_MS 30000
 #define FORWARDS_MAX 4
 
-/* A request that waits for its turn; in its arena. */
+/* A request that waits for its turn, then for the controllers; in its arena. It is never cancelled, so that place is
+ * free to find this by. */
 struct forward_wait {
     struct forward_wait *next;
     struct rpc_request *request;
+    void (*amend)(struct rpc_request *request, void *context);
+    void *context;
 };
+
+static void forward_amend(struct rpc_request *request)
+{
+    const struct forward_wait *wait = request->cancel_context;
+
+    if (wait->amend != NULL) {
+        wait->amend(request, wait->context);
+    }
+}
 
 static void forward_failed(struct rpc_request *request, enum status why)
 {
     rpc_answer_failure(request, why == STATUS_TIMEOUT ? ERROR_REQUEST_TIMED_OUT : ERROR_NOT_CONTROLLER,
                    "the controllers cannot be reached now, try again");
+    forward_amend(request);
     rpc_request_complete(request);
 }
 
@@ -33,6 +46,7 @@ static void forward_answered(struct rpc_request *request)
 {
     struct service *service = shard_of_request(request)->service;
 
+    forward_amend(request);
     service->forwards.count--;
     forward_next(service);
 }
@@ -84,9 +98,8 @@ static void forward_start(struct rpc_request *request)
 {
     struct service *service = shard_of_request(request)->service;
     struct forwards *forwards = &service->forwards;
-    struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
+    struct forward_wait *wait = request->cancel_context;
 
-    wait->request = request;
     if (forwards->first == NULL) {
         forwards->first = wait;
     } else {
@@ -96,8 +109,18 @@ static void forward_start(struct rpc_request *request)
     forward_next(service);
 }
 
-void handle_forward(struct rpc_request *request)
+void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
+                       void *context)
 {
+    struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
+
+    *wait = (struct forward_wait){.request = request, .amend = amend, .context = context};
+    request->cancel_context = wait;
     rpc_request_hold_back(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
+}
+
+void handle_forward(struct rpc_request *request)
+{
+    forward_and_amend(request, NULL, NULL);
 }

@@ -50,6 +50,10 @@ void handle_describe_groups(struct rpc_request *request);
 void handle_list_groups(struct rpc_request *request);
 /* Passed on to the active controller: CreateTopics, DeleteTopics, CreatePartitions, AlterConfigs and so on. */
 void handle_forward(struct rpc_request *request);
+/* The same; `amend`, unless it is NULL, is called on the first loop with the response that is about to leave. */
+void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
+                       void *context);
+void handle_incremental_alter_configs(struct rpc_request *request);
 
 /* All of them, ascending by API key. */
 const struct rpc_route *node_routes(size_t *count);

@@ -48,7 +48,7 @@ const struct rpc_route *node_routes(size_t *count)
         {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, handle_describe_delegation_token},
         {API_DELETE_GROUPS, 0, 3, handle_delete_groups},
         {API_ELECT_LEADERS, 0, 2, handle_forward},
-        {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, handle_forward},
+        {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, handle_incremental_alter_configs},
         {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, handle_forward},
         {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, handle_forward},
         {API_OFFSET_DELETE, 0, 0, handle_offset_delete},
