@@ -6,7 +6,8 @@ write to 6 of them all the time. For each event the longest time in ms in which 
     tests/bench/failover.py [--rounds N] [--build DIRECTORY]
 
 A commit is a change of a setting, asked for every few milliseconds: how long after the active controller was killed the
-next one succeeds.
+next one succeeds. `slowest` and `p99` are of single writes to a partition of which the node that goes is a follower.
+Each round begins with `quiet`, in which nothing happens: what the machine does by itself.
 """
 import argparse
 import json
@@ -18,11 +19,12 @@ import sys
 import tempfile
 import threading
 import time
+import types
 
 BENCH = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(BENCH))
 PARTITIONS, WRITTEN, RATE = 1000, 6, 1200
-SETTLE_S = 4
+SETTLE_S = 3
 ISR_S = 60
 
 
@@ -66,6 +68,31 @@ class Commits(threading.Thread):
         return pause
 
 
+class Writes(threading.Thread):
+    """One after the other, with acks=all, for as long as an event is watched."""
+
+    def __init__(self, connection, request):
+        super().__init__(daemon=True)
+        self.connection, self.request = connection, request
+        self.waits_ms, self.ended = [], False
+
+    def run(self):
+        with self.connection:
+            while not self.ended:
+                began = time.monotonic()
+                while self.connection.ask("Produce", **self.request)["responses"][0]["partition_responses"][0][
+                        "error_code"] != 0 and not self.ended:
+                    time.sleep(0.005)
+                self.waits_ms.append((time.monotonic() - began) * 1000)
+                time.sleep(0.005)
+
+    def take(self):
+        self.ended = True
+        self.join()
+        found = summary(self.waits_ms)
+        return {"slowest": found["longest"], "p99": found["p99"]}
+
+
 class Writer:
     def __init__(self, words, cluster, topic, name, folder):
         path = os.path.join(folder, name + ".acks")
@@ -104,6 +131,7 @@ def main():
     os.environ["MILLRACE"] = os.path.join(os.path.abspath(options.build), "bin", "millrace")
     sys.path.insert(0, os.path.join(os.path.dirname(BENCH), "conformance"))
     # Behind the path that they are on, and the program that they are to use.
+    import batch  # noqa: PLC0415
     import clients  # noqa: PLC0415
     import topics  # noqa: PLC0415
     import wire  # noqa: PLC0415
@@ -119,6 +147,7 @@ def main():
     writers = {}
     try:
         topics.create(cluster, "failover", PARTITIONS, 3)
+        topics.create(cluster, "beside", 3, 3)
         writers = {"librdkafka": Writer([clients.venv_python(), "-B", script, "write"], cluster, "failover",
                                         "librdkafka", folder),
                    "java": Writer([*clients.java("client"), "Load"], cluster, "failover", "java", folder)}
@@ -126,12 +155,24 @@ def main():
         commits.start()
         time.sleep(SETTLE_S)
 
-        def event(name, act, *arguments):
+        def writes_beside(node):
+            other = types.SimpleNamespace(bootstrap=cluster.bootstrap.split(",")[node % 3])  # that is up
+            described = topics.describe(other, "beside")
+            index = next(row["partition_index"] for row in described["partitions"] if row["leader_id"] != node)
+            return Writes(wire.Connection(topics.leader(other, "beside", index)), {
+                "acks": -1, "timeout_ms": 10000, "topic_data": [{"topic_id": described["topic_id"], "partition_data": [
+                    {"index": index, "records": batch.build([b"beside"])}]}]})
+
+        def event(name, act, *arguments, follower=None):
+            writes = writes_beside(follower) if follower else None
             for taker in (*writers.values(), commits):
                 taker.take()
+            if writes:
+                writes.start()
             act(*arguments)
             time.sleep(SETTLE_S)
-            row = {**{writer: taker.take() for writer, taker in writers.items()}, "commit": commits.take()}
+            row = {**{writer: taker.take() for writer, taker in writers.items()}, "commit": commits.take(),
+                   **(writes.take() if writes else {})}
             for writer, pause_ms in row.items():
                 found.setdefault(f"{name}/{writer}", []).append(pause_ms)
             print(name, " ".join(f"{writer} {pause_ms:.0f}" for writer, pause_ms in row.items()), flush=True)
@@ -139,14 +180,14 @@ def main():
         def prefer():
             subprocess.run([MILLRACE, "leader", "prefer"], cwd=folder, check=True, stdout=subprocess.DEVNULL)
 
-        event("quiet", lambda: None)
         for turn in range(options.rounds):
             node = turn % 3 + 1
+            event("quiet", lambda: None, follower=node)
             if "killed" in options.events:
                 prefer()
                 time.sleep(SETTLE_S)
-                event("killed", cluster.kill, "node", node)
-                event("returned", cluster.restart, "node", node)
+                event("killed", cluster.kill, "node", node, follower=node)
+                event("returned", cluster.restart, "node", node, follower=node)
                 wait_until("all replicas in sync", ISR_S, lambda: whole(topics, cluster, "failover"))
             if "planned" in options.events:
                 event("planned", prefer)
