@@ -65,4 +65,4 @@ def run_shape(bench, shape):
 
 
 def run_all(bench, names):
-    return {shape: run_shape(bench, shape) for shape in SHAPES if any(run.selects(name, shape) for name in names)}
+    return {shape: run_shape(bench, shape) for shape in run.selected(SHAPES, names)}

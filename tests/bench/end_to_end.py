@@ -83,8 +83,7 @@ def run_shape(bench, fleet, python, shape):
 def run_all(bench, names):
     python = run.python_with_clients()
     with replicas.Fleet(bench) as fleet:
-        return {shape: run_shape(bench, fleet, python, shape) for shape in SHAPES
-                if any(run.selects(name, shape) for name in names)}
+        return {shape: run_shape(bench, fleet, python, shape) for shape in run.selected(SHAPES, names)}
 
 
 if __name__ == "__main__":

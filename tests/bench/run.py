@@ -379,6 +379,10 @@ def selects(name, workload):
     return workload == name or workload.startswith(name + "-") or ("-" in name and workload.startswith(name))
 
 
+def selected(workloads, names):
+    return [workload for workload in workloads if any(selects(name, workload) for name in names)]
+
+
 def main():
     options = parse()
     chosen = [w for w in WORKLOADS if not options.workloads or any(selects(n, w.name) for n in options.workloads)]

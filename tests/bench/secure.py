@@ -101,7 +101,7 @@ def run_shape(bench, node, shape):
 
 
 def costs(bench, names):
-    shapes = [shape for shape in SHAPES if any(run.selects(name, shape) for name in names)]
+    shapes = run.selected(SHAPES, names)
     if not shapes:
         return {}
     node = Listening(bench)
