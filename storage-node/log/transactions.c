@@ -28,31 +28,60 @@ void log_transactions_cut(struct partition_log *log, int64_t offset)
     }
 }
 
-enum status log_write_aborted(struct partition_log *log, int64_t base_offset, int64_t from, int64_t to)
+/* The entries for aborted transactions whose markers lie in [from, to); allocated, NULL if there are none. */
+static struct txn_index_entry *log_aborted_entries(const struct partition_log *log, int64_t from, int64_t to,
+                                                   size_t *count)
 {
-    struct segment *segment = log->segments[log_segment_at(log, base_offset)];
+    struct txn_index_entry *entries = NULL;
     size_t first = log->completed_count;
-    enum status status = STATUS_OK;
 
+    *count = 0;
     while (first > 0 && log->completed[first - 1].marker_offset >= from) {
         first--;
     }
-    for (size_t i = first; i < log->completed_count && status == STATUS_OK; i++) {
+    for (size_t i = first; i < log->completed_count && log->completed[i].marker_offset < to; i++) {
         const struct completed_transaction *completed = &log->completed[i];
-        const struct txn_index_entry entry = {.producer_id = completed->producer_id,
-                                              .first_offset = completed->first_offset,
-                                              .last_offset = completed->marker_offset,
-                                              .last_stable_offset = completed->last_stable_offset};
 
-        if (completed->marker_offset >= to) {
-            break;
+        if (!completed->aborted) {
+            continue;
         }
-        if (completed->aborted) {
-            status = txn_index_append(&log->files, base_offset, &entry, 1);
-            segment->aborted = TXN_INDEX_THERE;
-            log->directory_dirty = true;
+        if (entries == NULL) {
+            entries = memory_resize(NULL, log->completed_count - i, sizeof(*entries));
         }
+        entries[(*count)++] = (struct txn_index_entry){.producer_id = completed->producer_id,
+                                                       .first_offset = completed->first_offset,
+                                                       .last_offset = completed->marker_offset,
+                                                       .last_stable_offset = completed->last_stable_offset};
     }
+    return entries;
+}
+
+enum status log_write_aborted(struct partition_log *log, int64_t base_offset, int64_t from, int64_t to)
+{
+    size_t count;
+    struct txn_index_entry *entries = log_aborted_entries(log, from, to, &count);
+    enum status status = STATUS_OK;
+
+    if (count > 0) {
+        status = txn_index_append(&log->files, base_offset, entries, count);
+        log->segments[log_segment_at(log, base_offset)]->aborted = TXN_INDEX_THERE;
+        log->directory_dirty = true;
+    }
+    memory_free(entries);
+    return status;
+}
+
+enum status log_renew_aborted(struct partition_log *log, struct segment *segment)
+{
+    size_t count;
+    struct txn_index_entry *entries = log_aborted_entries(log, segment->base_offset, segment->end_offset, &count);
+    const enum status status = txn_index_replace(&log->files, segment->base_offset, entries, count);
+
+    if (count > 0) {
+        segment->aborted = TXN_INDEX_THERE;
+        log->directory_dirty = true;
+    }
+    memory_free(entries);
     return status;
 }
 

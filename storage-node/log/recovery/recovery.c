@@ -391,9 +391,6 @@ static enum status recovery_segments(struct recovery *recovery)
                 segment->end_offset = log->segments[i + 1]->base_offset;
             }
         }
-        if (status == STATUS_OK) {
-            status = txn_index_truncate(&log->files, segment->base_offset, 0);
-        }
         if (status != STATUS_OK) {
             return status;
         }

@@ -225,12 +225,7 @@ enum status recovery_producers(struct recovery *recovery)
         status = log_load_producers_from(log, snapshot_max, &recovery->snapshots);
     }
     for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
-        const struct segment *segment = log->segments[i];
-
-        status = log_write_aborted(log, segment->base_offset, segment->base_offset, segment->end_offset);
-        if (status == STATUS_OK && segment->aborted == TXN_INDEX_THERE) {
-            status = log_sync_part(&log->files, segment->base_offset, SEGMENT_TXN_INDEX);
-        }
+        status = log_renew_aborted(log, log->segments[i]);
     }
     return status;
 }

@@ -11,8 +11,6 @@
 /* Look-ups halve the file until this many are left, which one read brings in: of an offset index what a slice of
  * 1 MiB in batches of 4 KiB goes by. */
 #define BLOCK_ENTRIES 256
-/* Behind the name of a file that is not whole yet: the next start removes what is left of it. */
-#define RENEWED_ENDING ".tmp"
 
 void index_file_init(struct index_file *index, int64_t base_offset, enum segment_part part, size_t entry_size)
 {

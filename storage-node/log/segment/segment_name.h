@@ -22,6 +22,8 @@ enum segment_part {
 
 /* Behind the name of a file that is to be removed. */
 #define SEGMENT_DELETED ".deleted"
+/* Behind the name of a file that is not whole yet: the next start removes what is left of it. */
+#define RENEWED_ENDING ".tmp"
 
 /* ... of one whose records are in another segment now, and what is there meanwhile: join_file.h. */
 #define SEGMENT_JOINED ".joined"

@@ -64,6 +64,23 @@ enum status txn_index_write_beside(const struct log_files *files, int64_t base_o
     return status;
 }
 
+enum status txn_index_replace(const struct log_files *files, int64_t base_offset, const struct txn_index_entry *entries,
+                              size_t count)
+{
+    char from[DISK_PATH_MAX];
+    char to[DISK_PATH_MAX];
+    enum status status;
+
+    segment_path(files, base_offset, SEGMENT_TXN_INDEX, "", to);
+    if (count == 0) {
+        status = disk_remove(files->disk, to);
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    }
+    segment_path(files, base_offset, SEGMENT_TXN_INDEX, RENEWED_ENDING, from);
+    status = txn_index_write_beside(files, base_offset, RENEWED_ENDING, entries, count);
+    return status == STATUS_OK ? disk_rename(files->disk, from, to) : status;
+}
+
 /* False: it is damaged. */
 static bool entry_read(const uint8_t *from, int64_t base_offset, struct txn_index_entry *entry)
 {

@@ -31,6 +31,10 @@ MUST_USE enum status txn_index_append(const struct log_files *files, int64_t bas
  * for durable. */
 MUST_USE enum status txn_index_write_beside(const struct log_files *files, int64_t base_offset, const char *ending,
                                             const struct txn_index_entry *entries, size_t count);
+/* The index has just these entries, durable but for its name, or is gone if there are none. In one step: the next start
+ * may trust what it finds. */
+MUST_USE enum status txn_index_replace(const struct log_files *files, int64_t base_offset,
+                                       const struct txn_index_entry *entries, size_t count);
 /* All entries; *entries is allocated (memory_free), NULL if there is no file. A damaged tail is left out. */
 MUST_USE enum status txn_index_read(const struct log_files *files, int64_t base_offset,
                                     struct txn_index_entry **entries, size_t *count);

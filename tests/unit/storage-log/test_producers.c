@@ -674,14 +674,9 @@ static void aborted_transactions_and_the_stable_end_outlive_everything(void **st
     check_transactions(world);
 }
 
-/* A second power cut finds the index of what the first start has found, wherever the recovery point went since. */
-static void what_a_start_knows_of_aborted_transactions_is_durable(void **state)
+/* All that check_transactions wants but the open one. */
+static void send_transactions(struct world *world)
 {
-    static const enum memory_crash hows[] = {MEMORY_CRASH_LOSES, MEMORY_CRASH_KILLS};
-    struct world *world = *state;
-
-    world->config = world_config(400);
-    world_open(world, false);
     send_transactional(world, 1, 0); /* 0-1 */
     send_transactional(world, 2, 0); /* 2-3 */
     send_marker(world, 1, true);     /* 4 */
@@ -691,6 +686,44 @@ static void what_a_start_knows_of_aborted_transactions_is_durable(void **state)
     send_marker(world, 2, false);    /* 11 */
     send_marker(world, 5, true);     /* 12 */
     send_marker(world, 1, false);    /* 13 */
+}
+
+/* A start that cannot read its checkpoint, or whether only a process has died, walks all segments. It ends at each call
+ * of the disk; the next one can read, and trusts their files. */
+static void a_start_that_is_cut_short_loses_no_aborted_transaction(void **state)
+{
+    struct world *world = *state;
+    enum status status = STATUS_IO;
+
+    world->config = world_config(400);
+    world_open(world, false);
+    send_transactions(world);
+    send_transactional(world, 3, 0); /* 14-15 */
+    assert_true(world_sync(world));
+    for (uint64_t round = 0; status != STATUS_OK; round++) {
+        world_crash(world, MEMORY_CRASH_KILLS);
+        world->recovery_point = 0;
+        world->kept = false;
+        world->faults.fail_at = world->faults.calls + 1 + round / 2;
+        world->faults.fail_on = true;
+        status = world_try_open(world, false);
+        world_crash(world, MEMORY_CRASH_KILLS);
+        world->recovery_point = 16;
+        world->kept = round % 2 == 0;
+        world_open(world, false);
+        check_transactions(world);
+    }
+}
+
+/* A second power cut finds the index of what the first start has found, wherever the recovery point went since. */
+static void what_a_start_knows_of_aborted_transactions_is_durable(void **state)
+{
+    static const enum memory_crash hows[] = {MEMORY_CRASH_LOSES, MEMORY_CRASH_KILLS};
+    struct world *world = *state;
+
+    world->config = world_config(400);
+    world_open(world, false);
+    send_transactions(world);
     send_transactional(world, 3, 0); /* 14-15 */
     for (size_t i = 0; i < ARRAY_COUNT(hows); i++) {
         assert_true(hows[i] == MEMORY_CRASH_KILLS || world_sync(world));
@@ -716,15 +749,7 @@ static void a_clean_stop_makes_aborted_transactions_durable(void **state)
     world->config.durability = DURABILITY_MEMORY;
     world->config.flush_messages = 1;
     world_open(world, false);
-    send_transactional(world, 1, 0); /* 0-1 */
-    send_transactional(world, 2, 0); /* 2-3 */
-    send_marker(world, 1, true);     /* 4 */
-    send_transactional(world, 2, 2); /* 5-6 */
-    send_transactional(world, 5, 0); /* 7-8 */
-    send_transactional(world, 1, 2); /* 9-10 */
-    send_marker(world, 2, false);    /* 11 */
-    send_marker(world, 5, true);     /* 12 */
-    send_marker(world, 1, false);    /* 13 */
+    send_transactions(world);
     world_work(world);
     assert_int_equal(partition_log_durable_end(world->log), 14);
     world->config.flush_messages = INT64_MAX;
@@ -827,6 +852,7 @@ int test_producers(void)
         LOG_TEST(a_worker_frees_the_producers_of_a_log_that_goes),
         LOG_TEST(many_producers_are_written_down_once_in_a_while),
         LOG_TEST(aborted_transactions_and_the_stable_end_outlive_everything),
+        LOG_TEST(a_start_that_is_cut_short_loses_no_aborted_transaction),
         LOG_TEST(what_a_start_knows_of_aborted_transactions_is_durable),
         LOG_TEST(a_clean_stop_makes_aborted_transactions_durable),
         cmocka_unit_test(a_marker_that_was_not_written_hides_no_other),
