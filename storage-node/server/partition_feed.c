@@ -468,7 +468,7 @@ static bool followed_read(struct followed *followed, int64_t size_max, struct fe
 {
     struct partition_log *log = followed->partition->log;
     const int64_t size = followed->wish.bytes_max < size_max ? followed->wish.bytes_max : size_max;
-    struct log_slice cold;
+    struct log_slice cold = {0};
     enum status status;
 
     partition_log_avoid_disk(log, followed->hot ? NULL : &cold);
@@ -485,6 +485,7 @@ static bool followed_read(struct followed *followed, int64_t size_max, struct fe
         status = STATUS_COLD;
     }
     if (status == STATUS_COLD) {
+        ASSERT(cold.file != NULL);
         followed_warm(followed, &cold);
         return false;
     }
