@@ -9,6 +9,8 @@
 #include "common/http/handout.h"
 #include "common/runtime/runtime.h"
 
+#include <unistd.h>
+
 struct teller {
     struct handout handout;
     struct env_timer timer;
@@ -81,23 +83,26 @@ static void what_is_asked_for_is_given_each_time(void **state)
     end(&fixture);
 }
 
-/* The loop begins to work only after the first question was given up. */
+/* The loop begins to work only after both questions were given up. */
 static void who_is_late_is_not_asked_twice(void **state)
 {
     struct fixture fixture;
 
     (void)state;
     begin(&fixture, 0);
-    handouts_ask(&fixture.handouts, NS_PER_MS);
-    assert_false(handout_take(&fixture.teller.handout));
-    assert_true(handout_owes_ns(&fixture.teller.handout) > 0);
+    for (int i = 0; i < 2; i++) {
+        handouts_ask(&fixture.handouts, NS_PER_MS);
+        assert_false(handout_take(&fixture.teller.handout));
+        assert_true(handout_owes_ns(&fixture.teller.handout) > 0);
+    }
     assert_int_equal(runtime_thread_start(fixture.loop), STATUS_OK);
-    handouts_ask(&fixture.handouts, 60 * NS_PER_SECOND);
-    assert_true(handout_take(&fixture.teller.handout));
-    assert_int_equal(fixture.teller.told, 1);
+    while (!handout_take(&fixture.teller.handout)) {
+        usleep(1000);
+    }
     assert_int_equal(handout_owes_ns(&fixture.teller.handout), 0);
     env_post(fixture.teller.handout.env, &fixture.teller.stop);
     runtime_thread_join(fixture.loop);
+    assert_int_equal(fixture.teller.told, 1);
     end(&fixture);
 }
 
