@@ -9,7 +9,6 @@ import threading
 import time
 
 import neighbour
-
 import run
 
 SHAPES = {"W19-flat": [], "W19-100m": ["--rate", "1600", "--sleep"]}  # requests of 62 KB

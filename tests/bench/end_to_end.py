@@ -10,7 +10,6 @@ import sys
 import time
 
 import replicas
-
 import run
 
 RATE, SIZE, PARTITIONS = 20_000, 1024, 6

@@ -10,7 +10,6 @@ import subprocess
 import time
 
 import neighbour
-
 import run
 
 # Workload: mode, what the generator is told, topic's settings.
