@@ -10,7 +10,10 @@ const { Kafka, logLevel } = require(path.join(folder, 'node_modules', 'kafkajs')
 
 async function main() {
   const kafka = new Kafka({ clientId: 'kafkajs', brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
-  const consumer = kafka.consumer({ groupId, sessionTimeout: 6000, heartbeatInterval: 500, metadataMaxAge: 1000 })
+  // It sends heartbeats only between its fetches, which by default wait for five seconds.
+  const consumer = kafka.consumer({
+    groupId, sessionTimeout: 6000, heartbeatInterval: 500, metadataMaxAge: 1000, maxWaitTimeInMs: 500,
+  })
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
     const parts = Object.entries(payload.memberAssignment)
       .flatMap(([name, numbers]) => numbers.map((number) => `${name}/${number}`))

@@ -4,12 +4,14 @@
     transact_librdkafka.py BOOTSTRAP read TOPIC PARTITIONS ISOLATION
     transact_librdkafka.py BOOTSTRAP copy FROM TO GROUP ID
 """
+import faulthandler
 import sys
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 COPIES_PER_TRANSACTION = 10
 SECONDS = 30
+STUCK_SECONDS = 15
 
 
 def write(bootstrap, topic, partitions, name, *words):
@@ -56,6 +58,8 @@ def copy(bootstrap, source, target, group, name):
     producer.init_transactions(SECONDS)
     reader.subscribe([source])
     while True:
+        # librdkafka 2.16 can wait for ever, whatever its timeout, for a group's coordinator that has left the metadata.
+        faulthandler.dump_traceback_later(STUCK_SECONDS, exit=True)
         messages = [one for one in reader.consume(COPIES_PER_TRANSACTION, 0.2) if not one.error()]
         if not messages:
             continue
