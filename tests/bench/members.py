@@ -5,7 +5,6 @@ Called by run.py, which owns the processes' handling.
 The members are made to cost little, since all of them run in this one process: each is a generator that yields a
 request and gets the answer, or yields seconds; requests are encoded once, with a place for the generation."""
 import heapq
-import os
 import select
 import socket
 import statistics
