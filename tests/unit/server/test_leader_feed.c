@@ -275,6 +275,45 @@ static void a_batch_is_asked_for_behind_what_is_kept(void **state)
     assert_false(take());
 }
 
+/* Fetches until nothing more is sent, and returns the last fetch offset that was sent. */
+static int64_t last_fetch_offset(void)
+{
+    int64_t offset = -1;
+
+    while (take()) {
+        offset = leader.request->topics_count > 0 ? named()->fetch_offset : offset;
+    }
+    return offset;
+}
+
+/* The log writes a long queue during the append. No later record may be needed to have it synced and acknowledged. */
+static void a_response_of_any_size_is_synced_and_acknowledged(void **state)
+{
+    static const struct {
+        int32_t batches;
+        size_t value_size;
+    } SHAPES[] = {{1, 1}, {1, 200000}, {1, 300000}, {1, 1000000}, {2, 140000}, {1000, 200}, {1024, 1}, {1, 1}};
+    int64_t end = 0;
+
+    (void)state;
+    for (size_t i = 0; i < sizeof(SHAPES) / sizeof(SHAPES[0]); i++) {
+        struct buffer records;
+
+        buffer_init(&records);
+        for (int32_t k = 0; k < SHAPES[i].batches; k++) {
+            struct space batch = batch_make(&(struct batch_recipe){.records = 1, .value_size = SHAPES[i].value_size});
+
+            batch_assign(batch, end++, EPOCH);
+            buffer_append(&records, batch.data, batch.size);
+            memory_free(batch.data);
+        }
+        tell(&(struct told){.records = buffer_bytes(&records)});
+        buffer_deinit(&records);
+        assert_int_equal(partition_log_durable_end(follower()->log), end);
+        assert_int_equal(last_fetch_offset(), end);
+    }
+}
+
 /* Whatever the limits cut off: it comes again. */
 static void the_copy_has_the_leaders_bytes(void **state)
 {
@@ -662,6 +701,7 @@ int main(void)
 #define FOLLOWS(name) cmocka_unit_test_setup_teardown(name, setup_follower, teardown_follower)
     const struct CMUnitTest tests[] = {
         FOLLOWS(a_batch_is_asked_for_behind_what_is_kept),
+        FOLLOWS(a_response_of_any_size_is_synced_and_acknowledged),
         FOLLOWS(the_copy_has_the_leaders_bytes),
         FOLLOWS(what_the_leader_does_not_have_is_cut_by_a_worker),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
