@@ -133,7 +133,7 @@ void consumer_group_join_classic(struct consumer_group *group, const struct join
     struct classic_subscription subscription;
     struct consumer_member *member;
     bool reads_other;
-    int16_t error;
+    int16_t error = ERROR_NONE;
     bool fresh;
 
     if (!string_is(request->protocol_type, SUBSCRIPTION_CONSUMER) || request->protocols_count < 1 ||

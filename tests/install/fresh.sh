@@ -53,6 +53,17 @@ within() {
 mkdir -p "$root/readme/install" "$root/readme/minutes"
 blocks Install "$root/readme/install"
 blocks "The first five minutes" "$root/readme/minutes"
+# Before the README's last block stops the cluster: records of all sizes, each to a partition that has been quiet.
+last=$(find "$root/readme/minutes" -type f | sort | tail -n 1)
+mv "$last" "$last.b"
+cat >"$last.a" <<'END'
+millrace topic create sizes --partitions 1
+for size in 1 1000 200000 300000 1000000; do
+    sleep 1
+    head -c $size /dev/zero | tr '\0' x | millrace produce sizes --timeout 20 -X delivery.timeout.ms=20000
+done
+test "$(millrace consume sizes --exit -f '%S ')" = '1 1000 200000 300000 1000000 '
+END
 printf 'APT::Get::Assume-Yes "true";\n' >"$root/etc/apt/apt.conf.d/yes"
 # It is thrown away in the end: no sync for each file.
 echo force-unsafe-io >"$root/etc/dpkg/dpkg.cfg.d/unsafe"
@@ -98,6 +109,10 @@ done
 END
     # shellcheck disable=SC2086
     within host sh /readme/clone "$source" $order >"$root/readme/log" 2>&1 || { tail -n 40 "$root/readme/log"; exit 1; }
+    if grep -A 8 'warning: .*\[-W' "$root/readme/log"; then
+        echo "fresh: the compiler of $suite has warnings"
+        exit 1
+    fi
     ;;
 *) echo "fresh: packages or clone, not $what" >&2; exit 2 ;;
 esac
