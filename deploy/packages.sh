@@ -23,8 +23,8 @@ check="clang libclang-rt-14-dev libcmocka-dev kcat ca-certificates python3-venv 
 # e2fsprogs and mount: the file systems that tests/hostile fills up.
 # patch: the bugs of tests/sim/planted.
 check="$check git iproute2 e2fsprogs mount patch"
-# The shells whose completions are tried, and what checks manual pages.
-check="$check fish mandoc zsh"
+# The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
+check="$check fish mandoc zsh systemd"
 # Debian packages, an empty Debian to install them on, the Python wheel.
 check="$check debhelper lintian mmdebstrap patchelf"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <linux/magic.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/uio.h>
@@ -37,10 +38,13 @@ static size_t page_cache_count(int descriptor, _Atomic(enum page_source) *source
         atomic_store_explicit(source, PAGES_THERE, memory_order_relaxed);
         return size;
     }
-    if (mincore(map, pages * page, there) == 0) {
-        while (count < pages && (there[count] & 1) != 0) {
-            count++;
-        }
+    if (mincore(map, pages * page, there) != 0) {
+        /* A system call filter may refuse mincore. Reporting the pages as cold would never let a read succeed. */
+        atomic_store_explicit(source, PAGES_THERE, memory_order_relaxed);
+        memset(there, 1, pages);
+    }
+    while (count < pages && (there[count] & 1) != 0) {
+        count++;
     }
     (void)munmap(map, pages * page);
     if (count == 0) {

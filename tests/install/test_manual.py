@@ -150,6 +150,25 @@ class Packages(unittest.TestCase):
         self.assertEqual(set(script) - {"gcc", "g++", "make"}, set(control) - {"debhelper-compat"})
 
 
+class Unit(unittest.TestCase):
+    def test_the_filter_allows_the_system_calls_of_the_servers(self):
+        """Judged by the C library's functions that the servers import and that are named like a system call."""
+        def expand(name):
+            if not name.startswith("@"):
+                return {name}
+            words = [line.strip() for line in run("systemd-analyze", "syscall-filter", name).splitlines()[1:]]
+            return {call for word in words if word and not word.startswith("#") for call in expand(word)}
+
+        with open(os.path.join(ROOT, "deploy/systemd/server.service.in"), encoding="utf-8") as file:
+            names = re.search(r"(?m)^SystemCallFilter=(.*)$", file.read())[1].split()
+        forbidden = expand("@known") - {call for name in names for call in expand(name)}
+        forbidden -= {"gethostname", "syscall"}  # system calls on other architectures only
+        for server in ("millrace-node", "millrace-controller"):
+            imported = set(re.findall(r" U (\w+)", run("nm", "-D", os.path.join(BIN, server))))
+            self.assertIn("fdatasync", imported)
+            self.assertEqual(imported & forbidden, set(), server)
+
+
 class Terminal:
     """A program that believes to be used by somebody."""
 

@@ -28,12 +28,15 @@ static size_t stingy_bytes;
 static unsigned stingy_calls;
 /* Reads that do not wait are refused, as overlays do, and syncs of directories, as some servers do. */
 static bool unwilling;
+static bool mincore_filtered;
 static unsigned synced; /* directories */
 
 ssize_t __real_pread(int descriptor, void *into, size_t size, off_t offset);
 ssize_t __wrap_pread(int descriptor, void *into, size_t size, off_t offset);
 ssize_t __real_preadv2(int descriptor, const struct iovec *parts, int count, off_t offset, int flags);
 ssize_t __wrap_preadv2(int descriptor, const struct iovec *parts, int count, off_t offset, int flags);
+int __real_mincore(void *start, size_t size, unsigned char *pages);
+int __wrap_mincore(void *start, size_t size, unsigned char *pages);
 int __real_fsync(int descriptor);
 int __wrap_fsync(int descriptor);
 ssize_t __real_pwrite(int descriptor, const void *from, size_t size, off_t offset);
@@ -60,6 +63,15 @@ ssize_t __wrap_pread(int descriptor, void *into, size_t size, off_t offset)
     const size_t some = stingy_size(size);
 
     return some == 0 && size > 0 ? -1 : __real_pread(descriptor, into, some, offset);
+}
+
+int __wrap_mincore(void *start, size_t size, unsigned char *pages)
+{
+    if (mincore_filtered) {
+        errno = EPERM;
+        return -1;
+    }
+    return __real_mincore(start, size, pages);
 }
 
 int __wrap_fsync(int descriptor)
@@ -238,6 +250,25 @@ static void what_is_in_memory_is_known_although_reads_that_do_not_wait_are_refus
     assert_memory_equal(back, bytes, got);
     unwilling = false;
     file_unref(again);
+    file_unref(file);
+}
+
+static void reads_succeed_where_mincore_is_filtered(void **state)
+{
+    struct place *place = *state;
+    const struct bytes part = bytes_of("record", 6);
+    struct file *file = place_create_file(place, "data");
+    char back[8];
+    size_t got;
+
+    assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
+    unwilling = true;
+    mincore_filtered = true;
+    assert_int_equal(file_read_cached(file, 0, back, sizeof(back), &got), STATUS_OK);
+    assert_int_equal(got, part.size);
+    assert_true(file_is_cached(file, 0, part.size));
+    unwilling = false;
+    mincore_filtered = false;
     file_unref(file);
 }
 
@@ -556,6 +587,8 @@ int main(void)
                                         place_close),
         cmocka_unit_test_setup_teardown(what_is_in_memory_is_known_although_reads_that_do_not_wait_are_refused,
                                         place_open, place_close),
+        cmocka_unit_test_setup_teardown(reads_succeed_where_mincore_is_filtered, place_open,
+                                        place_close),
         cmocka_unit_test_setup_teardown(directories_that_cannot_be_synced_are_used_all_the_same, place_open,
                                         place_close),
         cmocka_unit_test_setup_teardown(more_parts_than_one_call_takes_are_all_written, place_open, place_close),
