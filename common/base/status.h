@@ -23,6 +23,8 @@
     X(IO, "input/output error")                                                                    \
     X(ADDRESS_IN_USE, "address already in use")                                                    \
     X(UNREACHABLE, "cannot be reached")                                                            \
+    X(UNKNOWN_HOST, "unknown host name")                                                           \
+    X(LOOKUP_FAILED, "the host name lookup failed")                                                \
     X(REFUSED, "connection refused")                                                               \
     X(CLOSED, "closed")                                                                            \
     X(TIMEOUT, "timed out")                                                                        \

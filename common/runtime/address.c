@@ -49,8 +49,11 @@ enum status address_resolve(const char *host, uint16_t port, struct address *add
         return STATUS_OK;
     }
     error = getaddrinfo(host, NULL, &hints, &found);
+    if (error == EAI_NONAME || error == EAI_NODATA || error == EAI_ADDRFAMILY) {
+        return STATUS_UNKNOWN_HOST;
+    }
     if (error != 0) {
-        return error == EAI_SYSTEM && errno == EMFILE ? STATUS_NO_DESCRIPTORS : STATUS_UNREACHABLE;
+        return error == EAI_SYSTEM && errno == EMFILE ? STATUS_NO_DESCRIPTORS : STATUS_LOOKUP_FAILED;
     }
     for (const struct addrinfo *next = found; next != NULL && *count < max; next = next->ai_next) {
         struct address *address = &addresses[*count];
@@ -69,7 +72,7 @@ enum status address_resolve(const char *host, uint16_t port, struct address *add
         ++*count;
     }
     freeaddrinfo(found);
-    return *count > 0 ? STATUS_OK : STATUS_UNREACHABLE;
+    return *count > 0 ? STATUS_OK : STATUS_UNKNOWN_HOST;
 }
 
 void address_format(const struct address *address, char *text)

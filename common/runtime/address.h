@@ -25,8 +25,8 @@ struct address {
 
 /* False if `host` is not a numeric address. */
 bool address_parse(const char *host, uint16_t port, struct address *address);
-/* Looks the name up; blocks. At most `max` addresses in the system's order of preference. STATUS_UNREACHABLE if
- * there is none. */
+/* Looks the name up; blocks. At most `max` addresses in the system's order of preference. STATUS_UNKNOWN_HOST if
+ * there is none, STATUS_LOOKUP_FAILED if no name server could tell. */
 MUST_USE enum status address_resolve(const char *host, uint16_t port, struct address *addresses, size_t max,
                                      size_t *count);
 /* "1.2.3.4:5" or "[::1]:5"; an IPv4 address inside an IPv6 one is shown as IPv4. `text` has room for

@@ -3,32 +3,51 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/runtime/host_cache.h"
 
 #include <errno.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
 #include <unistd.h>
 
-#define CONNECT_ADDRESSES_MAX 8
 /* For an address that says nothing, while there are others: whoever connects gives up after a few seconds, and would
  * begin with the same one again. The last has as long as he waits. */
 #define CONNECT_PATIENCE_NS NS_PER_SECOND
+/* How long a connection attempt waits for its lookup before it tries the last known addresses. */
+#define LOOKUP_WAIT_NS (250 * NS_PER_MS)
 
-/* What a stream needs until it is open. Belongs to the stream, but while `resolving` to the job: a stream that closes
- * meanwhile leaves it behind with stream == NULL. */
+/* What a stream needs until it is open. Belongs to the stream. */
 struct connect_plan {
-    struct env_job job;
     struct env_timer patience;
+    struct env_timer lookup_timer;
     struct tcp_stream *stream;
-    bool resolving;
-    atomic_bool forgotten; /* told to the worker: nobody waits for the look-up any more */
-    enum status status; /* of the look-up, then of the last attempt */
-    struct address addresses[CONNECT_ADDRESSES_MAX];
-    size_t count;
+    struct host_lookup *lookup; /* in flight, or NULL */
+    enum status status;         /* of the look-up, then of the last attempt */
+    struct host_addresses addresses;
     size_t next;
+};
+
+/* Belongs to its job, and outlives a plan that stops waiting for it. */
+struct host_lookup {
+    struct env_job job;
+    struct connect_plan *plan; /* NULL once abandoned; for the loop only */
+    atomic_bool abandoned;     /* for the worker */
+    struct host_cache *cache;
+    enum status status;
+    struct host_addresses addresses;
     uint16_t port;
     char host[NET_HOST_MAX + 1];
 };
+
+static void connect_leave_lookup(struct connect_plan *plan)
+{
+    env_timer_stop(&plan->stream->loop->env, &plan->lookup_timer);
+    if (plan->lookup != NULL) {
+        plan->lookup->plan = NULL;
+        atomic_store(&plan->lookup->abandoned, true);
+        plan->lookup = NULL;
+    }
+}
 
 void connect_forget(struct tcp_stream *stream)
 {
@@ -38,36 +57,72 @@ void connect_forget(struct tcp_stream *stream)
         return;
     }
     stream->plan = NULL;
-    plan->stream = NULL;
     env_timer_stop(&stream->loop->env, &plan->patience);
-    if (plan->resolving) {
-        atomic_store(&plan->forgotten, true);
-    } else {
-        memory_free(plan);
-    }
+    connect_leave_lookup(plan);
+    memory_free(plan);
 }
 
-/* On a worker. While name servers are silent a look-up takes much longer than those who connect are patient: what they
- * have left behind would pile up before their next attempt, and before the end of the process. */
+/* On a worker. While a name server is silent, a lookup takes longer than a connection attempt waits. Lookups that were
+ * abandoned before they began are skipped, or they would pile up before the next attempt and the end of the process.
+ * The result of one that has begun goes to the cache, where the next attempt finds it. */
 static void connect_resolve(struct env_job *job)
 {
-    struct connect_plan *plan = CONTAINER_OF(job, struct connect_plan, job);
+    struct host_lookup *lookup = CONTAINER_OF(job, struct host_lookup, job);
+    struct host_addresses *found = &lookup->addresses;
 
-    if (!atomic_load(&plan->forgotten)) {
-        plan->status = address_resolve(plan->host, plan->port, plan->addresses, CONNECT_ADDRESSES_MAX, &plan->count);
+    if (atomic_load(&lookup->abandoned)) {
+        return;
+    }
+    lookup->status = address_resolve(lookup->host, lookup->port, found->items, HOST_ADDRESSES_MAX, &found->count);
+    if (lookup->status == STATUS_OK || lookup->status == STATUS_UNKNOWN_HOST) {
+        host_cache_store(lookup->cache, lookup->host, lookup->port, found);
+    } else {
+        /* No name server has answered, which says nothing about the host. */
+        (void)host_cache_find(lookup->cache, lookup->host, lookup->port, found);
     }
 }
 
 static void connect_resolved(struct env_job *job)
 {
-    struct connect_plan *plan = CONTAINER_OF(job, struct connect_plan, job);
+    struct host_lookup *lookup = CONTAINER_OF(job, struct host_lookup, job);
+    struct connect_plan *plan = lookup->plan;
 
-    plan->resolving = false;
-    if (plan->stream == NULL) {
-        memory_free(plan);
-    } else {
+    if (plan != NULL) {
+        plan->status = lookup->status;
+        plan->addresses = lookup->addresses;
+        connect_leave_lookup(plan);
         connect_next(plan->stream);
     }
+    memory_free(lookup);
+}
+
+/* The lookup is slow. The timer repeats because the lookup of an earlier attempt may fill the cache first. */
+static void connect_try_cache(void *context)
+{
+    struct connect_plan *plan = context;
+
+    if (host_cache_find(plan->lookup->cache, plan->lookup->host, plan->lookup->port, &plan->addresses)) {
+        connect_leave_lookup(plan);
+        connect_next(plan->stream);
+    } else {
+        env_timer_start(&plan->stream->loop->env, &plan->lookup_timer, LOOKUP_WAIT_NS);
+    }
+}
+
+static void connect_begin_lookup(struct connect_plan *plan, const char *host, uint16_t port)
+{
+    struct runtime_loop *loop = plan->stream->loop;
+    struct host_lookup *lookup = memory_alloc_zero(1, sizeof(*lookup));
+
+    lookup->plan = plan;
+    lookup->cache = workers_host_cache(loop->workers);
+    lookup->port = port;
+    memcpy(lookup->host, host, strlen(host) + 1);
+    lookup->job.work = connect_resolve;
+    lookup->job.done = connect_resolved;
+    plan->lookup = lookup;
+    env_submit(&loop->env, ENV_LANE_LOOKUP, &lookup->job);
+    env_timer_start(&loop->env, &plan->lookup_timer, LOOKUP_WAIT_NS);
 }
 
 /* Starts connecting `stream` to `address`; what follows is told by its events. */
@@ -106,10 +161,10 @@ void connect_next(struct tcp_stream *stream)
     struct connect_plan *plan = stream->plan;
 
     ASSERT(stream->state == STREAM_UNBOUND);
-    while (plan->next < plan->count) {
-        plan->status = connect_attempt(stream, &plan->addresses[plan->next++]);
+    while (plan->next < plan->addresses.count) {
+        plan->status = connect_attempt(stream, &plan->addresses.items[plan->next++]);
         if (plan->status == STATUS_OK) {
-            if (plan->next < plan->count) {
+            if (plan->next < plan->addresses.count) {
                 env_timer_start(&stream->loop->env, &plan->patience, CONNECT_PATIENCE_NS);
             }
             return;
@@ -186,21 +241,17 @@ struct stream *connect_start_secured(struct net *net, const char *host, uint16_t
     }
     stream->plan = plan;
     env_timer_init(&plan->patience, connect_lose_patience, stream);
+    env_timer_init(&plan->lookup_timer, connect_try_cache, plan);
     plan->stream = stream;
-    plan->port = port;
     plan->status = STATUS_UNREACHABLE;
     snprintf(stream->peer, NET_ADDRESS_TEXT_MAX, strchr(host, ':') != NULL ? "[%s]:%u" : "%s:%u", host, port);
     if (strlen(host) > NET_HOST_MAX) {
         stream_shut(stream, STATUS_UNREACHABLE);
-    } else if (address_parse(host, port, &plan->addresses[0])) {
-        plan->count = 1;
+    } else if (address_parse(host, port, &plan->addresses.items[0])) {
+        plan->addresses.count = 1;
         connect_next(stream);
     } else {
-        memcpy(plan->host, host, strlen(host) + 1);
-        plan->resolving = true;
-        plan->job.work = connect_resolve;
-        plan->job.done = connect_resolved;
-        env_submit(&loop->env, ENV_LANE_LOOKUP, &plan->job);
+        connect_begin_lookup(plan, host, port);
     }
     return &stream->base;
 }

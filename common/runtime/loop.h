@@ -16,6 +16,7 @@
 #include <stdatomic.h>
 #include <uv.h>
 
+struct host_cache;
 struct runtime_workers;
 struct secure_desk;
 
@@ -130,6 +131,8 @@ bool message_deliver_all(struct runtime_loop *loop);
 /* workers.c */
 void workers_submit(struct env *env, enum env_lane lane, struct env_job *job);
 void workers_give_way(struct env *env);
+/* What the lookup workers have resolved; lives as long as `workers`. */
+struct host_cache *workers_host_cache(struct runtime_workers *workers);
 /* Calls `done` of what has finished up to now; true if there was any. */
 bool workers_finish_all(struct runtime_loop *loop);
 

@@ -12,6 +12,10 @@
 #define THREADS 2
 
 static atomic_int lookups;
+/* Lookups of slow.example: how many have begun, how many may end, and the error that they end with. */
+static atomic_int slow_begun;
+static atomic_int slow_allowed;
+static atomic_int slow_error;
 
 int __wrap_getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **found);
 int __real_getaddrinfo(const char *host, const char *service, const struct addrinfo *hints, struct addrinfo **found);
@@ -22,6 +26,14 @@ int __wrap_getaddrinfo(const char *host, const char *service, const struct addri
     if (strcmp(host, "two.example") == 0) {
         assert_int_equal(__real_getaddrinfo("127.0.0.2", service, hints, found), 0);
         return __real_getaddrinfo("127.0.0.1", service, hints, &(*found)->ai_next);
+    }
+    if (strcmp(host, "slow.example") == 0) {
+        const int number = atomic_fetch_add(&slow_begun, 1);
+
+        while (number >= atomic_load(&slow_allowed)) {
+            usleep(1000);
+        }
+        return slow_error != 0 ? slow_error : __real_getaddrinfo("127.0.0.1", service, hints, found);
     }
     atomic_fetch_add(&lookups, 1);
     usleep(100000);
@@ -119,11 +131,83 @@ static void an_address_that_says_nothing_does_not_hide_the_next(void **state)
     }
 }
 
+struct attempt {
+    struct world *world;
+    enum status result;
+};
+
+static void attempt_opened(void *context)
+{
+    env_stop(((struct attempt *)context)->world->env);
+}
+
+static void attempt_closed(void *context, enum status why)
+{
+    struct attempt *attempt = context;
+
+    attempt->result = why;
+    env_stop(attempt->world->env);
+}
+
+/* Returns STATUS_OK if the connection was established. */
+static enum status connect_to_slow_name(struct world *world, uint16_t port)
+{
+    static const struct stream_handler client = {.opened = attempt_opened, .space = no_space, .closed = attempt_closed};
+    struct attempt attempt = {world, STATUS_OK};
+    struct stream *stream = net_connect(world->env->net, "slow.example", port, &client, &attempt);
+
+    world_run(world);
+    if (attempt.result != STATUS_OK) {
+        return attempt.result;
+    }
+    stream_close(stream);
+    world_run(world);
+    return STATUS_OK;
+}
+
+static void a_lookup_that_outlasts_its_attempt_serves_the_next_attempt(void **state)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    const int server = socket(AF_INET, SOCK_STREAM, 0);
+    socklen_t size = sizeof(address);
+    struct world *world = *state;
+    struct stream *abandoned;
+    int closed = 0;
+
+    assert_int_equal(bind(server, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(server, 16), 0);
+    assert_int_equal(getsockname(server, (struct sockaddr *)&address, &size), 0);
+    const uint16_t port = ntohs(address.sin_port);
+
+    abandoned = net_connect(world->env->net, "slow.example", port, &handler, &closed);
+    while (atomic_load(&slow_begun) == 0) {
+        usleep(1000);
+    }
+    stream_close(abandoned);
+    atomic_store(&slow_allowed, 1);
+    /* The second lookup does not end. */
+    assert_int_equal(connect_to_slow_name(world, port), STATUS_OK);
+
+    /* The addresses outlast a failure of all name servers, but not the removal of the name. */
+    atomic_store(&slow_error, EAI_AGAIN);
+    atomic_store(&slow_allowed, INT32_MAX);
+    assert_int_equal(connect_to_slow_name(world, port), STATUS_OK);
+    atomic_store(&slow_error, EAI_NONAME);
+    while (connect_to_slow_name(world, port) == STATUS_OK) {
+        /* On a busy machine the cache can be used once more before the lookup has ended. */
+    }
+    assert_int_equal(connect_to_slow_name(world, port), STATUS_UNKNOWN_HOST);
+    runtime_loop_drain(world->loop);
+    close(server);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(names_that_nobody_waits_for_are_not_looked_up, world_open, world_close),
         cmocka_unit_test_setup_teardown(an_address_that_says_nothing_does_not_hide_the_next, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_lookup_that_outlasts_its_attempt_serves_the_next_attempt, world_open,
+                                        world_close),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

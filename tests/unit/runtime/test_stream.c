@@ -406,7 +406,9 @@ static void a_name_can_be_listened_on(void **state)
     end_send(&client, "x", 1);
     server.stop_at = 1;
     world_run(world);
-    assert_int_equal(net_listen(world->env->net, "256.1.1.1", 0, accept_end, &server, &listener), STATUS_UNREACHABLE);
+    /* Which of the two it is depends on whether the machine has a name server. */
+    assert_in_set(net_listen(world->env->net, "256.1.1.1", 0, accept_end, &server, &listener),
+                  ((LargestIntegralType[]){STATUS_UNKNOWN_HOST, STATUS_LOOKUP_FAILED}), 2);
     runtime_loop_drain(world->loop);
     end_deinit(&server);
     end_deinit(&client);
