@@ -114,7 +114,8 @@ static int address_listen(const struct addrinfo *address)
 static enum status http_listen(const struct http_options *options, int *descriptor)
 {
     const struct addrinfo hints = {.ai_flags = AI_PASSIVE | AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-    const char *host = options->host[0] != '\0' ? options->host : NULL;
+    /* As for Kafka's listeners, 0.0.0.0 is every interface of both address families. */
+    const char *host = options->host[0] != '\0' && strcmp(options->host, "0.0.0.0") != 0 ? options->host : NULL;
     struct addrinfo *addresses;
     char port[8];
     int error = 0;
@@ -162,7 +163,10 @@ enum status http_server_start(const struct http_options *options, struct http_se
     server->options = *options;
     server->options.host = NULL;
     server->port = port_of(descriptor);
-    server->daemon = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD, server->port, NULL, NULL, http_handle, server,
+    /* Without MHD_USE_ITC the library wakes its thread for a stop through the listening socket, which the thread does
+     * not watch while it is at the connection limit. */
+    server->daemon = MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC, server->port, NULL, NULL,
+                                      http_handle, server,
                                       MHD_OPTION_LISTEN_SOCKET, descriptor, MHD_OPTION_CONNECTION_LIMIT,
                                       (unsigned)options->connections_max, MHD_OPTION_CONNECTION_TIMEOUT,
                                       (unsigned)options->idle_seconds_max, MHD_OPTION_END);

@@ -103,12 +103,39 @@ static void a_taken_port_is_told(void **state)
     http_server_stop(NULL);
 }
 
+/* The connections never time out, so a stop that waits for them does not return. */
+static void a_stop_does_not_wait_for_idle_connections_at_the_limit(void **state)
+{
+    static const char request[] = "GET /hello HTTP/1.1\r\nHost: x\r\n\r\n";
+    const struct http_options options = {
+        .host = "127.0.0.1", .connections_max = 2, .handle = handle, .context = (void *)(uintptr_t) "ours"};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    struct http_server *server;
+    int peers[2];
+    char byte;
+
+    (void)state;
+    assert_int_equal(http_server_start(&options, &server), STATUS_OK);
+    address.sin_port = htons(http_server_port(server));
+    for (size_t i = 0; i < ARRAY_COUNT(peers); i++) {
+        peers[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+        assert_int_equal(connect(peers[i], (const struct sockaddr *)&address, sizeof(address)), 0);
+        assert_int_equal(send(peers[i], request, strlen(request), MSG_NOSIGNAL), strlen(request));
+        assert_int_equal(recv(peers[i], &byte, 1, 0), 1);
+    }
+    usleep(100000); /* lets the server's thread go to sleep, which is when the stop has to wake it */
+    http_server_stop(server);
+    close(peers[0]);
+    close(peers[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_are_answered),
         cmocka_unit_test(nothing_can_be_sent),
         cmocka_unit_test(a_taken_port_is_told),
+        cmocka_unit_test(a_stop_does_not_wait_for_idle_connections_at_the_limit),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
