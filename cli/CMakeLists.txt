@@ -3,7 +3,7 @@
 millrace_library(cli
     SOURCES
         leader_command.c move_command.c node_command.c topic_health.c upgrade_command.c
-        move/move_apply.c move/move_plan.c move/move_progress.c
+        move/move_apply.c move/move_log_dirs.c move/move_plan.c move/move_progress.c
         text/advice.c text/command.c text/format.c text/help.c text/json_reader.c text/json_writer.c text/position.c
         text/produce_input.c text/produce_json.c text/table.c text/text.c text/times.c
         client/address.c client/assignor.c client/cli.c client/cluster.c client/consumer.c client/credentials.c client/given.c

@@ -307,6 +307,12 @@ int dev_kill_command(struct cli *cli)
         cli_error("cannot kill %s (process %d)", name, id.pid);
         return EXIT_FAILED;
     }
+    if (cli->json) {
+        json_member_text(cli_json_begin(cli), "role", dev_role_name(member->role));
+        json_member_number(&cli->writer, "id", member->id);
+        json_member_number(&cli->writer, "pid", id.pid);
+        cli_json_end(cli);
+    }
     cli_note("%s (process %d) killed; look: millrace dev status%s; start it again: millrace dev restart %s%s", name,
              id.pid, cluster.option, name, cluster.option);
     return EXIT_DONE;
@@ -353,7 +359,10 @@ int dev_restart_command(struct cli *cli)
         }
     }
     close(lock);
-    if (ok) {
+    if (ok && cli->json) {
+        json_member_number(cli_json_begin(cli), "restarted", member != NULL ? 1 : (int64_t)cluster.member_count);
+        cli_json_end(cli);
+    } else if (ok) {
         cli_note("%s restarted", member != NULL ? dev_member_name(member, name) : "all members");
     }
     return ok ? EXIT_DONE : EXIT_FAILED;

@@ -58,23 +58,6 @@ static int tell_outcome(struct cli *cli, const struct server *server, const stru
     return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* False after an error line for each topic that there is not. */
-static bool topics_exist(const struct server *server, const struct metadata_response *topics)
-{
-    bool exist = true;
-
-    for (int32_t i = 0; i < topics->topics_count; i++) {
-        if (topics->topics[i].partitions_count == 0) {
-            char what[300];
-
-            snprintf(what, sizeof(what), "cannot elect leaders of topic %.*s", STRING_ARGS(topics->topics[i].name));
-            cli_server_error(what, server->name, topics->topics[i].error_code, STRING_NULL);
-            exist = false;
-        }
-    }
-    return exist;
-}
-
 /* The partitions of the named topics; the lists are for free_topics. */
 static struct elect_leaders_request_topic_partitions *name_topics(const struct metadata_response *topics)
 {
@@ -118,13 +101,9 @@ int leader_prefer_command(struct cli *cli)
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topic_partitions_count = -1;
     if (cli->arguments.value_count > 0) {
-        const struct metadata_response *topics =
-            cluster_topics(teller, cli->arguments.values, cli->arguments.value_count, &topics_reply);
+        const struct metadata_response *topics = cluster_argument_topics(cli, teller, "elect leaders", &topics_reply);
 
         if (topics == NULL) {
-            cli_error("cannot elect leaders: %s did not tell its topics", teller->name);
-        }
-        if (topics == NULL || !topics_exist(teller, topics)) {
             reply_deinit(&topics_reply);
             return EXIT_FAILED;
         }

@@ -1,8 +1,10 @@
 /* millrace move plan, apply, status, cancel: replicas go to other nodes. A plan is the JSON that Kafka's
- * kafka-reassign-partitions.sh reads and writes: {"version": 1, "partitions": [{"topic", "partition", "replicas"}]}. */
+ * kafka-reassign-partitions.sh reads and writes: {"version": 1, "partitions": [{"topic", "partition", "replicas"}]},
+ * and optionally "log_dirs" beside "replicas". */
 #include "cli/client/cluster.h"
 #include "cli/commands.h"
 #include "cli/move/move_apply.h"
+#include "cli/move/move_log_dirs.h"
 #include "cli/move/move_progress.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
@@ -45,6 +47,11 @@ static bool fill_plan(struct cli *cli, struct move_plan *plan, int64_t from, int
 {
     bool complete = true;
 
+    if (from >= 0 && !move_plan_knows(plan, (int32_t)from)) {
+        cli_error("the cluster has no node %" PRId64, from);
+        cli_hint("millrace node ls lists the nodes");
+        return false;
+    }
     if (from >= 0) {
         complete = move_plan_empty(plan, (int32_t)from);
     }
@@ -86,9 +93,7 @@ int move_plan_command(struct cli *cli)
     }
     const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "plan moves", &cluster_reply);
     const struct metadata_response *topics =
-        cluster != NULL ? cluster_topics(server, cli->arguments.value_count > 0 ? cli->arguments.values : NULL,
-                                         cli->arguments.value_count, &topics_reply)
-                        : NULL;
+        cluster != NULL ? cluster_argument_topics(cli, server, "plan moves", &topics_reply) : NULL;
 
     if (topics != NULL) {
         move_plan_init(&plan, cluster, topics);
@@ -97,8 +102,6 @@ int move_plan_command(struct cli *cli)
             code = EXIT_DONE;
         }
         move_plan_deinit(&plan);
-    } else if (cluster != NULL) {
-        cli_error("cannot plan moves: %s did not tell its topics", server->name);
     }
     reply_deinit(&cluster_reply);
     reply_deinit(&topics_reply);
@@ -128,8 +131,35 @@ static bool read_row(const struct json_value *item, struct move_row *row)
     return row->count > 0;
 }
 
-/* The rows of a plan, in `arena`; NULL after an error line. */
-static struct move_row *read_plan(const char *name, struct string text, struct arena *arena, size_t *count)
+/* Appends a struct log_dir_move to `moves` for each directory that a partition of a plan names. False if its "log_dirs"
+ * is not a list of "any" or an absolute path for each replica. */
+static bool read_log_dirs(const struct json_value *item, const struct move_row *row, struct buffer *moves)
+{
+    const struct json_value *paths = json_find(item, "log_dirs");
+    int32_t count = 0;
+
+    if (paths == NULL || paths->kind != JSON_ARRAY) {
+        return paths == NULL || paths->kind == JSON_NULL;
+    }
+    for (const struct json_value *path = paths->first; path != NULL; path = path->next, count++) {
+        if (count == row->count || path->kind != JSON_STRING || path->text.size == 0) {
+            return false;
+        }
+        if (path->text.data[0] == '/') {
+            const struct log_dir_move move = {
+                .topic = row->topic, .partition = row->partition, .node = row->replicas[count], .path = path->text};
+
+            buffer_append(moves, &move, sizeof(move));
+        } else if (!string_is(path->text, "any")) {
+            return false;
+        }
+    }
+    return count == row->count;
+}
+
+/* The rows of a plan, in `arena`; NULL after an error line. `log_dirs`: as `moves` of read_log_dirs. */
+static struct move_row *read_plan(const char *name, struct string text, struct arena *arena, size_t *count,
+                                  struct buffer *log_dirs)
 {
     struct json_value *plan;
     const struct json_value *partitions = NULL;
@@ -160,6 +190,11 @@ static struct move_row *read_plan(const char *name, struct string text, struct a
                       MOVE_REPLICAS_MAX);
             return NULL;
         }
+        if (!read_log_dirs(item, &rows[*count - 1], log_dirs)) {
+            cli_error("%s: log_dirs of partition %zu of the plan needs \"any\" or an absolute path for each replica",
+                      name, *count);
+            return NULL;
+        }
     }
     return rows;
 }
@@ -184,33 +219,57 @@ static bool read_file(const char *name, struct buffer *text)
     return true;
 }
 
+static int apply_plan(struct cli *cli, struct server *server, const struct move_row *rows, size_t count,
+                      struct buffer *log_dirs)
+{
+    const size_t dir_count = log_dirs->size / sizeof(struct log_dir_move);
+    const int64_t accepted = moves_apply(cli, server, rows, count);
+    size_t dirs_accepted = 0;
+
+    if (accepted < 0) {
+        return EXIT_FAILED;
+    }
+    cli_note("%" PRId64 " of %zu partitions are on their way; millrace move status tells how far they are", accepted,
+             count);
+    if (dir_count > 0 && accepted < (int64_t)count) {
+        cli_error("the plan's log_dirs were not applied, because a part of the plan was refused");
+    } else if (dir_count > 0) {
+        dirs_accepted = moves_apply_log_dirs(cli, server, (struct log_dir_move *)(void *)log_dirs->data, dir_count);
+        cli_note("%zu of %zu replicas go to the log directories that the plan names", dirs_accepted, dir_count);
+    }
+    if (cli->json) {
+        json_member_number(cli_json_begin(cli), "accepted", accepted);
+        json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
+        json_member_number(&cli->writer, "log_dirs_accepted", (int64_t)dirs_accepted);
+        json_member_number(&cli->writer, "log_dirs_refused", (int64_t)(dir_count - dirs_accepted));
+        cli_json_end(cli);
+    }
+    return accepted == (int64_t)count && dirs_accepted == dir_count ? EXIT_DONE : EXIT_FAILED;
+}
+
 int move_apply_command(struct cli *cli)
 {
     const char *name = cli->arguments.values[0];
     struct buffer text;
+    struct buffer log_dirs;
     struct arena arena;
     struct move_row *rows = NULL;
     size_t count = 0;
-    int64_t accepted = -1;
 
     buffer_init(&text);
+    buffer_init(&log_dirs);
     arena_init(&arena, 4 * PLAN_BYTES_MAX);
     if (read_file(name, &text)) {
-        rows = read_plan(name, (struct string){(const char *)text.data, text.size}, &arena, &count);
+        rows = read_plan(name, (struct string){(const char *)text.data, text.size}, &arena, &count, &log_dirs);
     }
     struct session *session = rows != NULL ? cli_session(cli) : NULL;
     struct server *server = session != NULL ? session_admin(session) : NULL;
+    const int code = server != NULL ? apply_plan(cli, server, rows, count, &log_dirs) : EXIT_FAILED;
 
-    if (server != NULL) {
-        accepted = moves_apply(cli, server, rows, count);
-        if (accepted >= 0) {
-            cli_note("%" PRId64 " of %zu partitions are on their way; millrace move status tells how far they are",
-                     accepted, count);
-        }
-    }
     arena_deinit(&arena);
+    buffer_deinit(&log_dirs);
     buffer_deinit(&text);
-    return accepted == (int64_t)count ? EXIT_DONE : EXIT_FAILED;
+    return code;
 }
 
 static void status_rows(struct cli *cli, struct table *table, const struct list_partition_reassignments_response *body,
@@ -338,6 +397,17 @@ static bool is_named(const struct cli *cli, struct string topic)
     return cli->arguments.value_count == 0;
 }
 
+/* False after an error line. */
+static bool named_topics_exist(struct cli *cli)
+{
+    struct server *server = session_metadata(cli->session);
+    struct reply reply = {.done = false};
+    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel moves", &reply) != NULL;
+
+    reply_deinit(&reply);
+    return exist;
+}
+
 int move_cancel_command(struct cli *cli)
 {
     struct session *session = cli_session(cli);
@@ -348,7 +418,7 @@ int move_cancel_command(struct cli *cli)
     size_t count = 0;
     int64_t accepted = -1;
 
-    if (server == NULL) {
+    if (server == NULL || (cli->arguments.value_count > 0 && !named_topics_exist(cli))) {
         return EXIT_FAILED;
     }
     const struct list_partition_reassignments_response *body = moves_list(cli, server, &reply);
@@ -367,7 +437,11 @@ int move_cancel_command(struct cli *cli)
     if (body != NULL) {
         accepted = moves_apply(cli, server, rows, count);
     }
-    if (accepted >= 0) {
+    if (accepted >= 0 && cli->json) {
+        json_member_number(cli_json_begin(cli), "cancelled", accepted);
+        json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
+        cli_json_end(cli);
+    } else if (accepted >= 0) {
         cli_note("%" PRId64 " move%s taken back", accepted, accepted == 1 ? "" : "s");
     }
     memory_free(rows);

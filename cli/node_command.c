@@ -31,6 +31,17 @@ static int32_t node_id(const struct cli *cli)
     return (int32_t)id;
 }
 
+/* Prints the result of a command that has succeeded, if it is wanted as JSON. */
+static int node_done(struct cli *cli, int32_t id, const char *state)
+{
+    if (cli->json) {
+        json_member_number(cli_json_begin(cli), "node", id);
+        json_member_text(&cli->writer, "state", state);
+        cli_json_end(cli);
+    }
+    return EXIT_DONE;
+}
+
 /* Whether the node gets new replicas. False after an error line. */
 static bool cordon(const struct cli *cli, struct server *server, int32_t id, bool cordoned)
 {
@@ -102,7 +113,10 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
 
     if (topics != NULL) {
         move_plan_init(&plan, cluster, topics);
-        if (!move_plan_empty(&plan, id)) {
+        if (!move_plan_knows(&plan, id)) {
+            cli_error("the cluster has no node %d", id);
+            cli_hint("millrace node ls lists the nodes");
+        } else if (!move_plan_empty(&plan, id)) {
             cli_error("the other nodes are too few for as many replicas as some topics have");
             cli_hint("add a node, or give these topics fewer: millrace move plan --replicas N");
         } else {
@@ -158,13 +172,13 @@ int node_drain_command(struct cli *cli)
     }
     if (arguments_has(&cli->arguments, "no-wait")) {
         cli_note("node %d is being emptied; millrace move status tells how far that is", id);
-        return EXIT_DONE;
+        return node_done(cli, id, "draining");
     }
     if (!wait_until_empty(session, teller, id)) {
         return EXIT_FAILED;
     }
     cli_note("node %d is empty: it can be stopped, and removed with millrace node remove %d", id, id);
-    return EXIT_DONE;
+    return node_done(cli, id, "drained");
 }
 
 static bool leaves(const struct list_partition_reassignments_response_topics_partitions *row, int32_t id)
@@ -219,7 +233,7 @@ int node_undrain_command(struct cli *cli)
         return EXIT_FAILED;
     }
     cli_note("node %d gets new replicas again; millrace move plan spreads the present ones", id);
-    return EXIT_DONE;
+    return node_done(cli, id, "undrained");
 }
 
 /* False after an error line: a node that runs would register again, and what it holds would lose a replica for good. */
@@ -272,7 +286,7 @@ int node_remove_command(struct cli *cli)
             cli_server_error("cannot remove the node", server->name, body->error_code, body->error_message);
         } else {
             cli_note("node %d removed", id);
-            code = EXIT_DONE;
+            code = node_done(cli, id, "removed");
         }
     }
     reply_deinit(&reply);

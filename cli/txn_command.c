@@ -242,14 +242,27 @@ int txn_abort_command(struct cli *cli)
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "transactions");
+        json_begin_array(&cli->writer);
+    }
     for (int i = 0; i < cli->arguments.value_count; i++) {
         const struct string id = string_of(cli->arguments.values[i]);
+        const bool aborted = is_open(session, id) && abort_one(session, id);
 
-        if (is_open(session, id) && abort_one(session, id)) {
+        if (cli->json) {
+            json_begin_object(&cli->writer);
+            json_member_string(&cli->writer, "id", id);
+            json_member_bool(&cli->writer, "aborted", aborted);
+            json_end_object(&cli->writer);
+        } else if (aborted) {
             cli_note("%s aborted", cli->arguments.values[i]);
-        } else {
-            code = EXIT_FAILED;
         }
+        code = aborted ? code : EXIT_FAILED;
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
     }
     return code;
 }

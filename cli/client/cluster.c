@@ -68,6 +68,30 @@ const struct metadata_response *cluster_topics(struct server *server, const char
     return body;
 }
 
+const struct metadata_response *cluster_argument_topics(const struct cli *cli, struct server *server, const char *what,
+                                                        struct reply *reply)
+{
+    const int count = cli->arguments.value_count;
+    const struct metadata_response *topics =
+        cluster_topics(server, count > 0 ? cli->arguments.values : NULL, count, reply);
+    bool exist = true;
+
+    if (topics == NULL) {
+        cli_error("cannot %s: %s did not list its topics", what, server->name);
+        return NULL;
+    }
+    for (int32_t i = 0; count > 0 && i < topics->topics_count; i++) {
+        if (topics->topics[i].partitions_count == 0) {
+            char text[400];
+
+            snprintf(text, sizeof(text), "cannot %s of topic %.*s", what, STRING_ARGS(topics->topics[i].name));
+            cli_server_error(text, server->name, topics->topics[i].error_code, STRING_NULL);
+            exist = false;
+        }
+    }
+    return exist ? topics : NULL;
+}
+
 static bool topic_settled(const struct metadata_response_topics *topic, bool present)
 {
     struct partition_totals totals = {0};

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <strings.h>
 
 #define MS UINT64_C(1000000)
 
@@ -105,8 +106,8 @@ static void number_store(struct client_properties *properties, const struct numb
 
 static enum status bool_set(const char *value, bool *flag, const char **why)
 {
-    *flag = strcmp(value, "true") == 0;
-    if (*flag || strcmp(value, "false") == 0) {
+    *flag = strcasecmp(value, "true") == 0;
+    if (*flag || strcasecmp(value, "false") == 0) {
         return STATUS_OK;
     }
     *why = "true or false";

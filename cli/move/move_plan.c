@@ -69,6 +69,16 @@ void move_plan_deinit(struct move_plan *plan)
     *plan = (struct move_plan){0};
 }
 
+bool move_plan_knows(const struct move_plan *plan, int32_t node)
+{
+    for (size_t i = 0; i < plan->row_count; i++) {
+        if (row_has(&plan->rows[i], node)) {
+            return true;
+        }
+    }
+    return find_node(plan, node) != NULL;
+}
+
 /* True if another replica than number `except` lies in the node's rack. */
 static bool rack_taken(const struct move_plan *plan, const struct move_row *row, int32_t except,
                        const struct move_node *node)

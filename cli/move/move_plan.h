@@ -38,6 +38,8 @@ void move_plan_init(struct move_plan *plan, const struct describe_cluster_respon
                     const struct metadata_response *topics);
 void move_plan_deinit(struct move_plan *plan);
 
+/* Whether the node is registered or has replicas. */
+bool move_plan_knows(const struct move_plan *plan, int32_t node);
 /* Everything leaves the node. False if there is no place for a replica; the others are planned all the same. */
 bool move_plan_empty(struct move_plan *plan, int32_t node);
 /* Each partition gets `count` replicas. False as above. */

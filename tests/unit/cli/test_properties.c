@@ -39,6 +39,18 @@ static void values_reach_their_fields(void **state)
     assert_false(properties->read_committed);
 }
 
+static void booleans_ignore_case(void **state)
+{
+    struct client_properties *properties = *state;
+
+    assert_int_equal(set(properties, "enable.idempotence", "False"), STATUS_OK);
+    assert_false(properties->producer.idempotent);
+    assert_int_equal(set(properties, "enable.idempotence", "TRUE"), STATUS_OK);
+    assert_true(properties->producer.idempotent);
+    assert_int_equal(set(properties, "check.crcs", "FALSE"), STATUS_OK);
+    assert_false(properties->check_crcs);
+}
+
 static void fewer_acks_switch_idempotence_off(void **state)
 {
     struct client_properties *properties = *state;
@@ -109,6 +121,7 @@ int test_properties(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(values_reach_their_fields, setup),
+        cmocka_unit_test_setup(booleans_ignore_case, setup),
         cmocka_unit_test_setup(fewer_acks_switch_idempotence_off, setup),
         cmocka_unit_test_setup(bad_values_are_refused, setup),
         cmocka_unit_test_setup(an_unknown_name_brings_the_nearest, setup),

@@ -1,0 +1,103 @@
+"""The millrace command as scripts use it: JSON results, exit codes, and plans of kafka-reassign-partitions.sh."""
+import json
+import os
+import pathlib
+import random
+import re
+import subprocess
+import tempfile
+
+import wire
+from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from suite import BUILD, command, expect, expect_in
+
+SECONDS = 60
+
+
+class Commands:
+    """A cluster of one node with two log directories."""
+
+    def __init__(self, folder):
+        self.log_dirs = [os.path.join(folder, 'second'), os.path.join(folder, 'cluster', 'data', 'node-1')]
+        self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+
+    def start(self):
+        command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '1',
+                 '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+        path = pathlib.Path(self.cluster.directory, 'node-1.properties')
+        path.write_text(re.sub(r'(?m)^log.dirs=.*$', 'log.dirs=' + ','.join(self.log_dirs), path.read_text()))
+        self.cluster.restart('node', 1)
+        self.result('topic', 'create', 'orders', '--partitions', '4')
+
+    def call(self, *words, text=''):
+        servers = ['--bootstrap', self.cluster.bootstrap, '--controllers', self.cluster.controllers]
+        where = ['--dir', self.cluster.directory] if words[0] == 'dev' else servers
+        return subprocess.run([MILLRACE, *words, *where, '-o', 'json'], input=text, capture_output=True, text=True,
+                              timeout=SECONDS, check=False)
+
+    def result(self, *words, text='', code=0):
+        """The members of the command's JSON result, without the envelope."""
+        done = self.call(*words, text=text)
+        expect(f'exit code of {words}: {done.stderr}', code, done.returncode)
+        return {key: value for key, value in json.loads(done.stdout).items() if not key.startswith('_')}
+
+    def refused(self, reason, *words, text=''):
+        done = self.call(*words, text=text)
+        expect(f'exit code of {words}', 1, done.returncode)
+        expect_in('error', reason, done.stderr)
+
+    def unknown_names_fail(self):
+        self.refused('missing', 'move', 'plan', 'orders', 'missing')
+        self.refused('missing', 'move', 'cancel', 'missing')
+        self.refused('no node 9', 'move', 'plan', '--from', '9')
+
+    def plan_with_log_dirs(self):
+        def plan(log_dirs):
+            rows = [{'topic': 'orders', 'partition': i, 'replicas': [1], 'log_dirs': log_dirs} for i in range(4)]
+            return json.dumps({'version': 1, 'partitions': rows})
+
+        for path in self.log_dirs:
+            expect('result', {'accepted': 4, 'refused': 0, 'log_dirs_accepted': 4, 'log_dirs_refused': 0},
+                   self.result('move', 'apply', '-', text=plan([path])))
+            wait_until(f'all replicas in {path}', SECONDS,
+                       lambda p=path: all(os.path.isdir(f'{p}/orders-{i}') for i in range(4)))
+        expect('moves for "any"', 0, self.result('move', 'apply', '-', text=plan(['any']))['log_dirs_accepted'])
+        self.refused('LOG_DIR_NOT_FOUND', 'move', 'apply', '-', text=plan(['/no/such/directory']))
+        for malformed in ([], ['any', 'any'], ['relative'], [1], 'any'):
+            self.refused('log_dirs', 'move', 'apply', '-', text=plan(malformed))
+
+    def aborted_transaction(self):
+        def begin(connection):
+            connection.ask('FindCoordinator', 3, key='stuck', key_type=1)
+            response = connection.ask('InitProducerId', 4, transactional_id='stuck', transaction_timeout_ms=600000)
+            return response if response['error_code'] == 0 else None
+
+        with wire.Connection(self.cluster.bootstrap) as connection:
+            producer = wait_until('a producer id', SECONDS, lambda: begin(connection))
+            connection.ask('AddOffsetsToTxn', 3, transactional_id='stuck', producer_id=producer['producer_id'],
+                           producer_epoch=producer['producer_epoch'], group_id='readers')
+            connection.ask('FindCoordinator', 3, key='readers')
+        expect('result', {'transactions': [{'id': 'stuck', 'aborted': True}, {'id': 'other', 'aborted': False}]},
+               self.result('txn', 'abort', 'stuck', 'other', '--yes', code=1))
+
+    def node_commands(self):
+        expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
+        expect('node undrain', {'node': 1, 'state': 'undrained'}, self.result('node', 'undrain', '1'))
+        expect('dev restart', {'restarted': 1}, self.result('dev', 'restart', 'node', '1'))
+        killed = self.result('dev', 'kill', 'node', '1')
+        expect('dev kill', ('node', 1), (killed['role'], killed['id']))
+        removed = wait_until('the node is removed', SECONDS,
+                             lambda: self.call('node', 'remove', '1', '--force', '--yes').stdout)
+        expect('node remove', 'removed', json.loads(removed)['state'])
+
+
+def run(suite):
+    with tempfile.TemporaryDirectory(prefix='commands-', dir=BUILD) as folder:
+        commands = Commands(folder)
+        try:
+            commands.start()
+            for test in (commands.unknown_names_fail, commands.plan_with_log_dirs, commands.aborted_transaction,
+                         commands.node_commands):
+                suite.test(test.__name__, test)
+        finally:
+            commands.call('dev', 'down')
