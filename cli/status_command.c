@@ -1,8 +1,9 @@
 /* millrace status: one sentence, then the numbers behind it. Healthy means: every registered node and every known
  * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its copies in
- * sync. */
+ * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h). */
 #include "cli/client/cluster.h"
 #include "cli/commands.h"
+#include "cli/status_problems.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
@@ -28,6 +29,7 @@ struct health {
     int64_t nodes;
     int64_t nodes_up;
     struct partition_totals totals;
+    struct problem_list problems;
     char cluster_id[64];
 };
 
@@ -50,6 +52,26 @@ static bool answers(struct session *session, struct server *server)
     return server_wait(server, PROBE_MS);
 }
 
+/* Asks one server what it finds wrong. `name` is the server's in the output, as in "node 1". */
+static void collect_problems(struct server *server, int8_t endpoint_type, const char *name, struct health *health)
+{
+    struct describe_cluster_request request;
+    struct reply reply;
+
+    if (server_version(server, API_DESCRIBE_CLUSTER) < 1) {
+        return;
+    }
+    describe_cluster_request_init(&request);
+    request.endpoint_type = endpoint_type;
+    request.include_problems = true;
+    if (server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        problem_list_add(&health->problems, name, reply_body(&reply));
+    } else {
+        reason(health, "%s does not report its state (%s)", name, status_text(reply.call.status));
+    }
+    reply_deinit(&reply);
+}
+
 /* Controllers as the active one lists them, or those of the command line. */
 static void look_at_controllers(struct session *session, struct health *health)
 {
@@ -62,6 +84,7 @@ static void look_at_controllers(struct session *session, struct health *health)
     }
     for (size_t i = 0; i < known->count; i++) {
         struct server *server = server_at(session, &known->items[i]);
+        char name[sizeof("controller ") + sizeof(server->name)];
         struct reply reply;
 
         health->controllers++;
@@ -71,6 +94,8 @@ static void look_at_controllers(struct session *session, struct health *health)
         }
         health->reached = true;
         health->controllers_up++;
+        snprintf(name, sizeof(name), "controller %s", server->name);
+        collect_problems(server, CLUSTER_CONTROLLERS, name, health);
         if (health->leader >= 0 || server_version(server, API_DESCRIBE_CLUSTER) < 1) {
             continue;
         }
@@ -125,7 +150,11 @@ static void look_at_node(struct session *session, struct health *health,
     } else if (!answers(session, server)) {
         reason(health, "node %d at %s does not answer (%s)", node->broker_id, server->name, status_text(server->why));
     } else {
+        char name[sizeof("node -2147483648")];
+
         health->nodes_up++;
+        snprintf(name, sizeof(name), "node %d", node->broker_id);
+        collect_problems(server, CLUSTER_NODES, name, health);
         look_at_directories(server, node->broker_id, health);
     }
 }
@@ -209,6 +238,7 @@ static void print_health(struct cli *cli, const struct health *health)
         json_member_number(json, "partitions_without_leader", health->totals.leaderless);
         json_member_number(json, "partitions_under_replicated", health->totals.under_replicated);
         json_member_text(json, "access", cli->session->identity != NULL ? "signed_in" : "anybody");
+        problem_list_json(&health->problems, json);
         cli_json_end(cli);
         return;
     }
@@ -232,6 +262,7 @@ static void print_health(struct cli *cli, const struct health *health)
                          health->totals.under_replicated);
     buffer_append_format(&cli->text, "Access        %s may do everything\n",
                          cli->session->identity != NULL ? "whoever has signed in" : "everybody who connects");
+    problem_list_notices(&health->problems, &cli->text);
     (void)cli_print(buffer_bytes(&cli->text));
     buffer_clear(&cli->text);
 }
@@ -242,8 +273,10 @@ static bool look(struct cli *cli, struct session *session, bool print)
     struct health health = {0};
 
     buffer_init(&health.reasons);
+    problem_list_init(&health.problems);
     look_at_controllers(session, &health);
     look_at_nodes(session, &health);
+    problem_list_reasons(&health.problems, &health.reasons);
     if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
         reason(&health, "these are servers of another cluster than %s of %s", cli->cluster_id, cli->servers_from);
     }
@@ -252,6 +285,7 @@ static bool look(struct cli *cli, struct session *session, bool print)
     if (print || healthy) {
         print_health(cli, &health);
     }
+    problem_list_deinit(&health.problems);
     buffer_deinit(&health.reasons);
     return healthy;
 }

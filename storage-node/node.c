@@ -508,6 +508,7 @@ enum status node_create(const struct node_options *options, struct node **out, c
     map_init(&node->service.topics_asked);
     node->service.node_id = node->id;
     node->service.config = options->config;
+    node->service.find_problems = node_find_problems;
     arena_init(&node->arena, SIZE_MAX / 2);
     env_timer_init(&node->registration_timer, node_registration_timeout, node);
     rpc_gate_init(&node->gate, node->env, 0, 0);

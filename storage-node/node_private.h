@@ -100,6 +100,9 @@ void node_remove_strays(struct node *node);
  * process, or that does not say whose it is, since somebody may still be busy there. */
 void node_free_name(struct node *node, const char *path, bool late);
 
+/* node_problems.c: service.find_problems. */
+void node_find_problems(struct service *service, struct problems *problems);
+
 /* node_care.c */
 void node_checkpoint_init(struct node *node);
 /* Collects and writes the checkpoints of all directories, behind those on their way; `done` may be NULL. */

@@ -6,6 +6,7 @@
 #ifndef API_API_H
 #define API_API_H
 
+#include "common/rpc/problems.h"
 #include "common/rpc/server.h"
 #include "controller/machine/machine.h"
 
@@ -64,6 +65,9 @@ static inline struct machine *api_machine(const struct rpc_request *request)
 {
     return request->service;
 }
+
+/* Adds what this controller finds wrong, for `millrace status`. */
+void api_find_problems(const struct machine *machine, struct problems *problems);
 
 void api_fetch(struct rpc_request *request);
 void api_api_versions(struct rpc_request *request);

@@ -70,5 +70,8 @@ void api_describe_cluster(struct rpc_request *request)
         response->error_code = ERROR_UNSUPPORTED_ENDPOINT_TYPE;
         response->error_message = STRING("endpoint types are 1 for storage nodes and 2 for controllers");
     }
+    if (body->include_problems) {
+        api_find_problems(machine, &(struct problems){.arena = &request->arena, .response = response});
+    }
     rpc_request_complete(request);
 }

@@ -14,6 +14,7 @@
 
 struct controller_link;
 struct directories;
+struct problems;
 
 struct service {
     /* For every loop. */
@@ -33,6 +34,8 @@ struct service {
     struct throttle move_throttle;  /* ... and are copied between log directories */
     struct compaction_limits compaction;
     struct lost_nodes lost;
+    /* Adds what the node finds wrong, for `millrace status`; to be called on the first loop. NULL: no checks. */
+    void (*find_problems)(struct service *service, struct problems *problems);
     /* For the first loop only. */
     struct controller_link *link;    /* NULL before the node starts */
     struct directories *directories;

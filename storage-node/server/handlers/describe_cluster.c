@@ -1,6 +1,7 @@
 /* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
 #include "storage-node/server/handlers/handlers.h"
 
+#include "common/rpc/problems.h"
 #include "common/wire/error.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/describe.h"
@@ -8,6 +9,15 @@
 #include "wire/describe_cluster.h"
 
 #define ENDPOINT_BROKERS 1
+
+/* On the first loop, which owns the state that the checks read. */
+static void add_problems(struct rpc_request *request)
+{
+    struct service *service = shard_of_request(request)->service;
+
+    service->find_problems(service, &(struct problems){.arena = &request->arena, .response = request->response});
+    rpc_request_complete(request);
+}
 
 void handle_describe_cluster(struct rpc_request *request)
 {
@@ -47,6 +57,10 @@ void handle_describe_cluster(struct rpc_request *request)
         if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
             response->controller_id = broker->id;
         }
+    }
+    if (body->include_problems && shard->service->find_problems != NULL) {
+        rpc_request_run_on(request, shard_at(shard, 0)->env, add_problems);
+        return;
     }
     rpc_request_complete(request);
 }

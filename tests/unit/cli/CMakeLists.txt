@@ -4,3 +4,4 @@ millrace_test(test_cli
         test_properties.c test_run.c test_segment_file.c test_servers.c test_strange_server.c test_table.c
         test_move_plan.c
     LINK cli)
+millrace_test(test_status_problems SOURCES test_status_problems.c LINK cli)

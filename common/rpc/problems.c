@@ -1,0 +1,44 @@
+/* See problems.h. */
+#include "common/rpc/problems.h"
+
+#include "wire/describe_cluster.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+/* The entry for one more problem, or NULL if the list is full of problems that are at least as severe. */
+static struct describe_cluster_response_problems *next_entry(struct problems *problems, enum problem_severity severity)
+{
+    struct describe_cluster_response *response = problems->response;
+
+    if (response->problems_count == 0) {
+        response->problems = arena_need(problems->arena, PROBLEMS_MAX, sizeof(*response->problems));
+    }
+    if (response->problems_count < PROBLEMS_MAX) {
+        return &response->problems[response->problems_count++];
+    }
+    for (int32_t i = 0; i < response->problems_count; i++) {
+        if (response->problems[i].severity < (int8_t)severity) {
+            return &response->problems[i];
+        }
+    }
+    return NULL;
+}
+
+void problems_add(struct problems *problems, enum problem_severity severity, const char *name, const char *format, ...)
+{
+    struct describe_cluster_response_problems *entry = next_entry(problems, severity);
+    char message[PROBLEM_MESSAGE_MAX + 1];
+    va_list list;
+
+    if (entry == NULL) {
+        return;
+    }
+    va_start(list, format);
+    vsnprintf(message, sizeof(message), format, list);
+    va_end(list);
+    describe_cluster_response_problems_init(entry);
+    entry->name = string_of(name);
+    entry->severity = (int8_t)severity;
+    entry->message = arena_copy_string(problems->arena, string_of(message));
+}

@@ -1,0 +1,85 @@
+/* Problems on their way from a server's checks to the output of `millrace status`. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/status_problems.h"
+#include "common/rpc/problems.h"
+
+static void assert_text(struct buffer *text, const char *expected)
+{
+    buffer_append(text, "", 1);
+    assert_string_equal((const char *)text->data, expected);
+    buffer_clear(text);
+}
+
+static void equal_problems_are_merged_and_notices_are_no_reasons(void **state)
+{
+    static const char *const servers[] = {"node 1", "node 2", "node 3", "node 4"};
+    struct describe_cluster_response response;
+    struct problem_list list;
+    struct json_writer json;
+    struct buffer text;
+
+    (void)state;
+    problem_list_init(&list);
+    buffer_init(&text);
+    for (size_t i = 0; i < ARRAY_COUNT(servers); i++) {
+        struct arena arena;
+        struct problems problems = {.arena = &arena, .response = &response};
+
+        arena_init(&arena, SIZE_MAX / 2);
+        describe_cluster_response_init(&response);
+        problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "%d things", 2);
+        if (i == 1) {
+            problems_add(&problems, PROBLEM_NOTICE, "odd", "a\nb");
+        }
+        problem_list_add(&list, servers[i], &response);
+        arena_deinit(&arena);
+    }
+    buffer_append_format(&text, "earlier");
+    problem_list_reasons(&list, &text);
+    assert_text(&text, "earlier; node 1, node 2, node 3 and 1 more: 2 things");
+    problem_list_notices(&list, &text);
+    assert_text(&text, "Notice        node 2: a?b\n");
+    json_writer_init(&json, &text);
+    json_begin_object(&json);
+    problem_list_json(&list, &json);
+    json_end_object(&json);
+    assert_text(&text, "{\"problems\":[{\"name\":\"bad\",\"severity\":\"unhealthy\",\"message\":\"2 things\","
+                       "\"servers\":[\"node 1\",\"node 2\",\"node 3\",\"node 4\"]},"
+                       "{\"name\":\"odd\",\"severity\":\"notice\",\"message\":\"a\\nb\",\"servers\":[\"node 2\"]}]}");
+    buffer_deinit(&text);
+    problem_list_deinit(&list);
+}
+
+static void a_list_full_of_notices_still_takes_an_unhealthy_problem(void **state)
+{
+    struct describe_cluster_response response;
+    struct arena arena;
+    struct problems problems = {.arena = &arena, .response = &response};
+
+    (void)state;
+    arena_init(&arena, SIZE_MAX / 2);
+    describe_cluster_response_init(&response);
+    for (int i = 0; i <= PROBLEMS_MAX; i++) {
+        problems_add(&problems, PROBLEM_NOTICE, "odd", "%d", i);
+    }
+    problems_add(&problems, PROBLEM_UNHEALTHY, "bad", "last");
+    assert_int_equal(response.problems_count, PROBLEMS_MAX);
+    assert_true(string_equal(response.problems[0].name, STRING("bad")));
+    arena_deinit(&arena);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(equal_problems_are_merged_and_notices_are_no_reasons),
+        cmocka_unit_test(a_list_full_of_notices_still_takes_an_unhealthy_problem),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
