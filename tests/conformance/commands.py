@@ -11,28 +11,30 @@ import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
 from suite import BUILD, command, expect, expect_in
 
-SECONDS = 60
+SECONDS = 30
 
 
 class Commands:
-    """A cluster of one node with two log directories."""
+    """A cluster of two nodes, of which the first has two log directories."""
 
     def __init__(self, folder):
         self.log_dirs = [os.path.join(folder, 'second'), os.path.join(folder, 'cluster', 'data', 'node-1')]
         self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
 
     def start(self):
-        command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '1',
+        command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
                  '--port', str(random.randrange(*PORTS))], UP_SECONDS)
         path = pathlib.Path(self.cluster.directory, 'node-1.properties')
         path.write_text(re.sub(r'(?m)^log.dirs=.*$', 'log.dirs=' + ','.join(self.log_dirs), path.read_text()))
         self.cluster.restart('node', 1)
-        self.result('topic', 'create', 'orders', '--partitions', '4')
+        self.result('topic', 'create', 'orders', '--partitions', '4', '--replicas', '1')
+        for partition in range(4):
+            expect('exit code of produce', 0, self.call('produce', 'orders', '-p', str(partition), text='a').returncode)
 
     def call(self, *words, text=''):
         servers = ['--bootstrap', self.cluster.bootstrap, '--controllers', self.cluster.controllers]
         where = ['--dir', self.cluster.directory] if words[0] == 'dev' else servers
-        return subprocess.run([MILLRACE, *words, *where, '-o', 'json'], input=text, capture_output=True, text=True,
+        return subprocess.run([MILLRACE, *words, *where, '--output', 'json'], input=text, capture_output=True, text=True,
                               timeout=SECONDS, check=False)
 
     def result(self, *words, text='', code=0):
@@ -67,27 +69,30 @@ class Commands:
             self.refused('log_dirs', 'move', 'apply', '-', text=plan(malformed))
 
     def aborted_transaction(self):
-        def begin(connection):
-            connection.ask('FindCoordinator', 3, key='stuck', key_type=1)
-            response = connection.ask('InitProducerId', 4, transactional_id='stuck', transaction_timeout_ms=600000)
-            return response if response['error_code'] == 0 else None
+        def begin():
+            with wire.Connection(self.cluster.bootstrap.split(',')[0]) as connection:
+                found = connection.ask('FindCoordinator', 3, key='stuck', key_type=1)
+            if found['error_code'] != 0:
+                return False
+            with wire.Connection(f'{found["host"]}:{found["port"]}') as connection:
+                producer = connection.ask('InitProducerId', 4, transactional_id='stuck', transaction_timeout_ms=600000)
+                return producer['error_code'] == 0 and connection.ask(
+                    'AddOffsetsToTxn', 3, transactional_id='stuck', producer_id=producer['producer_id'],
+                    producer_epoch=producer['producer_epoch'], group_id='readers')['error_code'] == 0
 
-        with wire.Connection(self.cluster.bootstrap) as connection:
-            producer = wait_until('a producer id', SECONDS, lambda: begin(connection))
-            connection.ask('AddOffsetsToTxn', 3, transactional_id='stuck', producer_id=producer['producer_id'],
-                           producer_epoch=producer['producer_epoch'], group_id='readers')
-            connection.ask('FindCoordinator', 3, key='readers')
+        self.call('consume', 'orders', '--group', 'readers', '--exit')
+        wait_until('an open transaction', SECONDS, begin)
         expect('result', {'transactions': [{'id': 'stuck', 'aborted': True}, {'id': 'other', 'aborted': False}]},
                self.result('txn', 'abort', 'stuck', 'other', '--yes', code=1))
 
     def node_commands(self):
         expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
         expect('node undrain', {'node': 1, 'state': 'undrained'}, self.result('node', 'undrain', '1'))
-        expect('dev restart', {'restarted': 1}, self.result('dev', 'restart', 'node', '1'))
-        killed = self.result('dev', 'kill', 'node', '1')
-        expect('dev kill', ('node', 1), (killed['role'], killed['id']))
+        expect('dev restart', {'restarted': 1}, self.result('dev', 'restart', 'node', '2'))
+        killed = self.result('dev', 'kill', 'node', '2')
+        expect('dev kill', ('node', 2), (killed['role'], killed['id']))
         removed = wait_until('the node is removed', SECONDS,
-                             lambda: self.call('node', 'remove', '1', '--force', '--yes').stdout)
+                             lambda: self.call('node', 'remove', '2', '--force', '--yes').stdout)
         expect('node remove', 'removed', json.loads(removed)['state'])
 
 
