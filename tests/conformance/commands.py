@@ -34,8 +34,8 @@ class Commands:
     def call(self, *words, text=''):
         servers = ['--bootstrap', self.cluster.bootstrap, '--controllers', self.cluster.controllers]
         where = ['--dir', self.cluster.directory] if words[0] == 'dev' else servers
-        return subprocess.run([MILLRACE, *words, *where, '--output', 'json'], input=text, capture_output=True, text=True,
-                              timeout=SECONDS, check=False)
+        return subprocess.run([MILLRACE, *words, *where, '--output', 'json'], input=text, capture_output=True,
+                              text=True, timeout=SECONDS, check=False)
 
     def result(self, *words, text='', code=0):
         """The members of the command's JSON result, without the envelope."""
