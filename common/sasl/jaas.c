@@ -1,6 +1,8 @@
 /* One login module of a JAAS configuration: its class, a control flag, options, a semicolon. */
 #include "common/sasl/jaas.h"
 
+#include <strings.h>
+
 #define USER_PREFIX "user_"
 
 static const char *const flags[] = {"required", "requisite", "sufficient", "optional"};
@@ -24,10 +26,30 @@ static void skip(struct jaas_reader *reader, size_t size)
     reader->rest.size -= size;
 }
 
+/* The size of the Java comment at the start of `text`, or 0. One that is never closed reaches to the end. */
+static size_t comment_size(struct string text)
+{
+    const char *close;
+    const char *end;
+
+    if (text.size < 2 || text.data[0] != '/' || (text.data[1] != '/' && text.data[1] != '*')) {
+        return 0;
+    }
+    close = text.data[1] == '/' ? "\n" : "*/";
+    end = memmem(text.data + 2, text.size - 2, close, strlen(close));
+    return end != NULL ? (size_t)(end - text.data) + strlen(close) : text.size;
+}
+
+/* Skips white space and comments. */
 static void skip_space(struct jaas_reader *reader)
 {
-    while (reader->rest.size > 0 && is_space(reader->rest.data[0])) {
-        skip(reader, 1);
+    while (reader->rest.size > 0) {
+        const size_t size = is_space(reader->rest.data[0]) ? 1 : comment_size(reader->rest);
+
+        if (size == 0) {
+            return;
+        }
+        skip(reader, size);
     }
 }
 
@@ -86,7 +108,7 @@ static char take_escaped(struct jaas_reader *reader)
 static size_t quoted_size(struct string text)
 {
     for (size_t i = 1; i < text.size; i++) {
-        if (text.data[i] == '"') {
+        if (text.data[i] == text.data[0]) {
             return i;
         }
         i += text.data[i] == '\\' ? 1 : 0;
@@ -124,6 +146,16 @@ static enum status take_quoted(struct jaas_reader *reader, struct string *value)
     return STATUS_OK;
 }
 
+/* A word, or a text in double or single quotes. */
+static enum status take_token(struct jaas_reader *reader, struct string *token)
+{
+    if (reader->rest.size > 0 && (reader->rest.data[0] == '"' || reader->rest.data[0] == '\'')) {
+        return take_quoted(reader, token);
+    }
+    *token = take_word(reader);
+    return STATUS_OK;
+}
+
 static enum status add_user(struct jaas_reader *reader, struct string name, struct string password)
 {
     struct jaas *jaas = reader->jaas;
@@ -148,22 +180,21 @@ static enum status add_user(struct jaas_reader *reader, struct string name, stru
 
 static enum status read_option(struct jaas_reader *reader)
 {
-    const struct string name = take_word(reader);
     const size_t prefix = sizeof(USER_PREFIX) - 1;
+    struct string name = STRING_NULL;
     struct string value = STRING_NULL;
-    enum status status = STATUS_OK;
+    enum status status = take_token(reader, &name);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     skip_space(reader);
     if (name.size == 0 || reader->rest.size == 0 || reader->rest.data[0] != '=') {
         return fail(reader, "has an option that is not NAME=\"VALUE\"");
     }
     skip(reader, 1);
     skip_space(reader);
-    if (reader->rest.size > 0 && reader->rest.data[0] == '"') {
-        status = take_quoted(reader, &value);
-    } else {
-        value = take_word(reader);
-    }
+    status = take_token(reader, &value);
     if (status != STATUS_OK) {
         return status;
     }
@@ -191,7 +222,7 @@ static enum status read_module(struct jaas_reader *reader)
     skip_space(reader);
     flag = take_word(reader);
     for (size_t i = 0; i < sizeof(flags) / sizeof(*flags); i++) {
-        if (string_is(flag, flags[i])) {
+        if (flag.size == strlen(flags[i]) && strncasecmp(flag.data, flags[i], flag.size) == 0) {
             return STATUS_OK;
         }
     }
@@ -233,9 +264,10 @@ enum status jaas_read(struct string text, struct arena *arena, struct jaas *jaas
 
 const struct jaas_user *jaas_find(const struct jaas *jaas, struct string name)
 {
-    for (size_t i = 0; i < jaas->user_count; i++) {
-        if (string_equal(jaas->users[i].name, name)) {
-            return &jaas->users[i];
+    /* As in Kafka, a later option replaces an earlier one of the same name. */
+    for (size_t i = jaas->user_count; i > 0; i--) {
+        if (string_equal(jaas->users[i - 1].name, name)) {
+            return &jaas->users[i - 1];
         }
     }
     return NULL;

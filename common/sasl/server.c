@@ -122,6 +122,18 @@ static enum sasl_result answer_first(struct sasl_server *server, const struct sa
     return SASL_GO_ON;
 }
 
+/* librdkafka before 2.6.1 repeats its own nonce in front of the combined one. The proof covers the nonce as it was
+ * sent, our random part included, so that form cannot be replayed either. */
+static bool nonce_matches(const struct sasl_server *server, struct string nonce)
+{
+    const struct string client = server->first.nonce;
+
+    if (nonce.size == client.size + server->nonce.size && memcmp(nonce.data, client.data, client.size) == 0) {
+        nonce = (struct string){nonce.data + client.size, server->nonce.size};
+    }
+    return string_equal(nonce, server->nonce);
+}
+
 static enum sasl_result answer_final(struct sasl_server *server, struct string message, struct bytes *answer)
 {
     const enum sasl_mechanism mechanism = server->mechanism;
@@ -132,7 +144,7 @@ static enum sasl_result answer_final(struct sasl_server *server, struct string m
     struct scram_key signature;
     struct string text;
 
-    if (scram_read_final(message, &server->arena, &final) != STATUS_OK || !string_equal(final.nonce, server->nonce) ||
+    if (scram_read_final(message, &server->arena, &final) != STATUS_OK || !nonce_matches(server, final.nonce) ||
         !string_equal(final.binding, (struct string){header.data + 2, header.size - 2})) {
         return refuse(server, NULL);
     }

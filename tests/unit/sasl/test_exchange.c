@@ -243,6 +243,36 @@ static void an_old_last_message_is_refused(void **state)
     sasl_client_deinit(&world->client);
 }
 
+/* An exchange with the client nonce "abc", whose last message has `prefix` before the combined nonce. */
+static enum sasl_result finish_with_prefix(struct world *world, const char *prefix)
+{
+    struct arena *arena = &world->server.arena;
+    struct scram_key salted;
+    struct scram_key proof;
+    struct string final;
+    enum sasl_result result;
+
+    sasl_server_init(&world->server, SASL_SCRAM_SHA_256, number);
+    assert_int_equal(say(world, STRING("n,,n=node,r=abc")), SASL_GO_ON);
+    final = arena_format(arena, "c=biws,r=%s%.*s", prefix, STRING_ARGS(world->server.nonce));
+    scram_salt_password(SASL_SCRAM_SHA_256, bytes_of_string(STRING("shared")), world->server.credential.salt,
+                        world->server.credential.iterations, &salted);
+    scram_prove(SASL_SCRAM_SHA_256, &salted,
+                scram_signed_text(STRING("n=node,r=abc"), world->server.challenge, final, arena), &proof);
+    result = say(world, arena_format(arena, "%s,%s", final.data,
+                                     scram_write_bytes('p', bytes_of(proof.data, 32), arena).data));
+    sasl_server_deinit(&world->server);
+    return result;
+}
+
+static void the_client_nonce_may_be_repeated_once(void **state)
+{
+    assert_int_equal(finish_with_prefix(*state, ""), SASL_DONE);
+    assert_int_equal(finish_with_prefix(*state, "abc"), SASL_DONE);
+    assert_int_equal(finish_with_prefix(*state, "abd"), SASL_REFUSED);
+    assert_int_equal(finish_with_prefix(*state, "abcabc"), SASL_REFUSED);
+}
+
 /* The example of RFC 7677. */
 static void the_standards_example_holds(void **state)
 {
@@ -297,6 +327,7 @@ int run_exchange_tests(void)
         cmocka_unit_test_setup(broken_first_messages_are_refused, set_up),
         cmocka_unit_test_setup(nobody_has_a_salt_too, set_up),
         cmocka_unit_test_setup(an_old_last_message_is_refused, set_up),
+        cmocka_unit_test_setup(the_client_nonce_may_be_repeated_once, set_up),
         cmocka_unit_test_setup(the_standards_example_holds, set_up),
         cmocka_unit_test_setup(a_false_server_is_found_out, set_up),
     };

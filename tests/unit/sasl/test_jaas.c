@@ -55,6 +55,22 @@ static void names_and_passwords_are_read(void **state)
     assert_null(jaas.username.data);
 }
 
+static void the_syntax_is_that_of_kafkas_tokenizer(void **state)
+{
+    struct jaas jaas;
+    const char *why;
+
+    assert_int_equal(read_text(state,
+                               "/* ours */ " PLAIN_MODULE " REQUIRED username='a\"b' password='it\\'s; // kept'\n"
+                               " // user_gone=\"x\"\n /* user_gone='y' */ \"user_c d\"=\"old\" 'user_c d'='new';//",
+                               &jaas, &why),
+                     STATUS_OK);
+    assert_true(string_is(jaas.username, "a\"b"));
+    assert_true(string_is(jaas.password, "it's; // kept"));
+    assert_null(jaas_find(&jaas, STRING("gone")));
+    assert_true(string_is(jaas_find(&jaas, STRING("c d"))->password, "new"));
+}
+
 static void what_is_broken_is_told(void **state)
 {
     static const struct {
@@ -69,7 +85,9 @@ static void what_is_broken_is_told(void **state)
         {PLAIN_MODULE " required username=\"a;", "never closed"},
         {PLAIN_MODULE " required username=\"a\\\";", "never closed"},
         {PLAIN_MODULE " required username;", "NAME="},
-        {PLAIN_MODULE " required \"a\"=b;", "NAME="},
+        {PLAIN_MODULE " required =b;", "NAME="},
+        {PLAIN_MODULE " required username='a\";", "never closed"},
+        {PLAIN_MODULE " required /* username=a;", "semicolon"},
         {PLAIN_MODULE " required; " PLAIN_MODULE " required;", "one login module"},
     };
     struct jaas jaas;
@@ -85,6 +103,7 @@ int run_jaas_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(names_and_passwords_are_read, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_syntax_is_that_of_kafkas_tokenizer, set_up, tear_down),
         cmocka_unit_test_setup_teardown(what_is_broken_is_told, set_up, tear_down),
     };
 
