@@ -145,8 +145,8 @@ static enum status listener_addresses(const char *host, uint16_t port, struct ad
     enum status status;
 
     *count = 1;
-    if (host[0] == '\0' || strcmp(host, "::") == 0) {
-        /* One socket for both families, or IPv4 alone where the system has no IPv6. */
+    if (host[0] == '\0' || strcmp(host, "::") == 0 || strcmp(host, "0.0.0.0") == 0) {
+        /* One socket for both families, or IPv4 alone where the system has no IPv6. Java treats 0.0.0.0 this way. */
         *count = 2;
         if (!address_parse("::", port, &addresses[0]) || !address_parse("0.0.0.0", port, &addresses[1])) {
             return STATUS_INVALID;

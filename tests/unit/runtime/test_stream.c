@@ -437,6 +437,30 @@ static void ipv6_addresses_are_shown_in_brackets(void **state)
     end_deinit(&client);
 }
 
+static void the_ipv4_wildcard_takes_ipv6_too(void **state)
+{
+    struct world *world = *state;
+    struct listener *listener;
+    struct end server;
+    struct end client;
+
+    if (net_listen(world->env->net, "::1", 0, accept_end, &server, &listener) != STATUS_OK) {
+        skip(); /* a machine without IPv6 */
+    }
+    end_init(&server, world, 10);
+    end_init(&client, world, 10);
+    assert_int_equal(net_listen(world->env->net, "0.0.0.0", 0, accept_end, &server, &listener), STATUS_OK);
+    client.stream = net_connect(world->env->net, "::1", listener_port(listener), &end_handler, &client);
+    client.stop_when_closed = true;
+    end_send(&client, "x", 1);
+    server.stop_at = 1;
+    world_run(world);
+    assert_non_null(server.stream);
+    runtime_loop_drain(world->loop);
+    end_deinit(&server);
+    end_deinit(&client);
+}
+
 static void a_port_in_use_is_refused(void **state)
 {
     struct world *world = *state;
@@ -879,6 +903,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_empty_host_listens_on_all_interfaces, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_name_can_be_listened_on, world_open, world_close),
         cmocka_unit_test_setup_teardown(ipv6_addresses_are_shown_in_brackets, world_open, world_close),
+        cmocka_unit_test_setup_teardown(the_ipv4_wildcard_takes_ipv6_too, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_port_in_use_is_refused, world_open, world_close),
         cmocka_unit_test_setup_teardown(the_peers_end_and_reset_are_told_apart, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_reset_is_noticed_while_reading_is_paused, world_open, world_close),
