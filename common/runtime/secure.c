@@ -38,7 +38,7 @@
 
 struct secure_desk {
     uint8_t plain[PIECE_BYTES];
-    uint8_t encrypted[PIECE_BYTES + (PIECE_BYTES / TLS_RECORD_BYTES + 2) * TLS_RECORD_OVERHEAD];
+    uint8_t encrypted[TLS_ENCRYPTED_MAX(PIECE_BYTES)];
 };
 
 /* A worker's errand; left behind by a stream that closes. */
@@ -522,6 +522,7 @@ static enum write_result secure_write_piece(struct secure *secure, struct bytes 
     size_t taken;
 
     if (!tls_session_write(secure->session, piece.data, piece.size, &output)) {
+        secure_complain(secure, tls_session_problem(secure->session));
         errno = EIO;
         return WRITE_FAILED;
     }

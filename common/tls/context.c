@@ -1,5 +1,10 @@
-/* Settings and PEM become OpenSSL's contexts, or a sentence that says which setting is wrong and why. */
+/* Settings and key material become OpenSSL's contexts, or a sentence that says which setting is wrong and why. */
 #include "common/tls/context.h"
+
+#include "common/base/endian.h"
+#include "common/base/memory.h"
+#include "common/tls/principal.h"
+#include "common/tls/store.h"
 
 #include <openssl/err.h>
 #include <openssl/pem.h>
@@ -158,6 +163,8 @@ static enum status use_authorities(SSL_CTX *context, const struct tls_settings *
                    ? STATUS_OK
                    : refuse(problem, &settings->authorities, "the system's authorities cannot be read: %s", reason());
     }
+    /* As in Java, every certificate of a truststore is a trust anchor, whether or not it is a self-signed root. */
+    (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
     pem = BIO_new_mem_buf(material->authorities, (int)material->authorities_size);
     while (count < CERTIFICATES_MAX && (authority = next_certificate(pem)) != NULL) {
         count++;
@@ -182,7 +189,26 @@ static bool add_name(char *list, size_t size, const char *name)
     return (size_t)snprintf(list + used, size - used, "%s%s", used > 0 ? ":" : "", name) < size - used;
 }
 
-/* The suites of TLS 1.3 are a list of their own. */
+/* OpenSSL has one list of suites for TLS 1.2 and one for TLS 1.3. A version whose list stays empty is switched off:
+ * otherwise TLS 1.2 would keep OpenSSL's defaults, and TLS 1.3 would be negotiated and then fail. */
+static enum status use_versions(SSL_CTX *context, const struct tls_settings *settings, bool old_suites, bool new_suites,
+                                char problem[TLS_PROBLEM_MAX])
+{
+    static const struct tls_source versions = {.name = "ssl.enabled.protocols"};
+    const bool old = settings->old_version && old_suites;
+    const bool new = settings->new_version && new_suites;
+
+    if (!settings->old_version && !settings->new_version) {
+        return refuse(problem, &versions, "TLSv1.2 or TLSv1.3 is needed");
+    }
+    if (!old && !new) {
+        return refuse(problem, &versions, "ssl.cipher.suites has no suite for these versions");
+    }
+    (void)SSL_CTX_set_min_proto_version(context, old ? TLS1_2_VERSION : TLS1_3_VERSION);
+    (void)SSL_CTX_set_max_proto_version(context, new ? TLS1_3_VERSION : TLS1_2_VERSION);
+    return STATUS_OK;
+}
+
 static enum status use_ciphers(SSL_CTX *context, const struct tls_settings *settings, char problem[TLS_PROBLEM_MAX])
 {
     static const struct tls_source names = {.name = "ssl.cipher.suites"};
@@ -190,14 +216,19 @@ static enum status use_ciphers(SSL_CTX *context, const struct tls_settings *sett
     char new[1024] = "";
 
     if (settings->cipher_count == 0) {
-        return STATUS_OK;
+        return use_versions(context, settings, true, true, problem);
     }
+    /* A DHE suite cannot be negotiated without parameters. They are expensive, so the defaults go without. */
+    (void)SSL_CTX_set_dh_auto(context, 1);
     for (size_t i = 0; i < settings->cipher_count; i++) {
         const char *name = settings->ciphers[i].data;
         const char *known = OPENSSL_cipher_name(name);
         const bool standard = strcmp(known, "(NONE)") != 0;
         bool fits;
 
+        if (strcmp(name, "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") == 0) {
+            continue; /* Java lists this signal among its suites */
+        }
         if (strncmp(name, "TLS_", 4) == 0 && strstr(name, "_WITH_") == NULL) {
             fits = add_name(new, sizeof(new), name);
         } else {
@@ -210,7 +241,50 @@ static enum status use_ciphers(SSL_CTX *context, const struct tls_settings *sett
             return refuse(problem, &names, "%.100s is no cipher suite that OpenSSL knows", name);
         }
     }
-    return STATUS_OK;
+    return use_versions(context, settings, old[0] != '\0', new[0] != '\0', problem);
+}
+
+/* A resumed session verifies no certificate, so each ticket records when the client's chain expires. A resumed session
+ * has no verified chain and inherits the record of the ticket that it came with. */
+static int ticket_issued(SSL *ssl, void *context)
+{
+    STACK_OF(X509) *chain = SSL_get0_verified_chain(ssl);
+    int64_t expires_ms = INT64_MAX;
+    uint8_t record[8];
+
+    (void)context;
+    if (chain == NULL) {
+        return 1;
+    }
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        const int64_t end_ms = end_of_certificate(sk_X509_value(chain, i));
+
+        expires_ms = end_ms < expires_ms ? end_ms : expires_ms;
+    }
+    store_i64(record, expires_ms);
+    return SSL_SESSION_set1_ticket_appdata(SSL_get_session(ssl), record, sizeof(record));
+}
+
+/* Ignoring a ticket leads to a full handshake, in which the client may show a renewed certificate. */
+static SSL_TICKET_RETURN ticket_presented(SSL *ssl, SSL_SESSION *session, const unsigned char *key_name, size_t size,
+                                          SSL_TICKET_STATUS status, void *context)
+{
+    void *record = NULL;
+    size_t record_size = 0;
+
+    (void)ssl;
+    (void)key_name;
+    (void)size;
+    (void)context;
+    if (status != SSL_TICKET_SUCCESS && status != SSL_TICKET_SUCCESS_RENEW) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    (void)SSL_SESSION_get0_ticket_appdata(session, &record, &record_size);
+    if (SSL_SESSION_get0_peer(session) != NULL &&
+        (record_size != sizeof(int64_t) || load_i64(record) <= (int64_t)time(NULL) * 1000)) {
+        return SSL_TICKET_RETURN_IGNORE_RENEW;
+    }
+    return status == SSL_TICKET_SUCCESS ? SSL_TICKET_RETURN_USE : SSL_TICKET_RETURN_USE_RENEW;
 }
 
 static SSL_CTX *make(const struct tls_settings *settings, const struct tls_material *material, bool accepting,
@@ -224,12 +298,14 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
         snprintf(problem, TLS_PROBLEM_MAX, "OpenSSL cannot be used: %s", reason());
         return NULL;
     }
-    (void)SSL_CTX_set_min_proto_version(context, settings->old_version ? TLS1_2_VERSION : TLS1_3_VERSION);
-    (void)SSL_CTX_set_max_proto_version(context, settings->new_version ? TLS1_3_VERSION : TLS1_2_VERSION);
-    /* The first two cost a tenth of a millisecond, the third, which some systems prefer, forty times as much. */
-    (void)SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384");
+    /* In order of cost, without the finite-field groups that some systems prefer. With TLS 1.2 the curve of a
+     * certificate has to be in this list too. */
+    (void)SSL_CTX_set1_groups_list(context, "X25519:P-256:P-384:P-521:X448");
     SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_COMPRESSION | SSL_OP_IGNORE_UNEXPECTED_EOF |
                                      SSL_OP_ENABLE_KTLS);
+    if (settings->no_kernel) {
+        SSL_CTX_clear_options(context, SSL_OP_ENABLE_KTLS);
+    }
     /* Idle connections hold no buffers. What did not fit into the socket may lie elsewhere at the next try. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     /* Sessions are resumed by tickets, which the clients keep: nothing is kept here. */
@@ -241,6 +317,7 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
                                                                       : SSL_VERIFY_PEER |
                                                                             SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
         (void)SSL_CTX_set_session_id_context(context, (const unsigned char *)"millrace", 8);
+        (void)SSL_CTX_set_session_ticket_cb(context, ticket_issued, ticket_presented, NULL);
     }
     SSL_CTX_set_verify(context, verify, NULL);
     if (material->certificates != NULL) {
@@ -259,10 +336,62 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
     return context;
 }
 
-enum status tls_contexts_build(const struct tls_settings *settings, const struct tls_material *material,
-                               struct tls_contexts *contexts, char problem[TLS_PROBLEM_MAX])
+static enum status refuse_store(enum store_result result, const struct tls_source *source, bool identity,
+                                char problem[TLS_PROBLEM_MAX])
 {
-    *contexts = (struct tls_contexts){.expires_ms = INT64_MAX};
+    const char *password = identity ? "ssl.keystore.password" : "ssl.truststore.password";
+
+    switch (result) {
+    case STORE_OK:
+        return STATUS_OK;
+    case STORE_UNSUPPORTED:
+        return refuse(problem, source, "the store's format or cipher is not supported: convert it to PKCS12 with a "
+                                       "current keytool -importkeystore");
+    case STORE_NEEDS_PASSWORD:
+        return refuse(problem, source, "the store is encrypted: set %s", password);
+    case STORE_WRONG_PASSWORD:
+        return refuse(problem, source, "%s is wrong, or the store was modified", password);
+    case STORE_WRONG_KEY_PASSWORD:
+        return refuse(problem, source, "neither ssl.key.password nor %s opens the private key", password);
+    case STORE_NO_KEY:
+        return refuse(problem, source, "the store has no private key with a certificate");
+    case STORE_NO_CERTIFICATE:
+        return refuse(problem, source, "the store has no trusted certificate");
+    case STORE_DAMAGED:
+        break;
+    }
+    return refuse(problem, source, "the file is damaged, or is not PEM, PKCS12 or JKS");
+}
+
+/* If `*data` is a PKCS12 or JKS store, points it at the PEM that the store holds. `*pem` then owns that text, and the
+ * caller frees it whatever the result. */
+static enum status open_store(const struct tls_settings *settings, const struct tls_source *source, uint8_t **data,
+                              size_t *size, BIO **pem, char problem[TLS_PROBLEM_MAX])
+{
+    const struct store_request request = {.identity = source != &settings->authorities,
+                                          .password = source->password,
+                                          .key_password = settings->key_password};
+    const struct bytes store = bytes_of(*data, *size);
+    enum store_result result;
+    char *text = NULL;
+
+    if (!store_is_recognized(store)) {
+        return STATUS_OK;
+    }
+    *pem = BIO_new(BIO_s_secmem());
+    result = *pem != NULL ? store_to_pem(store, &request, *pem) : STORE_DAMAGED;
+    if (result == STORE_OK) {
+        *size = (size_t)BIO_get_mem_data(*pem, &text);
+        *data = (uint8_t *)text;
+    }
+    return refuse_store(result, source, request.identity, problem);
+}
+
+static enum status build_from_pem(const struct tls_settings *settings, const struct tls_material *material,
+                                  struct tls_contexts *contexts, char problem[TLS_PROBLEM_MAX])
+{
+    X509 *own;
+
     if (settings->accepts && material->certificates == NULL) {
         return refuse(problem, &settings->certificates, "is needed: a listener with TLS has a key and a certificate");
     }
@@ -279,11 +408,43 @@ enum status tls_contexts_build(const struct tls_settings *settings, const struct
         tls_contexts_free(contexts);
         return STATUS_INVALID;
     }
+    own = SSL_CTX_get0_certificate(contexts->calling);
+    if (own != NULL) {
+        contexts->subject = tls_principal_of(own);
+        contexts->servers_only = X509_check_purpose(own, X509_PURPOSE_SSL_CLIENT, 0) != 1;
+    }
     return STATUS_OK;
+}
+
+enum status tls_contexts_build(const struct tls_settings *settings, const struct tls_material *material,
+                               struct tls_contexts *contexts, char problem[TLS_PROBLEM_MAX])
+{
+    struct tls_material pem = *material;
+    BIO *owners[3] = {NULL};
+    enum status status;
+
+    *contexts = (struct tls_contexts){.expires_ms = INT64_MAX};
+    status = open_store(settings, &settings->key, &pem.key, &pem.key_size, &owners[0], problem);
+    if (status == STATUS_OK) {
+        status = open_store(settings, &settings->certificates, &pem.certificates, &pem.certificates_size, &owners[1],
+                            problem);
+    }
+    if (status == STATUS_OK) {
+        status = open_store(settings, &settings->authorities, &pem.authorities, &pem.authorities_size, &owners[2],
+                            problem);
+    }
+    if (status == STATUS_OK) {
+        status = build_from_pem(settings, &pem, contexts, problem);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(owners); i++) {
+        BIO_free(owners[i]);
+    }
+    return status;
 }
 
 void tls_contexts_free(struct tls_contexts *contexts)
 {
+    memory_free(contexts->subject);
     SSL_CTX_free(contexts->accepting);
     SSL_CTX_free(contexts->calling);
     *contexts = (struct tls_contexts){0};

@@ -6,7 +6,7 @@
 
 #include <openssl/ssl.h>
 
-/* The contents of the files and texts that settings name; PEM, with a zero byte behind it. */
+/* The contents of the files and texts that settings name: PEM, PKCS12 or JKS. */
 struct tls_material {
     uint8_t *certificates; /* NULL: none */
     size_t certificates_size;
@@ -21,6 +21,8 @@ struct tls_contexts {
     SSL_CTX *accepting; /* NULL: settings->accepts is false */
     SSL_CTX *calling;
     int64_t expires_ms;
+    char *subject;     /* the principal of our certificate, owned; NULL: there is none */
+    bool servers_only; /* our certificate is not valid for client authentication */
 };
 
 MUST_USE enum status tls_contexts_build(const struct tls_settings *settings, const struct tls_material *material,

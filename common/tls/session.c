@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/tls/context.h"
+#include "common/tls/principal.h"
 
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
@@ -14,7 +15,6 @@
 
 /* Received at once, if there is so much: two records and what surrounds them. */
 #define READ_AHEAD_BYTES ((size_t)40 * 1024)
-#define SUBJECT_MAX 1024
 
 struct tls_session {
     SSL *ssl;
@@ -71,12 +71,31 @@ static bool output_install(struct tls_session *session)
 
 /* --- beginning and end --- */
 
+/* OpenSSL hands a direction to the kernel only if its BIO is a socket BIO. Receiving never gets one: a peer may change
+ * its keys at any time (KeyUpdate), which the kernel cannot follow before Linux 6.14. Sending gets one from SSL_set_fd
+ * only if kernel TLS is allowed, because that call already attaches the kernel's TLS layer to the socket. */
+static bool socket_install(SSL *ssl, int descriptor)
+{
+    BIO *bio;
+
+    if ((SSL_get_options(ssl) & SSL_OP_ENABLE_KTLS) != 0) {
+        (void)SSL_set_fd(ssl, descriptor);
+    } else {
+        bio = BIO_new(BIO_s_socket());
+        (void)BIO_set_fd(bio, descriptor, BIO_NOCLOSE);
+        SSL_set0_wbio(ssl, bio);
+    }
+    bio = BIO_new_fd(descriptor, BIO_NOCLOSE);
+    SSL_set0_rbio(ssl, bio);
+    return bio != NULL && SSL_get_wbio(ssl) != NULL;
+}
+
 static struct tls_session *session_create(struct tls *tls, int descriptor, bool accepting)
 {
     struct tls_session *session;
     SSL *ssl = tls_new_session(tls, accepting);
 
-    if (ssl == NULL || SSL_set_fd(ssl, descriptor) != 1) {
+    if (ssl == NULL || !socket_install(ssl, descriptor)) {
         SSL_free(ssl);
         ERR_clear_error();
         return NULL;
@@ -210,39 +229,18 @@ const char *tls_session_problem(const struct tls_session *session)
 
 /* --- the handshake --- */
 
-static void session_learn_peer(struct tls_session *session)
-{
-    const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
-    BIO *text;
-    char *data;
-    long size;
-
-    if (certificate == NULL) {
-        return;
-    }
-    text = BIO_new(BIO_s_mem());
-    if (text != NULL && X509_NAME_print_ex(text, X509_get_subject_name(certificate), 0,
-                                           XN_FLAG_RFC2253 & ~(unsigned long)ASN1_STRFLGS_ESC_MSB) >= 0) {
-        size = BIO_get_mem_data(text, &data);
-        if (size > 0 && size <= SUBJECT_MAX) {
-            session->peer = memory_copy_text(data, (size_t)size);
-        }
-    }
-    BIO_free(text);
-}
-
 /* From now on records leave through the caller's memory, unless the kernel makes them. */
 static enum tls_progress session_begin(struct tls_session *session)
 {
-    session_learn_peer(session);
+    const X509 *certificate = SSL_get0_peer_certificate(session->ssl);
+
+    session->peer = certificate != NULL ? tls_principal_of(certificate) : NULL;
     if (BIO_get_ktls_send(SSL_get_wbio(session->ssl)) == 0 && !output_install(session)) {
         session->why = STATUS_TLS_FAILED;
         return TLS_FAILED;
     }
-    if (BIO_get_ktls_recv(SSL_get_rbio(session->ssl)) == 0) {
-        SSL_set_default_read_buffer_len(session->ssl, READ_AHEAD_BYTES);
-        SSL_set_read_ahead(session->ssl, 1);
-    }
+    SSL_set_default_read_buffer_len(session->ssl, READ_AHEAD_BYTES);
+    SSL_set_read_ahead(session->ssl, 1);
     return TLS_DONE;
 }
 
@@ -277,10 +275,25 @@ bool tls_session_is_kernels(const struct tls_session *session)
 
 /* --- records --- */
 
+/* A peer's KeyUpdate may request that we change our sending keys too. OpenSSL does so in the next tls_session_write,
+ * which never comes where the kernel encrypts, and the kernel's keys cannot be replaced. The session ends rather than
+ * go on with keys that the peer considers used up; Kafka's clients reconnect and retry. */
+static enum tls_progress session_check_keys(struct tls_session *session, enum tls_progress progress)
+{
+    if (!tls_session_is_kernels(session) || SSL_get_key_update_type(session->ssl) == SSL_KEY_UPDATE_NONE) {
+        return progress;
+    }
+    session->why = STATUS_TLS_FAILED;
+    snprintf(session->problem, sizeof(session->problem),
+             "the peer requests new keys (KeyUpdate), which needs a new connection with kernel TLS: see "
+             "ssl.kernel.enable");
+    return TLS_FAILED;
+}
+
 enum tls_progress tls_session_read(struct tls_session *session, void *into, size_t size, size_t *got,
                                    struct tls_output *output)
 {
-    enum tls_progress progress = TLS_DONE;
+    enum tls_progress progress = session_check_keys(session, TLS_DONE);
 
     *got = 0;
     session->output = output;
@@ -298,7 +311,7 @@ enum tls_progress tls_session_read(struct tls_session *session, void *into, size
         }
     }
     session->output = NULL;
-    return progress;
+    return session_check_keys(session, progress);
 }
 
 bool tls_session_write(struct tls_session *session, const void *data, size_t size, struct tls_output *output)
@@ -306,7 +319,7 @@ bool tls_session_write(struct tls_session *session, const void *data, size_t siz
     size_t written = 0;
     int done;
 
-    ASSERT(output->capacity - output->used >= size + (size / TLS_RECORD_BYTES + 1) * TLS_RECORD_OVERHEAD);
+    ASSERT(output->capacity - output->used >= TLS_ENCRYPTED_MAX(size));
     session->output = output;
     ERR_clear_error();
     errno = 0;

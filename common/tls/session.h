@@ -19,6 +19,10 @@ struct tls_session;
 #define TLS_RECORD_BYTES ((size_t)16 * 1024)
 /* What a record has beside them, at most. */
 #define TLS_RECORD_OVERHEAD ((size_t)256)
+/* The smallest limit on a record's plain bytes that a peer can ask for (max_fragment_length, RFC 6066). */
+#define TLS_RECORD_BYTES_MIN ((size_t)512)
+/* The most that writing `size` plain bytes adds to an output: their records, and a pending KeyUpdate message. */
+#define TLS_ENCRYPTED_MAX(size) ((size) + ((size) / TLS_RECORD_BYTES_MIN + 2) * TLS_RECORD_OVERHEAD)
 
 /* Where encrypted bytes go; the session adds to `used`. */
 struct tls_output {
@@ -45,19 +49,18 @@ enum tls_progress tls_session_shake(struct tls_session *session);
 /* What went wrong, in general and in OpenSSL's words; never NULL. */
 enum status tls_session_why(const struct tls_session *session);
 const char *tls_session_problem(const struct tls_session *session);
-/* After the handshake: the subject of the other side's certificate, "CN=node-1,O=Example", as RFC 2253 writes it. NULL:
- * it has shown none. */
+/* After the handshake: the subject of the other side's certificate, "CN=node-1,O=Example", as RFC 2253 writes it; for a
+ * certificate without a subject, its alternative names (principal.h). NULL: it has shown none. */
 const char *tls_session_peer(const struct tls_session *session);
 /* The kernel encrypts what is written to the socket. */
 bool tls_session_is_kernels(const struct tls_session *session);
 
 /* Receives and decrypts until `into` is full or the socket is empty. DONE: it is full. WANTS_READ: `*got` bytes came,
  * perhaps none. FAILED with the status END: the other side has closed; `*got` bytes came before. Answers of the
- * protocol itself may be added to `output`. */
+ * protocol itself may be added to `output`. Where the kernel encrypts, a request for new keys fails the session. */
 enum tls_progress tls_session_read(struct tls_session *session, void *into, size_t size, size_t *got,
                                    struct tls_output *output);
-/* Encrypts all of `data`; `output` must have room for it and for a record's overhead for each TLS_RECORD_BYTES. False:
- * the session cannot go on. */
+/* Encrypts all of `data`; `output` must have TLS_ENCRYPTED_MAX(size) bytes free. False: the session cannot go on. */
 bool tls_session_write(struct tls_session *session, const void *data, size_t size, struct tls_output *output);
 /* Adds the farewell, so that the other side knows that nothing was cut off. */
 void tls_session_end(struct tls_session *session, struct tls_output *output);

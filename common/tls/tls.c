@@ -164,6 +164,26 @@ int64_t tls_expires_ms(struct tls *tls)
     return expires_ms;
 }
 
+bool tls_is_own_subject(struct tls *tls, struct string subject)
+{
+    bool own;
+
+    pthread_mutex_lock(&tls->mutex);
+    own = tls->contexts.subject != NULL && string_is(subject, tls->contexts.subject);
+    pthread_mutex_unlock(&tls->mutex);
+    return own;
+}
+
+bool tls_is_for_servers_only(struct tls *tls)
+{
+    bool servers_only;
+
+    pthread_mutex_lock(&tls->mutex);
+    servers_only = tls->contexts.servers_only;
+    pthread_mutex_unlock(&tls->mutex);
+    return servers_only;
+}
+
 bool tls_allows_any_host(const struct tls *tls)
 {
     return tls->settings.any_host;

@@ -17,11 +17,12 @@ struct tls;
 
 #define TLS_PROBLEM_MAX 512
 
-/* PEM from a file, or the text itself if `path` is NULL; neither: none. */
+/* A file (PEM, PKCS12 or JKS, recognized by its contents), or PEM text if `path` is NULL; neither: none. */
 struct tls_source {
     const char *path;
     struct string text; /* line breaks may be blanks */
     const char *name;   /* of the setting, for problems */
+    const char *password; /* of a PKCS12 or JKS store; NULL: none */
 };
 
 enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIENT_AUTH_REQUIRED };
@@ -30,14 +31,17 @@ enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIE
 struct tls_settings {
     struct tls_source certificates; /* our own, then those that link it to an authority */
     struct tls_source key;          /* may be the same file */
-    const char *key_password;       /* NULL: the key is not encrypted */
+    const char *key_password;       /* NULL: the key is not encrypted, or has its store's password */
     struct tls_source authorities;  /* none: those that the system trusts */
     enum tls_client_auth client_auth;
     bool accepts;                   /* for a listener: key and certificate are needed */
     bool any_host;                  /* servers' certificates may be for another host */
     bool old_version;               /* TLS 1.2 is allowed */
     bool new_version;               /* TLS 1.3 is */
-    const struct string *ciphers;   /* by the standard's names or OpenSSL's; none: OpenSSL's choice */
+    bool no_kernel;                 /* never let the kernel encrypt */
+    /* All suites that may be negotiated, by the standard's names or OpenSSL's, each zero-terminated. A version of TLS
+     * without a suite here is not spoken. None: OpenSSL's choice. */
+    const struct string *ciphers;
     size_t cipher_count;
 };
 
@@ -51,5 +55,9 @@ void tls_destroy(struct tls *tls);
 MUST_USE enum status tls_reload(struct tls *tls, struct disk *disk, bool *changed, char problem[TLS_PROBLEM_MAX]);
 /* When the first of our own certificates ends, in milliseconds since 1970; INT64_MAX: there is none. */
 int64_t tls_expires_ms(struct tls *tls);
+/* Whether `subject` is what tls_session_peer gives for our current certificate. On any thread. */
+bool tls_is_own_subject(struct tls *tls, struct string subject);
+/* Whether our current certificate's key usage rules out client authentication. False if there is none. */
+bool tls_is_for_servers_only(struct tls *tls);
 
 #endif

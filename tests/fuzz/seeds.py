@@ -391,6 +391,14 @@ def save_damaged_indexes(into):
         save(into, 'log_index', f'many-{flags}', bytes((flags, 130, 1)) + DAMAGES)
 
 
+def save_stores(into):
+    for path in sorted(glob.glob(os.path.join(ROOT, 'tests', 'unit', 'tls', 'stores', '*.jks'))):
+        with open(path, 'rb') as file:
+            store = file.read()
+        for flags in range(4):
+            save(into, 'jks', f'{os.path.basename(path)}-{flags}', bytes([flags]) + store)
+
+
 def main(into):
     paths = sorted(glob.glob(os.path.join(ROOT, 'common', 'wire', 'schema', '*.kmsg')))
     messages = [message for found in kmsg.parse_files(paths).values() for message in found]
@@ -401,6 +409,7 @@ def main(into):
     save_cluster_talks(into, requests, [request.key for request in requests])
     save_damaged_indexes(into)
     save_settings(into)
+    save_stores(into)
     save_topic_configs(into)
     save_captured(into, requests, responses)
     save_client_talks(into, requests, responses)
