@@ -24,6 +24,7 @@ struct marker {
     struct marker_order *order; /* NULL: taken back while it was under way */
     struct string topic;        /* the order's */
     int32_t partition;
+    int32_t leader_epoch; /* of the leader that it was routed to */
     uint64_t given_ns;
     bool under_way;
 };
@@ -70,6 +71,7 @@ static void marker_route(struct marker_sender *sender, struct marker *marker)
 
     if (topic != NULL && topic_image_partition(topic, marker->partition, &row)) {
         if (row.leader >= 0) {
+            marker->leader_epoch = row.leader_epoch;
             errands_add(sender->errands, row.leader, &marker->errand);
             return;
         }
@@ -119,6 +121,10 @@ static const void *markers_write(void *context, struct list *errands, int16_t ve
         row->transaction_result = order->commit;
         row->coordinator_epoch = order->coordinator_epoch;
         row->transaction_version = (int8_t)order->version;
+        if (order->version < 2) {
+            row->decision_offset = order->decision_offset;
+            row->leader_epoch = marker->leader_epoch;
+        }
         row->topics = topic;
         row->topics_count = 1;
         topic->name = marker->topic;

@@ -171,13 +171,14 @@ static void commit_written(void *context, int16_t error);
 static void commit_go_on(struct offsets_write *commit)
 {
     struct coordinator *coordinator = commit->groups->coordinator;
+    const int16_t error = commit->wait->check_write != NULL ? commit->wait->check_write(commit->wait) : ERROR_NONE;
     struct coordinator_write *write =
         commit->producer_id < 0 ? coordinator_write_begin(coordinator)
                                 : coordinator_write_begin_in(coordinator, commit->producer_id, commit->producer_epoch);
 
-    if (commit_part(commit, write) == 0) {
+    if (error != ERROR_NONE || commit_part(commit, write) == 0) {
         coordinator_write_drop(write);
-        commit_end(commit, ERROR_NONE);
+        commit_end(commit, error);
         return;
     }
     coordinator_write_commit(write, commit_written, commit);

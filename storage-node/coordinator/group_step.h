@@ -18,6 +18,8 @@ struct group_wait {
     int16_t version;     /* of the request */
     int16_t *error_code; /* of the response, where it has one for all; else NULL */
     void (*answered)(struct group_wait *wait); /* never called by the rules */
+    /* TxnOffsetCommit only: called before each batch is appended; returns the error that ends the request, or 0. */
+    int16_t (*check_write)(struct group_wait *wait);
 };
 
 struct group_step {

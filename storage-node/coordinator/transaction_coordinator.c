@@ -106,6 +106,7 @@ static void ending_start(struct transaction_coordinator *transactions, struct tr
                                           .producer_epoch = value->producer_epoch,
                                           .version = value->client_transaction_version,
                                           .coordinator_epoch = coordinator_epoch(transactions->coordinator),
+                                          .decision_offset = transaction->offset,
                                           .commit = value->transaction_status == TRANSACTION_PREPARE_COMMIT,
                                           .topics = value->transaction_partitions,
                                           .topic_count = value->transaction_partitions_count,

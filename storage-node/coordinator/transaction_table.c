@@ -115,7 +115,7 @@ void *transaction_value_keep(struct transaction_log_value *value)
 }
 
 /* False: from a later release, or damaged. */
-static bool replay_value(struct transaction_table *table, struct string id, struct reader *reader)
+static bool replay_value(struct transaction_table *table, struct string id, int64_t offset, struct reader *reader)
 {
     const int16_t version = read_int16(reader);
     struct transaction_log_value value;
@@ -138,6 +138,7 @@ static bool replay_value(struct transaction_table *table, struct string id, stru
     memory_free(transaction->memory);
     transaction->memory = transaction_value_keep(&value);
     transaction->view.value = value;
+    transaction->offset = offset;
     return true;
 }
 
@@ -156,7 +157,7 @@ void transaction_table_replay(struct transaction_table *table, const struct reco
     understood = understood && reader_done(&reader);
     if (understood && record->value.data != NULL) {
         reader_init(&reader, record->value, &arena);
-        understood = replay_value(table, key.transactional_id, &reader);
+        understood = replay_value(table, key.transactional_id, record->offset, &reader);
     } else if (understood && (transaction = transaction_table_find(table, key.transactional_id)) != NULL) {
         transaction_table_remove(table, transaction);
     }

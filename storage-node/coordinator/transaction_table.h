@@ -14,6 +14,7 @@
 struct transaction {
     struct string id; /* owned */
     struct transaction_view view;
+    int64_t offset;        /* of the record that view.value comes from */
     void *memory;          /* what view.value shows */
     struct string client;  /* who began the producer, "id/address", owned; null: nobody since the log was loaded */
     struct heap_node due;  /* key: monotonic ms, when it has been going on for too long */

@@ -370,7 +370,8 @@ int16_t transaction_end(const struct transaction_view *present, struct transacti
     if (present->value.transaction_status != TRANSACTION_ONGOING) {
         return end_again(present->value.transaction_status, commit);
     }
-    step_prepare(present, commit, step);
+    /* The epoch stays, however the partitions were added: their leaders would refuse it in a version 2 marker. */
+    step_prepare(present, commit, step)->client_transaction_version = 1;
     return ERROR_NONE;
 }
 

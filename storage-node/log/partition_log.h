@@ -124,9 +124,6 @@ bool partition_log_stale(const struct partition_log *log);
 void partition_log_refuse(struct partition_log *log, struct bytes batch);
 /* Whether the producer has records of an open transaction in the log, of this epoch. */
 bool partition_log_in_transaction(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch);
-/* Whether a marker of this producer's transaction was written by a later coordinator than that of
- * `coordinator_epoch`. */
-bool partition_log_fences_coordinator(const struct partition_log *log, int64_t producer_id, int32_t coordinator_epoch);
 /* For followers: appends one batch as the leader has it, with offsets and epoch. Producers are noted, never judged
  * (KAFKA-6003). Borrows `batch` until partition_log_flush. OUT_OF_RANGE: it begins before log_end_offset. */
 MUST_USE enum status partition_log_append_copy(struct partition_log *log, struct bytes batch);

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "storage-node/log/markers.h"
 
 void log_transaction_completed(struct partition_log *log, const struct completed_transaction *completed)
 {
@@ -127,9 +128,28 @@ bool partition_log_in_transaction(const struct partition_log *log, int64_t produ
     return producer_state_in_transaction(&log->producers, producer_id, producer_epoch);
 }
 
-bool partition_log_fences_coordinator(const struct partition_log *log, int64_t producer_id, int32_t coordinator_epoch)
+enum marker_verdict partition_log_check_marker(const struct partition_log *log, const struct transaction_marker *marker,
+                                               struct marker_origin origin)
 {
-    return producer_state_coordinator(&log->producers, producer_id) > coordinator_epoch;
+    return producer_state_check_marker(&log->producers, marker, origin);
+}
+
+void partition_log_marker_committed(struct partition_log *log, const struct transaction_marker *marker,
+                                    struct marker_origin origin)
+{
+    producer_state_marker_committed(&log->producers, marker, origin);
+}
+
+int64_t partition_log_last_marker(const struct partition_log *log, int64_t producer_id)
+{
+    return producer_state_last_marker(&log->producers, producer_id);
+}
+
+bool partition_log_fences_producer(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch)
+{
+    const struct batch_header header = {.producer_id = producer_id, .producer_epoch = producer_epoch};
+
+    return producer_state_check_epoch(&log->producers, &header) == APPEND_STALE_EPOCH;
 }
 
 /* Aborted transactions that a reader asks for. */

@@ -12,6 +12,7 @@ struct marker_order {
     int16_t producer_epoch;
     int16_t version; /* of the transaction */
     int32_t coordinator_epoch;
+    int64_t decision_offset; /* of the prepare record in the coordinator's log */
     bool commit;
     const struct transaction_log_value_transaction_partitions *topics; /* borrowed */
     int32_t topic_count;

@@ -7,6 +7,7 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/errands.h"
 #include "storage-node/coordinator/transaction_coordinator.h"
+#include "storage-node/log/markers.h"
 #include "storage-node/server/group_request.h"
 #include "wire/add_partitions_to_txn.h"
 
@@ -26,7 +27,6 @@ struct gate_question {
     int32_t partition;
     int64_t producer_id;
     uint64_t since_ns;
-    bool ended; /* a marker was written since */
 };
 
 static bool question_is(const void *value, const void *key)
@@ -64,15 +64,17 @@ static struct gate_visitor *question_first(const struct gate_question *question)
 static void question_answer(struct transaction_gate *gate, struct gate_question *question, int16_t error)
 {
     const int16_t epoch = question_first(question)->producer_epoch;
+    const int64_t last_marker = question_first(question)->last_marker;
     struct list *link;
 
     list_remove(&question->errand.link);
     map_remove(&gate->questions, question_hash(question), question);
     while ((link = list_take_first(&question->visitors)) != NULL) {
         struct gate_visitor *visitor = LIST_ENTRY(link, struct gate_visitor, link);
+        /* The question was about the transaction of the first: of its epoch, and in version 1 before any marker. */
+        const bool meant = visitor->producer_epoch == epoch && (visitor->joins || visitor->last_marker == last_marker);
 
-        /* The question was about the epoch of the first. */
-        visitor->passed(visitor, visitor->producer_epoch == epoch ? error : ERROR_NOT_ENOUGH_REPLICAS);
+        visitor->passed(visitor, meant ? error : ERROR_NOT_ENOUGH_REPLICAS);
     }
     memory_free((char *)(uintptr_t)question->topic.data);
     memory_free(question);
@@ -159,13 +161,12 @@ static int16_t gate_error(const struct add_partitions_to_txn_response *response,
 }
 
 /* What the producer is told. */
-static int16_t gate_told_error(const struct gate_question *question, int16_t error)
+static int16_t gate_told_error(int16_t error)
 {
     switch (error) {
-    case ERROR_NONE:
-        return question->ended ? ERROR_INVALID_TXN_STATE : ERROR_NONE;
     case ERROR_PRODUCER_FENCED:
         return ERROR_INVALID_PRODUCER_EPOCH; /* as produce has it */
+    case ERROR_NONE:
     case ERROR_INVALID_PRODUCER_ID_MAPPING:
     case ERROR_INVALID_TXN_STATE:
     case ERROR_TRANSACTION_ABORTABLE:
@@ -190,7 +191,7 @@ static void gate_answered(void *context, struct list *errands, const void *respo
             env_now_ns(gate->env) - question->since_ns < PATIENCE_NS) {
             question_put_off(gate, question);
         } else {
-            question_answer(gate, question, gate_told_error(question, error));
+            question_answer(gate, question, gate_told_error(error));
         }
     }
 }
@@ -258,6 +259,8 @@ void transaction_gate_enter(struct transaction_gate *gate, const struct partitio
     struct gate_question *question = gate_find(gate, partition, visitor->producer_id);
 
     list_init(&visitor->link);
+    visitor->entered = true;
+    visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
     if (question != NULL) {
         list_append(&question->visitors, &visitor->link);
         return;
@@ -279,12 +282,25 @@ void transaction_gate_enter(struct transaction_gate *gate, const struct partitio
     }
 }
 
-void transaction_gate_end(struct transaction_gate *gate, const struct partition *partition, int64_t producer_id)
+void transaction_gate_admit(const struct partition *partition, struct gate_visitor *visitor)
 {
-    struct gate_question *question = gate_find(gate, partition, producer_id);
-
-    /* Of version 2 the epoch tells a late record, and the marker may be that of the transaction before. */
-    if (question != NULL && !question_first(question)->joins) {
-        question->ended = true;
+    /* While the coordinator only verifies, a marker can overtake its response, so markers count from the question on.
+     * A partition that joins has waited for the marker of the previous transaction, which must not count. */
+    if (!visitor->entered || visitor->joins) {
+        visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
     }
+}
+
+int16_t transaction_gate_check(const struct partition *partition, const struct gate_visitor *visitor)
+{
+    const int64_t last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+
+    if (last_marker == visitor->last_marker) {
+        return ERROR_NONE;
+    }
+    if (partition_log_fences_producer(partition->log, visitor->producer_id, visitor->producer_epoch)) {
+        return ERROR_INVALID_PRODUCER_EPOCH;
+    }
+    /* In version 2 a marker of the visitor's own epoch is a repeated marker of the previous transaction. */
+    return visitor->joins || last_marker < 0 ? ERROR_NOT_ENOUGH_REPLICAS : ERROR_INVALID_TXN_STATE;
 }

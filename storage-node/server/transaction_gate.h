@@ -2,7 +2,13 @@
  * knows of it (KIP-890): else nobody would ever end that transaction there. Producers of version 2 leave it to the
  * leader to have the partition join; of version 1 it only asks whether it has. Of one loop.
  *
- * What comes while the coordinator is asked waits behind the first, so that batches keep their order. */
+ * What comes while the coordinator is asked waits behind the first, so that batches keep their order.
+ *
+ * A verification holds until the producer's next marker. Records may wait after it (for a worker, for a missing batch,
+ * for an earlier part of their request), so every append is preceded by transaction_gate_check:
+ *
+ *     is_open ------------------> admit ... check, append ... check, append
+ *        '--> enter ... passed ----^ */
 #ifndef SERVER_TRANSACTION_GATE_H
 #define SERVER_TRANSACTION_GATE_H
 
@@ -34,7 +40,10 @@ struct gate_visitor {
      * INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE; NOT_ENOUGH_REPLICAS for what passes, since clients repeat
      * that. */
     void (*passed)(struct gate_visitor *visitor, int16_t error);
-    struct list link;
+
+    struct list link;    /* private, as the rest; zero at first */
+    int64_t last_marker; /* partition_log_last_marker when the verification began */
+    bool entered;
 };
 
 void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id, const struct peer_way *way,
@@ -52,7 +61,11 @@ bool transaction_gate_is_open(const struct transaction_gate *gate, const struct 
                               int64_t producer_id, int16_t producer_epoch);
 void transaction_gate_enter(struct transaction_gate *gate, const struct partition *partition,
                             struct gate_visitor *visitor);
-/* The producer's transaction ends in this partition: who waits came too late for it. */
-void transaction_gate_end(struct transaction_gate *gate, const struct partition *partition, int64_t producer_id);
+/* Must be called in the turn in which the gate was found open, or the visitor has passed without an error. */
+void transaction_gate_admit(const struct partition *partition, struct gate_visitor *visitor);
+/* Whether the records of an admitted visitor may be appended in this turn: 0; INVALID_PRODUCER_EPOCH or
+ * INVALID_TXN_STATE if their transaction has ended in the partition; NOT_ENOUGH_REPLICAS if it may have, so that the
+ * client retries and is verified again. */
+int16_t transaction_gate_check(const struct partition *partition, const struct gate_visitor *visitor);
 
 #endif

@@ -97,6 +97,8 @@ enum status producer_snapshot_decode(struct bytes contents, int64_t offset, stru
         } else if (producer.coordinator_epoch < 0) {
             continue; /* neither a batch nor a marker of it was stored */
         }
+        /* The marker's offset is not stored. A later snapshot may hide a later marker, so it gives another value. */
+        producer.last_marker = OFFSET_NONE - offset;
         producer_state_restore(state, &producer);
     }
     return STATUS_OK;

@@ -94,6 +94,8 @@ static struct producer *producer_add(struct producer_state *state, int64_t id)
     producer->id = id;
     producer->epoch = PRODUCER_EPOCH_NONE;
     producer->txn_first_offset = OFFSET_NONE;
+    producer->last_marker = OFFSET_NONE;
+    producer->decision_offset = OFFSET_NONE;
     producer->last_timestamp = TIMESTAMP_NONE;
     producer->coordinator_epoch = -1;
     map_insert(&state->producers, producer_hash(id), producer);
@@ -147,13 +149,18 @@ static int32_t producer_last_sequence(const struct producer *producer)
     return producer->batch_count > 0 ? producer->batches[producer->batch_count - 1].last_sequence : SEQUENCE_NONE;
 }
 
+void producer_room_refuse(struct producer_room *room, int64_t clock_ms)
+{
+    room->refused_ms = clock_ms + REFUSED_MS;
+}
+
 /* Those who are sent away because of it cannot be remembered: for a while whoever is new may be one of them. */
 static bool producer_room_full(struct producer_room *room, int64_t clock_ms)
 {
     if (room == NULL || room->count < room->max) {
         return false;
     }
-    room->refused_ms = clock_ms + REFUSED_MS;
+    producer_room_refuse(room, clock_ms);
     return true;
 }
 
@@ -211,6 +218,9 @@ enum append_verdict producer_state_check(const struct producer_state *state, con
         return APPEND_OK;
     }
     if (header->producer_epoch > producer->epoch) {
+        if (producer->txn_first_offset != OFFSET_NONE && !header->transactional) {
+            return APPEND_IN_TRANSACTION; /* the new epoch would fence the marker of the open transaction */
+        }
         return header->base_sequence == 0 ? APPEND_OK : APPEND_OUT_OF_ORDER;
     }
     if (producer->awaited) {
@@ -337,10 +347,59 @@ bool producer_state_note_marker(struct producer_state *state, const struct batch
     producer_set_epoch(producer, header->producer_epoch);
     producer->awaited = false;
     producer_end(state, producer);
+    if (producer->coordinator_epoch != coordinator_epoch) {
+        producer->decision_offset = OFFSET_NONE; /* an unclean election may have reused the offsets */
+    }
     producer->coordinator_epoch = coordinator_epoch;
+    producer->last_marker = offset;
     producer->last_timestamp = header->max_timestamp;
     producer->seen_ms = clock_ms;
     return open;
+}
+
+enum marker_verdict producer_state_check_marker(const struct producer_state *state,
+                                                const struct transaction_marker *marker, struct marker_origin origin)
+{
+    const struct producer *producer = producer_find(state, marker->producer_id);
+
+    if (producer == NULL) {
+        return MARKER_ACCEPTED;
+    }
+    if (marker->coordinator_epoch < producer->coordinator_epoch) {
+        return MARKER_STALE_COORDINATOR;
+    }
+    if (marker->coordinator_epoch == producer->coordinator_epoch && origin.decision_offset >= 0 &&
+        origin.decision_offset <= producer->decision_offset) {
+        return MARKER_DUPLICATE;
+    }
+    if (marker->producer_epoch < producer->epoch) {
+        return MARKER_STALE_EPOCH;
+    }
+    /* KIP-1228: a version 2 marker carries the epoch of the producer's next transaction, so a transaction that is open
+     * in this epoch is that next one. With none open the marker is a retry, and is appended again because the first
+     * copy may not be committed. Nothing follows INT16_MAX: a transaction in that epoch is ended by the same one. */
+    return origin.transaction_version >= 2 && marker->producer_epoch == producer->epoch &&
+                   producer->txn_first_offset != OFFSET_NONE && producer->epoch < INT16_MAX
+               ? MARKER_STALE_EPOCH
+               : MARKER_ACCEPTED;
+}
+
+void producer_state_marker_committed(struct producer_state *state, const struct transaction_marker *marker,
+                                     struct marker_origin origin)
+{
+    struct producer *producer = producer_find(state, marker->producer_id);
+
+    if (producer != NULL && producer->coordinator_epoch == marker->coordinator_epoch &&
+        producer->decision_offset < origin.decision_offset) {
+        producer->decision_offset = origin.decision_offset;
+    }
+}
+
+int64_t producer_state_last_marker(const struct producer_state *state, int64_t producer_id)
+{
+    const struct producer *producer = producer_find(state, producer_id);
+
+    return producer != NULL ? producer->last_marker : OFFSET_NONE;
 }
 
 void producer_state_commit(struct producer_state *state)
@@ -355,6 +414,7 @@ static bool producer_begin_again(struct producer *producer)
     producer->awaited = producer->batch_count > 0;
     producer->batch_count = 0;
     producer->last_timestamp = TIMESTAMP_NONE;
+    producer->last_marker = OFFSET_NONE;
     producer->coordinator_epoch = -1;
     return producer->awaited;
 }
@@ -419,13 +479,6 @@ bool producer_state_in_transaction(const struct producer_state *state, int64_t p
     return producer != NULL && producer->txn_first_offset != OFFSET_NONE && producer->epoch == producer_epoch;
 }
 
-int32_t producer_state_coordinator(const struct producer_state *state, int64_t producer_id)
-{
-    const struct producer *producer = producer_find(state, producer_id);
-
-    return producer != NULL ? producer->coordinator_epoch : -1;
-}
-
 int64_t producer_state_first_open(const struct producer_state *state)
 {
     return state->first_open != NULL ? state->first_open->txn_first_offset : OFFSET_NONE;
@@ -446,6 +499,7 @@ void producer_state_restore(struct producer_state *state, const struct producer 
     producer->last_timestamp = restored->last_timestamp;
     producer->seen_ms = restored->seen_ms;
     producer->coordinator_epoch = restored->coordinator_epoch;
+    producer->last_marker = restored->last_marker;
     if (restored->txn_first_offset != OFFSET_NONE) {
         producer_open(state, producer, restored->txn_first_offset);
     }

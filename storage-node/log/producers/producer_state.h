@@ -6,6 +6,7 @@
 #define LOG_PRODUCER_STATE_H
 
 #include "common/base/map.h"
+#include "common/batch/control_record.h"
 #include "common/batch/record_batch.h"
 #include "storage-node/log/producers/producer_view.h"
 
@@ -29,6 +30,8 @@ struct producer {
     int64_t last_timestamp;   /* of the last batch or marker, by the records' clock */
     int64_t seen_ms;          /* monotonic clock of the last append here: what expiry goes by. Or PRODUCER_UNSEEN */
     int64_t txn_first_offset; /* OFFSET_NONE: no open transaction */
+    int64_t last_marker;      /* see partition_log_last_marker */
+    int64_t decision_offset;  /* greatest of a committed marker of `coordinator_epoch`, or OFFSET_NONE; not stored */
     struct producer *opened_before; /* those of the state whose transactions are open, by first offset */
     struct producer *opened_after;
     uint64_t touched_turn;    /* the last turn that changed it, for undo */
@@ -89,6 +92,9 @@ MUST_USE enum append_verdict producer_state_check_epoch(const struct producer_st
 /* A batch was refused that comes again, and nothing was noted of it. If a new producer was to begin with it, he still
  * has to, for some seconds. */
 void producer_state_refuse(struct producer_state *state, const struct batch_header *header, int64_t clock_ms);
+/* A first batch was refused that cannot be remembered by its producer id. For some seconds every new producer in the
+ * logs that share `room` has to begin at sequence 0. */
+void producer_room_refuse(struct producer_room *room, int64_t clock_ms);
 /* Takes note of a batch at its final offset, whatever the check says: replicas follow their leader (KAFKA-6003). */
 void producer_state_note(struct producer_state *state, const struct batch_header *header, int64_t base_offset,
                          int64_t clock_ms);
@@ -99,6 +105,13 @@ bool producer_state_note_marker(struct producer_state *state, const struct batch
                                 enum marker_kind kind, int32_t coordinator_epoch, int64_t clock_ms,
                                 struct completed_transaction *completed);
 
+/* See partition_log_check_marker, partition_log_marker_committed and partition_log_last_marker in log/markers.h. */
+enum marker_verdict producer_state_check_marker(const struct producer_state *state,
+                                                const struct transaction_marker *marker, struct marker_origin origin);
+void producer_state_marker_committed(struct producer_state *state, const struct transaction_marker *marker,
+                                     struct marker_origin origin);
+int64_t producer_state_last_marker(const struct producer_state *state, int64_t producer_id);
+
 /* Changes since the last commit stay, or never were: but who began then still has to begin with the same batch. */
 void producer_state_commit(struct producer_state *state);
 void producer_state_rollback(struct producer_state *state);
@@ -108,8 +121,6 @@ void producer_state_rollback(struct producer_state *state);
 size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int64_t expiry_ms);
 /* Whether the producer has a transaction open in this epoch. */
 bool producer_state_in_transaction(const struct producer_state *state, int64_t producer_id, int16_t producer_epoch);
-/* The epoch of the coordinator that wrote the producer's last marker; -1: none did. */
-int32_t producer_state_coordinator(const struct producer_state *state, int64_t producer_id);
 /* The first offset of the oldest open transaction; OFFSET_NONE if there is none. */
 int64_t producer_state_first_open(const struct producer_state *state);
 

@@ -19,6 +19,19 @@ enum append_verdict {
     APPEND_FAILED
 };
 
+/* What a WriteTxnMarkers request says about a marker besides what is stored. */
+struct marker_origin {
+    int8_t transaction_version; /* from 2 on the marker's epoch is greater than that of the records that it ends */
+    int64_t decision_offset;    /* of the prepare record in __transaction_state; -1: not known */
+};
+
+enum marker_verdict {
+    MARKER_ACCEPTED,
+    MARKER_DUPLICATE,        /* this marker or a later one is committed: success, but nothing is appended */
+    MARKER_STALE_EPOCH,      /* INVALID_PRODUCER_EPOCH: its transaction has ended, and a later one may be open */
+    MARKER_STALE_COORDINATOR /* TRANSACTION_COORDINATOR_FENCED */
+};
+
 /* Producers that are looked at in one call, about a tenth of a millisecond: there may be 250,000. */
 #define PRODUCERS_PER_LOOK 1024
 

@@ -54,7 +54,7 @@ struct produce_item {
     bool waiting;
     bool parked; /* its partition is loading */
     bool crc_checked; /* it matches; false: not known */
-    bool admitted;    /* the partition takes part in its transaction */
+    bool admitted;    /* the partition takes part in its transaction; checked again at the append */
     bool later;       /* too much for the turn in which the one before it starts */
     bool moved;       /* another node has begun to lead its partition a moment ago */
     struct env_timer gap; /* its producer's batch before it is missing */
@@ -248,19 +248,52 @@ static void produce_item_name_leader(struct produce_item *item, const struct par
     }
 }
 
+/* The batch was not stored. If its producer will send it again and is new to the partition, the log must not take the
+ * producer's next batch, which may be in flight, for the first: this one would be out of order for ever. */
+static void produce_item_expect_retry(const struct produce_item *item)
+{
+    struct shard *shard = item->part->shard;
+    const struct bytes batch = bytes_of(item->batch.data, item->batch.size);
+    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, item->answer->index);
+    struct batch_header header;
+
+    if (!kafka_error_retriable(item->answer->error_code) || partition == NULL || shard->replicas.stopping ||
+        batch_header_read(batch, &header) != STATUS_OK || !batch_has_producer(&header) || header.producer_epoch < 0 ||
+        header.base_sequence < 0 || item->answer->error_code == ERROR_CORRUPT_MESSAGE) {
+        return;
+    }
+    if (partition->state == PARTITION_ONLINE && !partition_log_stale(partition->log)) {
+        partition_log_refuse(partition->log, batch); /* also on a follower: it may be the leader in a moment */
+    } else if ((partition->state == PARTITION_ONLINE || partition->state == PARTITION_LOADING) &&
+               header.base_sequence == 0) {
+        /* The log is being opened, or is about to be, and cannot remember the producer. */
+        producer_room_refuse(&shard->replicas.producers, (int64_t)(env_now_ns(shard->env) / NS_PER_MS));
+    }
+}
+
+/* Ends an item that was not appended. */
+static void produce_item_refuse(struct produce_item *item, int16_t error)
+{
+    item->answer->error_code = error;
+    produce_item_expect_retry(item);
+}
+
 static void produce_item_done(struct append_wait *wait, enum status status)
 {
     struct produce_item *item = CONTAINER_OF(wait, struct produce_item, wait);
 
     item->waiting = false;
-    produce_item_drop_copy(item);
     if (status != STATUS_OK) {
         item->answer->error_code = shard_error_of(status);
+        if (item->answer->error_code == ERROR_KAFKA_STORAGE_ERROR) {
+            produce_item_expect_retry(item);
+        }
         item->answer->base_offset = -1;
         produce_item_name_leader(item, item->partition);
         /* Else the next leader may have it. */
         item->moved = item->moved && status == STATUS_NOT_LEADER;
     }
+    produce_item_drop_copy(item);
     produce_part_release(item->part);
 }
 
@@ -283,7 +316,7 @@ static void produce_item_give_up(struct produce_item *item)
         }
         list_remove(&load->link);
         next->parked = false;
-        next->answer->error_code = ERROR_NOT_LEADER_OR_FOLLOWER;
+        produce_item_refuse(next, ERROR_NOT_LEADER_OR_FOLLOWER);
         produce_item_name_leader(next, item->partition);
         produce_part_release(next->part);
     }
@@ -425,6 +458,7 @@ static void produce_item_try_again(void *context)
     if (item->answer->error_code == ERROR_NONE) {
         produce_item_append(item, partition);
     } else {
+        produce_item_expect_retry(item);
         produce_item_name_leader(item, partition);
     }
     if (item->waiting) {
@@ -456,12 +490,16 @@ static void produce_item_append(struct produce_item *item, struct partition *par
 {
     struct produce_part *part = item->part;
     struct produce_response_responses_partition_responses *answer = item->answer;
+    const int16_t error = item->admitted ? transaction_gate_check(partition, &item->visitor) : ERROR_NONE;
     struct append_result result;
     enum append_verdict verdict;
 
+    if (error != ERROR_NONE) {
+        produce_item_refuse(item, error);
+        return;
+    }
     if (part->produce->acks == -1 && partition_lacks_replicas(partition)) {
-        partition_log_refuse(partition->log, bytes_of(item->batch.data, item->batch.size));
-        answer->error_code = ERROR_NOT_ENOUGH_REPLICAS;
+        produce_item_refuse(item, ERROR_NOT_ENOUGH_REPLICAS);
         answer->error_message = STRING("fewer replicas are in sync than min.insync.replicas asks for");
         return;
     }
@@ -489,6 +527,8 @@ static void produce_item_append(struct produce_item *item, struct partition *par
         item->partition = partition;
         item->waiting = true;
         part->pending++;
+    } else {
+        produce_item_expect_retry(item);
     }
 }
 
@@ -510,6 +550,8 @@ static void produce_item_converted(struct conversion *conversion)
             item->batch = (struct space){conversion->copy.data, conversion->copy.size};
         }
         produce_item_append(item, partition);
+    } else {
+        produce_item_expect_retry(item);
     }
     if (item->waiting) {
         produce_part_limit(part); /* the time may have run out before */
@@ -597,11 +639,10 @@ static void produce_item_passed(struct gate_visitor *visitor, int16_t error)
         item->admitted = true;
         item->crc_checked = true;
         produce_item_start(item);
+    } else if (error == ERROR_TRANSACTION_ABORTABLE && part->produce->request->version < ABORTABLE_VERSION) {
+        produce_item_refuse(item, ERROR_INVALID_TXN_STATE);
     } else {
-        item->answer->error_code =
-            error == ERROR_TRANSACTION_ABORTABLE && part->produce->request->version < ABORTABLE_VERSION
-                ? ERROR_INVALID_TXN_STATE
-                : error;
+        produce_item_refuse(item, error);
     }
     if (item->waiting) {
         produce_part_limit(part);
@@ -616,15 +657,22 @@ static bool produce_item_enter(struct produce_item *item, const struct partition
     struct produce_part *part = item->part;
     const struct produce_request *body = part->produce->request->body;
 
-    if (!header->transactional || item->admitted ||
-        transaction_gate_is_open(&part->shard->gate, partition, header->producer_id, header->producer_epoch)) {
+    if (!header->transactional) {
         return false;
     }
-    item->visitor = (struct gate_visitor){.transactional_id = body->transactional_id,
-                                          .producer_id = header->producer_id,
-                                          .producer_epoch = header->producer_epoch,
-                                          .joins = part->produce->request->version >= JOINING_VERSION,
-                                          .passed = produce_item_passed};
+    if (!item->admitted) {
+        item->visitor = (struct gate_visitor){.transactional_id = body->transactional_id,
+                                              .producer_id = header->producer_id,
+                                              .producer_epoch = header->producer_epoch,
+                                              .joins = part->produce->request->version >= JOINING_VERSION,
+                                              .passed = produce_item_passed};
+        item->admitted =
+            transaction_gate_is_open(&part->shard->gate, partition, header->producer_id, header->producer_epoch);
+    }
+    if (item->admitted) {
+        transaction_gate_admit(partition, &item->visitor);
+        return false;
+    }
     part->pending++;
     transaction_gate_enter(&part->shard->gate, partition, &item->visitor);
     return true;
@@ -648,6 +696,7 @@ static void produce_item_start(struct produce_item *item)
     }
     if (answer->error_code != ERROR_NONE) {
         answer->error_message = string_of(text);
+        produce_item_expect_retry(item);
         produce_item_name_leader(item, partition);
         return;
     }
@@ -675,7 +724,7 @@ static void produce_part_go_on(struct env_step *step)
     do {
         if (part->impatient) {
             /* It may follow one of its partition that was given up. */
-            part->next->answer->error_code = ERROR_NOT_LEADER_OR_FOLLOWER;
+            produce_item_refuse(part->next, ERROR_NOT_LEADER_OR_FOLLOWER);
         } else if (!produce_item_park(part->next)) {
             produce_item_start(part->next);
         }

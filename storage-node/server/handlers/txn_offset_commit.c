@@ -10,6 +10,8 @@
 #define JOINING_VERSION 5
 /* Members of all protocols may commit as with this version of OffsetCommit. */
 #define COMMIT_VERSION 10
+/* The first that knows TRANSACTION_ABORTABLE. */
+#define ABORTABLE_VERSION 4
 /* The first that knows topics by their ids. */
 #define TOPIC_ID_VERSION 6
 
@@ -61,14 +63,39 @@ static void commit_answered(struct group_wait *wait)
     commit_complete(CONTAINER_OF(wait, struct group_request, wait)->context, ERROR_NONE);
 }
 
+/* An error of the transaction gate as this request's clients know it. */
+static int16_t commit_gate_error(const struct txn_offset_commit *offsets, int16_t error)
+{
+    if (error == ERROR_TRANSACTION_ABORTABLE && offsets->request->version < ABORTABLE_VERSION) {
+        return ERROR_INVALID_TXN_STATE;
+    }
+    return error == ERROR_NOT_ENOUGH_REPLICAS ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : error; /* which they retry */
+}
+
+/* A large request is written as several batches, and the transaction's marker can arrive between two of them. */
+static int16_t commit_check_write(struct group_wait *wait)
+{
+    const struct group_request *group = CONTAINER_OF(wait, struct group_request, wait);
+    const struct txn_offset_commit *offsets = group->context;
+    struct partition *partition;
+
+    if (shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+        return ERROR_NOT_COORDINATOR;
+    }
+    return commit_gate_error(offsets, transaction_gate_check(partition, &offsets->visitor));
+}
+
 /* The coordinator of the transaction knows that the group's partition takes part. The group may have moved since. */
 static void commit_passed(struct gate_visitor *visitor, int16_t error)
 {
     struct txn_offset_commit *offsets = CONTAINER_OF(visitor, struct txn_offset_commit, visitor);
     struct group_request *group = offsets->group;
+    struct partition *partition = NULL;
 
-    if (error == ERROR_NOT_ENOUGH_REPLICAS) {
-        error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* which these clients repeat */
+    error = commit_gate_error(offsets, error);
+    if (error == ERROR_NONE &&
+        shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+        error = ERROR_NOT_COORDINATOR;
     }
     if (error == ERROR_NONE) {
         error = group_coordinator_find(&offsets->shard->groups, group->place.topic_id, group->place.partition,
@@ -78,6 +105,7 @@ static void commit_passed(struct gate_visitor *visitor, int16_t error)
         commit_complete(offsets, error);
         return;
     }
+    transaction_gate_admit(partition, visitor);
     group_coordinator_commit_in(group->coordinator, &offsets->commit, visitor->producer_id, visitor->producer_epoch,
                                 &group->wait);
 }
@@ -99,6 +127,7 @@ static void commit_run(struct group_request *group, int16_t error)
         return;
     }
     group->wait.answered = commit_answered;
+    group->wait.check_write = commit_check_write;
     group->wait.response = &offsets->answer;
     group->wait.version = COMMIT_VERSION;
     offsets->group = group;

@@ -1,8 +1,11 @@
 /* WriteTxnMarkers: a coordinator tells how a transaction ended, and its partitions write that down between its records
  * (KIP-98). Answered when the markers are committed, or cannot be for a while: then they are sent again, and the same
- * end twice is one end. */
+ * end twice is one end. A copy that the network has delayed must not end the producer's next transaction: see
+ * marker_check. */
 #include "common/batch/control_record.h"
+#include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/log/markers.h"
 #include "storage-node/server/handlers/handlers.h"
 #include "storage-node/server/shard.h"
 #include "wire/write_txn_markers.h"
@@ -21,6 +24,8 @@ struct marker_write {
     struct partition *partition; /* while `waiting` */
     struct uuid topic_id;
     struct transaction_marker marker;
+    struct marker_origin origin;
+    int32_t leader_epoch; /* that the marker is addressed to; -1: any */
     int32_t index;
     int16_t *error;
     bool waiting;
@@ -69,21 +74,26 @@ static void part_release(struct markers_part *part)
     }
 }
 
+static void marker_told(void *context, int16_t error)
+{
+    struct marker_write *write = context;
+    struct partition *partition;
+
+    /* Before the response: once the coordinator has that, the producer's next transaction can begin. */
+    if (error == ERROR_NONE &&
+        shard_partition(write->part->shard, write->topic_id, write->index, &partition) == ERROR_NONE) {
+        partition_log_marker_committed(partition->log, &write->marker, write->origin);
+    }
+    *write->error = error;
+    part_release(write->part);
+}
+
 static void marker_written(struct append_wait *wait, enum status status)
 {
     struct marker_write *write = CONTAINER_OF(wait, struct marker_write, wait);
 
     write->waiting = false;
-    *write->error = shard_error_of(status);
-    part_release(write->part);
-}
-
-static void marker_told(void *context, int16_t error)
-{
-    struct marker_write *write = context;
-
-    *write->error = error;
-    part_release(write->part);
+    marker_told(write, shard_error_of(status));
 }
 
 /* Offsets count when their transaction commits: the groups of the partition have to hear of that. */
@@ -100,23 +110,43 @@ static int16_t marker_tell_groups(struct marker_write *write)
     return error;
 }
 
+/* Whether the marker is to be appended; if not, *error is its result.
+ *
+ * A version 2 marker is recognized as late by its epoch. A version 1 marker is recognized by its decision offset, which
+ * only the leader that committed an earlier copy remembers. Therefore it is valid in one leader epoch only: if that is
+ * the current one, any copy that was sent later and succeeded was committed here. */
+static bool marker_check(const struct marker_write *write, const struct partition *partition, int16_t *error)
+{
+    enum marker_verdict verdict;
+
+    *error = shard_check_epoch(partition, write->leader_epoch);
+    if (*error != ERROR_NONE) {
+        return false;
+    }
+    verdict = partition_log_check_marker(partition->log, &write->marker, write->origin);
+    if (verdict == MARKER_STALE_EPOCH || verdict == MARKER_STALE_COORDINATOR) {
+        /* Logged here too: nobody reads the response to a copy whose connection was abandoned. */
+        *error = verdict == MARKER_STALE_EPOCH ? ERROR_INVALID_PRODUCER_EPOCH : ERROR_TRANSACTION_COORDINATOR_FENCED;
+        trace_warn("marker_stale", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                   T_INT("producer", write->marker.producer_id), T_INT("epoch", write->marker.producer_epoch),
+                   T_TEXT("error", kafka_error_name(*error)));
+    }
+    return verdict == MARKER_ACCEPTED;
+}
+
 static int16_t marker_append(struct marker_write *write)
 {
     const struct space batch = {write->batch, sizeof(write->batch)};
     struct append_result result;
     struct partition *partition;
-    const int16_t error = shard_partition(write->part->shard, write->topic_id, write->index, &partition);
+    int16_t error = shard_partition(write->part->shard, write->topic_id, write->index, &partition);
 
-    if (error != ERROR_NONE) {
+    if (error != ERROR_NONE || !marker_check(write, partition, &error)) {
         return error;
     }
     if (partition_lacks_replicas(partition)) {
         return ERROR_NOT_ENOUGH_REPLICAS;
     }
-    if (partition_log_fences_coordinator(partition->log, write->marker.producer_id, write->marker.coordinator_epoch)) {
-        return ERROR_TRANSACTION_COORDINATOR_FENCED;
-    }
-    transaction_gate_end(&write->part->shard->gate, partition, write->marker.producer_id);
     write->marker.timestamp = env_wall_ms(write->part->shard->env);
     if (string_is(string_of(partition->topic->name), GROUP_TOPIC)) {
         return marker_tell_groups(write);
@@ -184,8 +214,8 @@ static void part_arrive(struct env_message *message)
 }
 
 /* Puts one marker to the loop that owns the partition, or says what is wrong with it. */
-static void markers_add(struct markers *markers, const struct transaction_marker *marker, struct string topic,
-                        int32_t index, int16_t *error)
+static void markers_add(struct markers *markers, const struct write_txn_markers_request_markers *marker,
+                        struct string topic, int32_t index, int16_t *error)
 {
     struct shard *home = shard_of_request(markers->request);
     struct marker_write *write;
@@ -202,7 +232,13 @@ static void markers_add(struct markers *markers, const struct transaction_marker
     write = arena_need(&markers->request->arena, 1, sizeof(*write));
     write->topic_id = topic_image_id(found);
     write->index = index;
-    write->marker = *marker;
+    write->marker = (struct transaction_marker){.commit = marker->transaction_result,
+                                                .producer_id = marker->producer_id,
+                                                .producer_epoch = marker->producer_epoch,
+                                                .coordinator_epoch = marker->coordinator_epoch};
+    write->origin = (struct marker_origin){.transaction_version = marker->transaction_version,
+                                           .decision_offset = marker->decision_offset};
+    write->leader_epoch = marker->leader_epoch;
     write->error = error;
     part = &markers->parts[shard_of(home, write->topic_id, index)];
     write->part = part;
@@ -217,10 +253,6 @@ static void markers_add(struct markers *markers, const struct transaction_marker
 static void markers_plan(struct markers *markers, const struct write_txn_markers_request_markers *wanted,
                          struct write_txn_markers_response_markers *answer)
 {
-    const struct transaction_marker marker = {.commit = wanted->transaction_result,
-                                              .producer_id = wanted->producer_id,
-                                              .producer_epoch = wanted->producer_epoch,
-                                              .coordinator_epoch = wanted->coordinator_epoch};
     struct arena *arena = &markers->request->arena;
 
     answer->producer_id = wanted->producer_id;
@@ -235,7 +267,7 @@ static void markers_plan(struct markers *markers, const struct write_txn_markers
         row->partitions = arena_need(arena, (size_t)topic->partition_indexes_count, sizeof(*row->partitions));
         for (int32_t j = 0; j < topic->partition_indexes_count; j++) {
             row->partitions[j].partition_index = topic->partition_indexes[j];
-            markers_add(markers, &marker, topic->name, topic->partition_indexes[j], &row->partitions[j].error_code);
+            markers_add(markers, wanted, topic->name, topic->partition_indexes[j], &row->partitions[j].error_code);
         }
     }
 }

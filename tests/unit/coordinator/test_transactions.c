@@ -219,6 +219,17 @@ static void each_end_of_version_2_gives_the_next_epoch(void **state)
     expect_state(fixture, 70, 3, TRANSACTION_COMPLETE_ABORT);
 }
 
+static void an_end_that_keeps_the_epoch_has_markers_of_version_1(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    assert_int_equal(join(fixture, 70, 0, "a", 0, 2), ERROR_NONE);
+    assert_int_equal(end(fixture, 70, 0, true, 1), ERROR_NONE);
+    expect_state(fixture, 70, 0, TRANSACTION_PREPARE_COMMIT);
+    assert_int_equal(view(fixture)->value.client_transaction_version, 1);
+}
+
 static void who_has_used_up_his_epochs_gets_another_id(void **state)
 {
     struct fixture *fixture = *state;
@@ -345,6 +356,7 @@ int test_transactions(void)
         TEST(who_begins_fences_who_was_there),
         TEST(a_producer_goes_on_after_an_error),
         TEST(each_end_of_version_2_gives_the_next_epoch),
+        TEST(an_end_that_keeps_the_epoch_has_markers_of_version_1),
         TEST(who_has_used_up_his_epochs_gets_another_id),
         TEST(nobody_is_given_what_another_one_began_with),
         TEST(what_goes_on_for_too_long_is_due),

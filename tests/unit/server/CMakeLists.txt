@@ -30,6 +30,7 @@ millrace_test(test_server_forward SOURCES ${box} test_forward.c LINK server)
 millrace_test(test_server_groups SOURCES ${box} test_groups.c LINK server)
 millrace_test(test_transaction_gate SOURCES ${world} ../rpc/frames.c images.c peer.c replicas.c test_transaction_gate.c
               LINK server)
+millrace_test(test_transaction_order SOURCES ${box} talk.c peer.c test_transaction_order.c LINK server)
 millrace_test(test_marker_sender SOURCES ${world} ../rpc/frames.c images.c peer.c test_marker_sender.c LINK cluster)
 millrace_test(test_isr_reports SOURCES ${world} ../rpc/frames.c peer.c test_isr_reports.c LINK cluster)
 millrace_test(test_leader_feed SOURCES ${world} ../rpc/frames.c images.c replicas.c test_leader_feed.c LINK cluster)

@@ -58,6 +58,7 @@ static struct order *give(struct fixture *fixture, int number, const char *topic
     order->topic.partition_ids_count = partitions;
     order->order = (struct marker_order){.producer_id = number,
                                          .version = 1,
+                                         .decision_offset = 90 + number,
                                          .commit = true,
                                          .topics = &order->topic,
                                          .topic_count = 1,
@@ -184,6 +185,22 @@ static void a_marker_goes_to_whoever_leads_now(void **state)
     peer_deinit(&other);
 }
 
+static void a_marker_of_version_1_names_its_decision_and_the_current_leader_epoch(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t leader_epoch;
+
+    (void)give_first(fixture);
+    leader_epoch = fixture->request.markers[0].leader_epoch;
+    maker_lead(&fixture->maker, TOPIC, 0, LEADER_ID);
+    apply(fixture);
+    tell(fixture, &fixture->leader, ERROR_FENCED_LEADER_EPOCH, ERROR_NONE);
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_true(take(fixture, &fixture->leader));
+    assert_int_equal(fixture->request.markers[0].leader_epoch, leader_epoch + 1);
+    assert_int_equal(fixture->request.markers[0].decision_offset, 90);
+}
+
 static void a_fenced_marker_is_not_sent_again(void **state)
 {
     struct fixture *fixture = *state;
@@ -261,6 +278,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SENDS(an_order_is_done_when_all_its_markers_are_written),
         SENDS(a_marker_goes_to_whoever_leads_now),
+        SENDS(a_marker_of_version_1_names_its_decision_and_the_current_leader_epoch),
         SENDS(a_fenced_marker_is_not_sent_again),
         SENDS(a_lost_connection_loses_no_marker),
         SENDS(what_is_taken_back_is_not_told_and_not_sent_again),

@@ -179,14 +179,23 @@ static void it_is_not_waited_for_without_end(void **state)
 
 static void who_only_asks_is_too_late_behind_a_marker(void **state)
 {
+    const struct transaction_marker abort = {.producer_id = PRODUCER, .producer_epoch = 4};
+    struct partition *partition = partition_of(gate.fixture, 1);
     struct visitor *visitor = enter(0, 4, false);
+    uint8_t marker[TRANSACTION_MARKER_SIZE];
+    struct append_result result;
+    struct visitor *next;
 
     (void)state;
     greet();
     assert_true(gate.request.transactions->verify_only);
-    transaction_gate_end(&gate.gate, partition_of(gate.fixture, 1), PRODUCER);
+    transaction_marker_write(&abort, marker);
+    assert_int_equal(partition_append(partition, (struct space){marker, sizeof(marker)}, NULL, &result), APPEND_OK);
+    next = enter(1, 4, false);
     tell(ERROR_NONE);
-    assert_int_equal(visitor->error, ERROR_INVALID_TXN_STATE);
+    transaction_gate_admit(partition, &visitor->visitor);
+    assert_int_equal(transaction_gate_check(partition, &visitor->visitor), ERROR_INVALID_TXN_STATE);
+    assert_int_equal(next->error, ERROR_NOT_ENOUGH_REPLICAS); /* it may belong to the next transaction */
 }
 
 static void nobody_waits_where_the_gate_closes(void **state)

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "storage-node/log/directory/log_journal.h"
+#include "storage-node/log/markers.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 
 #include <stdio.h>
@@ -135,6 +136,26 @@ static void a_larger_epoch_begins_at_zero_and_fences_the_old_one(void **state)
     expect(world, 1, 0, 0, APPEND_STALE_EPOCH);
     expect(world, 1, 1, 0, APPEND_DUPLICATE);
     expect(world, 1, 1, 2, APPEND_OK);
+}
+
+static void a_late_marker_is_recognized_after_a_restart(void **state)
+{
+    struct world *world = *state;
+    const struct marker_origin origin = {.transaction_version = 2, .decision_offset = -1};
+    struct transaction_marker marker = {.producer_id = 1, .producer_epoch = 4, .coordinator_epoch = INT32_MAX};
+    struct batch_recipe next = recipe_of_producer(1, 4, 0, 2);
+    struct append_result result;
+
+    next.transactional = true;
+    world_open(world, false);
+    assert_int_equal(world_append_batch(world, batch_of_marker(1, 4, true), &result), APPEND_OK);
+    assert_int_equal(world_append(world, &next, &result), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    world_stop(world);
+    world_open(world, true);
+    assert_int_equal(partition_log_check_marker(world->log, &marker, origin), MARKER_STALE_EPOCH);
+    marker.producer_epoch++;
+    assert_int_equal(partition_log_check_marker(world->log, &marker, origin), MARKER_ACCEPTED);
 }
 
 static void a_producer_in_a_transaction_writes_nothing_beside_it(void **state)
@@ -834,6 +855,7 @@ int test_producers(void)
         LOG_TEST(a_batch_that_overtakes_the_first_is_not_taken_for_it),
         LOG_TEST(the_first_batch_is_awaited_for_seconds_only),
         LOG_TEST(a_larger_epoch_begins_at_zero_and_fences_the_old_one),
+        LOG_TEST(a_late_marker_is_recognized_after_a_restart),
         LOG_TEST(a_producer_in_a_transaction_writes_nothing_beside_it),
         LOG_TEST(sequences_wrap_behind_the_largest),
         LOG_TEST(the_whole_window_outlives_a_clean_stop),

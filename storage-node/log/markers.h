@@ -1,0 +1,24 @@
+/* What a partition's leader has to know of earlier transaction markers before it appends another marker, or a batch
+ * that was verified a while ago. Implemented in transactions.c. */
+#ifndef LOG_MARKERS_H
+#define LOG_MARKERS_H
+
+#include "common/batch/control_record.h"
+#include "storage-node/log/producers/producer_view.h"
+
+struct partition_log;
+
+/* Whether the marker may be appended now. */
+enum marker_verdict partition_log_check_marker(const struct partition_log *log, const struct transaction_marker *marker,
+                                               struct marker_origin origin);
+/* The marker is committed: further copies of it, and markers of earlier decisions, are MARKER_DUPLICATE. This is kept
+ * in memory only, until the log is reopened or truncated. */
+void partition_log_marker_committed(struct partition_log *log, const struct transaction_marker *marker,
+                                    struct marker_origin origin);
+/* A value that changes whenever a marker of the producer is appended: the offset of its last marker, or a negative
+ * number if there is none or its offset is not known. Reopening the log may change it too. */
+int64_t partition_log_last_marker(const struct partition_log *log, int64_t producer_id);
+/* Whether the log has seen a later epoch of the producer. */
+bool partition_log_fences_producer(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch);
+
+#endif
