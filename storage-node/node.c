@@ -505,6 +505,7 @@ enum status node_create(const struct node_options *options, struct node **out, c
     node_publish_init(node);
     list_init(&node->waiting_connections);
     list_init(&node->losses);
+    list_init(&node->strays);
     map_init(&node->service.topics_asked);
     node->service.node_id = node->id;
     node->service.config = options->config;
@@ -912,6 +913,7 @@ void node_destroy(struct node *node)
     if (node->service.link != NULL) {
         controller_link_destroy(node->service.link);
     }
+    node_drop_strays(node);
     directories_close(node->service.directories);
     logins_destroy(node->logins);
     security_destroy(node->security);

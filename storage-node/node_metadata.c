@@ -72,6 +72,11 @@ static void node_placed(void *context, struct uuid topic_id, int32_t partition, 
     }
 }
 
+static void node_kept(void *context, const char *path)
+{
+    node_keep_stray(context, path);
+}
+
 /* Whether a directory is there is known of topics that came up while this process ran. What a start replays may name
  * topics of long ago before the one that the directory is of: then the disk is asked. */
 static void shard_open(struct shard *shard, const struct replica_action *action, bool caught_up)
@@ -230,6 +235,7 @@ static void publication_part_finish(struct round *round)
 
     if (part->last) {
         node_published(node, part->publication->image);
+        node_judge_strays(node);
     }
     publication_release(part->publication);
     round_destroy(round);
@@ -268,6 +274,7 @@ static struct publication *publication_create(struct node *node, struct image *i
         .loop_count = node->service.shard_count,
         .loop_of = node_loop_of,
         .placed = node_placed,
+        .kept = node_kept,
         .context = node,
     };
 

@@ -52,6 +52,8 @@ struct node {
     uint64_t checkpointed_ns; /* when the last one began that was written to all directories; 0: none yet */
     void (*last_checkpoint)(struct node *node); /* a stop waits to write its own; what follows that */
     struct list losses; /* of struct replica_report: to be told when the node has caught up with the metadata */
+    struct list strays;    /* node_strays.c: directories that are kept for the operator */
+    bool set_aside_listed; /* `strays` includes all that were renamed for the operator */
     struct place_reports *place_reports; /* as the next */
     struct isr_reports *isr_reports; /* NULL before the node starts, and when it has stopped */
     struct env_timer stop_timer;
@@ -95,6 +97,14 @@ bool node_expects(const struct node *node, const struct net_accepted *accepted);
 
 /* node_strays.c: when the node has caught up with the metadata. */
 void node_remove_strays(struct node *node);
+/* The metadata has stopped assigning the partition at `path` to this node, without recording its removal. */
+void node_keep_stray(struct node *node, const char *path);
+/* The metadata has changed: deletes the kept directories for which there is proof now. */
+void node_judge_strays(struct node *node);
+/* Reports the kept directories, and forgets those that the operator has removed. May read the disk. */
+void node_report_strays(struct node *node, struct problems *problems);
+/* Frees node->strays. */
+void node_drop_strays(struct node *node);
 /* A partition waits for the name of this directory, which is not its own. If the node has caught up with the metadata
  * and the directory is not that of a topic of today, it goes; only if it is `late` one that was opened by this
  * process, or that does not say whose it is, since somebody may still be busy there. */

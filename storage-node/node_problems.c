@@ -5,7 +5,11 @@
 
 static void check_controllers(const struct node *node, struct problems *problems)
 {
-    if (controller_link_active(node->service.link) == NULL) {
+    if (controller_link_history_differs(node->service.link)) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "metadata_lost",
+                     "the controllers have lost metadata that the node has, so it does not follow them: restore their "
+                     "volumes, or restart the node to accept the loss");
+    } else if (controller_link_active(node->service.link) == NULL) {
         problems_add(problems, PROBLEM_UNHEALTHY, "no_controller",
                      "no active controller responds, so topics cannot be changed and leaders cannot be replaced");
     }
@@ -13,7 +17,8 @@ static void check_controllers(const struct node *node, struct problems *problems
 
 void node_find_problems(struct service *service, struct problems *problems)
 {
-    const struct node *node = CONTAINER_OF(service, struct node, service);
+    struct node *node = CONTAINER_OF(service, struct node, service);
 
     check_controllers(node, problems);
+    node_report_strays(node, problems);
 }

@@ -1,14 +1,18 @@
-/* Partitions that lie in a log directory although their topic was deleted, or they were moved to other nodes, while
- * this one was away. Once it has caught up with the metadata their files go too, or are set aside if they do not say
- * for sure whose they are (docs/decisions/0008-whose-directory.md). A replica that was moved goes only if somebody
- * leads the partition: else its records might be the last ones.
+/* Partition directories that the metadata does not assign to this node. Their files are deleted only on proof that the
+ * topic was deleted, or that the replica was reassigned and the partition has a leader elsewhere; that the metadata
+ * does not know them proves nothing (docs/decisions/0014-delete-on-proof.md). Without proof a directory stays under its
+ * name, is reported, and is judged again whenever the metadata changes. It is set aside if a new topic needs the name,
+ * or if it has records and does not say whose they are (docs/decisions/0008-whose-directory.md).
  *
  * A topic of the same name may have come since. Its partition waits for the name (see replica_set.c) and asks for it;
  * what lies there was never opened, since the places of deletions that this process has seen are forgotten by then
  * (directories_caught_up). Directories that were opened at the start are not looked at here: there may be thousands. */
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/removals.h"
+#include "common/rpc/problems.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
@@ -16,165 +20,370 @@
 
 #include <stdio.h>
 
-struct strays {
-    char **paths;
-    size_t count;
-    size_t capacity;
-};
-
-static void strays_note(void *context, const char *path)
-{
-    struct strays *strays = context;
-
-    if (strays->count == strays->capacity) {
-        strays->capacity = strays->capacity > 0 ? strays->capacity * 2 : 16;
-        strays->paths = memory_resize(strays->paths, strays->capacity, sizeof(*strays->paths));
-    }
-    strays->paths[strays->count++] = memory_copy_text(path, strlen(path));
-}
+/* A report checks that this many directories still exist, and assumes it of the rest. */
+#define STRAYS_VERIFIED_MAX 64
 
 enum stray_fate {
-    STRAY_STAYS,
+    STRAY_STAYS, /* it cannot be read, or a partition of today's metadata owns it */
     STRAY_GOES,
-    STRAY_HAS_MOVED, /* it goes too */
-    STRAY_IS_KEPT, /* under another name, for the operator */
-    STRAY_IS_NONE, /* somebody keeps other things there, under a name like a partition's */
+    STRAY_HAS_MOVED,  /* it goes too */
+    STRAY_IS_UNKNOWN, /* it names its topic, and there is no proof that it may go */
+    STRAY_IS_KEPT,    /* under another name, for the operator */
+    STRAY_IS_NONE,    /* somebody keeps other things there, under a name like a partition's */
 };
 
-/* Others have the partition now. */
-static bool stray_has_moved(const struct node *node, const struct topic_image *topic, int32_t partition)
-{
-    struct partition_image row;
+/* A directory that is being judged; in node->strays while it waits for proof or for the operator. */
+struct stray {
+    struct list link;
+    struct partition_identity identity;
+    struct log_directory_entry entry; /* points into `path` */
+    int32_t log_epoch;                /* the newest leader epoch of its records, or EPOCH_NONE */
+    bool set_aside;
+    char path[];
+};
 
-    if (!topic_image_partition(topic, partition, &row) || row.leader < 0) {
-        return false;
-    }
-    for (int16_t i = 0; i < row.replica_count; i++) {
-        if (row.replicas[i] == node->id) {
-            return false;
-        }
-    }
-    return true;
+static bool stray_names_topic(const struct stray *stray)
+{
+    return (stray->identity.owner == OWNER_PROVEN || stray->identity.owner == OWNER_CLAIMED) &&
+           !uuid_is_zero(stray->identity.topic_id);
 }
 
-/* What is to be done with a directory that no partition of today's metadata has opened. `topic`: of its name today, or
- * NULL. Only what is proven to be a deleted topic's, or a replica's that was moved, is removed with records in it.
- * `owner`: what its file says. */
-static enum stray_fate stray_judge(const struct node *node, const char *path, const struct topic_image *topic,
-                                   int32_t partition, enum partition_owner *owner)
+static int32_t read_log_epoch(struct disk *disk, const char *directory)
 {
-    const struct topic_image *owning;
-    struct partition_identity identity;
+    char path[DISK_PATH_MAX];
+    struct epoch_cache epochs;
+    int32_t epoch = EPOCH_NONE;
+    uint8_t *text;
+    size_t size;
+
+    if (snprintf(path, sizeof(path), "%s/%s", directory, EPOCH_FILE_NAME) >= (int)sizeof(path) ||
+        disk_read_file(disk, path, EPOCH_FILE_SIZE_MAX, &text, &size) != STATUS_OK) {
+        return EPOCH_NONE;
+    }
+    epoch_cache_init(&epochs);
+    if (epoch_cache_decode(bytes_of(text, size), &epochs) == STATUS_OK) {
+        epoch = epoch_cache_latest(&epochs);
+    }
+    epoch_cache_deinit(&epochs);
+    memory_free(text);
+    return epoch;
+}
+
+/* Reads what the directory says of itself; the caller frees the result. NULL: it cannot be read. */
+static struct stray *stray_read(const struct node *node, const char *path)
+{
+    const size_t size = strlen(path) + 1;
+    struct stray *stray = memory_alloc_zero(1, sizeof(*stray) + size);
+    const struct topic_image *topic;
     char metadata[DISK_PATH_MAX];
+    const char *slash;
+
+    memcpy(stray->path, path, size);
+    slash = strrchr(stray->path, '/');
+    log_directory_entry_parse(slash != NULL ? slash + 1 : stray->path, &stray->entry);
+    topic = stray->entry.item == LOG_DIRECTORY_PARTITION ? image_topic_by_name(node->image, stray->entry.topic) : NULL;
+    if (snprintf(metadata, sizeof(metadata), "%s/%s", path, PARTITION_METADATA_NAME) >= (int)sizeof(metadata) ||
+        partition_metadata_read(node->env->disk, metadata, topic != NULL ? topic_image_id(topic) : UUID_ZERO,
+                                &stray->identity) != STATUS_OK) {
+        memory_free(stray);
+        return NULL;
+    }
+    stray->log_epoch = read_log_epoch(node->env->disk, path);
+    return stray;
+}
+
+static bool row_has_replica(const struct partition_image *row, int32_t node_id)
+{
+    for (int16_t i = 0; i < row->replica_count; i++) {
+        if (row->replicas[i] == node_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The fate of a directory that names its topic. Does not touch the disk. */
+static enum stray_fate stray_judge_named(const struct node *node, const struct stray *stray)
+{
+    const struct uuid topic_id = stray->identity.topic_id;
+    const struct topic_image *topic = image_topic_by_id(node->image, topic_id);
+    struct partition_image row;
+
+    if (image_topic_was_deleted(node->image, topic_id)) {
+        return STRAY_GOES;
+    }
+    if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row)) {
+        return STRAY_IS_UNKNOWN;
+    }
+    if (row_has_replica(&row, node->id)) {
+        return STRAY_STAYS;
+    }
+    /* Without a leader these records might be the last ones. */
+    return row.leader >= 0 &&
+                   image_replica_was_removed(node->image, topic_id, stray->entry.partition, node->id, stray->log_epoch)
+               ? STRAY_HAS_MOVED
+               : STRAY_IS_UNKNOWN;
+}
+
+static enum stray_fate stray_judge(const struct node *node, const struct stray *stray)
+{
     bool is_partition;
     bool records;
 
-    *owner = OWNER_NOBODY;
-    if (snprintf(metadata, sizeof(metadata), "%s/%s", path, PARTITION_METADATA_NAME) >= (int)sizeof(metadata) ||
-        partition_metadata_read(node->env->disk, metadata, topic != NULL ? topic_image_id(topic) : UUID_ZERO,
-                                &identity) != STATUS_OK) {
-        return STRAY_STAYS;
-    }
-    *owner = identity.owner;
-    switch (identity.owner) {
-    case OWNER_PROVEN:
-        if (!uuid_is_zero(identity.topic_id)) {
-            owning = image_topic_by_id(node->image, identity.topic_id);
-            if (owning == NULL) {
-                return STRAY_GOES;
-            }
-            return stray_has_moved(node, owning, partition) ? STRAY_HAS_MOVED : STRAY_STAYS;
-        }
-        break;
-    case OWNER_CLAIMED:
-        if (image_topic_by_id(node->image, identity.topic_id) != NULL) {
-            return STRAY_STAYS;
-        }
-        break;
-    case OWNER_NOBODY:
-    case OWNER_UNKNOWN:
-        break;
+    if (stray_names_topic(stray)) {
+        return stray_judge_named(node, stray);
     }
     /* Not sooner: this looks into the segments. */
-    if (partition_directory_has_records(node->env->disk, path, &records) != STATUS_OK) {
+    if (partition_directory_has_records(node->env->disk, stray->path, &records) != STATUS_OK) {
         return STRAY_STAYS;
     }
     if (records) {
         return STRAY_IS_KEPT;
     }
-    if (log_directory_check_partition(node->env->disk, path, &is_partition) != STATUS_OK) {
+    if (log_directory_check_partition(node->env->disk, stray->path, &is_partition) != STATUS_OK) {
         return STRAY_STAYS;
     }
     return is_partition ? STRAY_GOES : STRAY_IS_NONE;
 }
 
-static void stray_free_name(struct node *node, const char *path, enum stray_fate fate)
+static void stray_drop(struct stray *stray)
 {
+    list_remove(&stray->link);
+    memory_free(stray);
+}
+
+static void stray_log_unknown(const struct stray *stray)
+{
+    trace_error("partition_unknown", T_TEXT("path", stray->path), T_UUID("topic_id", stray->identity.topic_id),
+                T_TEXT("why", "the metadata neither assigns it to this node nor records its removal: it is kept"),
+                T_TEXT("to_do", "restore the controllers' metadata, or remove the directory if it is not needed"));
+}
+
+static void stray_free_name(struct node *node, const struct stray *stray, enum stray_fate fate)
+{
+    struct replica_set *replicas = &node->service.shards[0].replicas;
+
     if (fate == STRAY_GOES || fate == STRAY_HAS_MOVED) {
         trace_info(fate == STRAY_GOES ? "partition_of_deleted_topic" : "partition_of_other_nodes",
-                   T_TEXT("path", path));
-        replica_set_remove_directory(&node->service.shards[0].replicas, path);
+                   T_TEXT("path", stray->path));
+        replica_set_remove_directory(replicas, stray->path);
     } else if (fate != STRAY_STAYS) {
-        replica_set_keep_directory(&node->service.shards[0].replicas, path);
+        if (fate == STRAY_IS_UNKNOWN) {
+            stray_log_unknown(stray);
+        }
+        replica_set_keep_directory(replicas, stray->path);
+        node->set_aside_listed = false;
     }
 }
 
-static void node_remove_stray(struct node *node, const char *path)
+/* Carries out the fate of a directory whose name no partition needs. */
+static void stray_settle(struct node *node, const struct stray *stray, enum stray_fate fate)
 {
-    const char *name = strrchr(path, '/');
-    struct log_directory_entry entry;
-    enum partition_owner owner;
-    enum stray_fate fate;
-
-    if (name == NULL) {
-        return;
-    }
-    log_directory_entry_parse(name + 1, &entry);
-    fate = stray_judge(node, path, image_topic_by_name(node->image, entry.topic), entry.partition, &owner);
     if (fate == STRAY_STAYS) {
-        trace_warn("partition_stray", T_TEXT("path", path));
+        trace_warn("partition_stray", T_TEXT("path", stray->path));
         return;
     }
-    directories_forget(node->service.directories, entry.topic, entry.partition);
+    directories_forget(node->service.directories, stray->entry.topic, stray->entry.partition);
     if (fate == STRAY_IS_NONE) {
-        trace_warn("not_a_partition", T_TEXT("path", path),
+        trace_warn("not_a_partition", T_TEXT("path", stray->path),
                    T_TEXT("why", "it has a partition's name and other files: it is left alone, move it elsewhere"));
         return;
     }
-    stray_free_name(node, path, fate);
+    stray_free_name(node, stray, fate);
 }
 
 void node_free_name(struct node *node, const char *path, bool late)
 {
-    const char *name = strrchr(path, '/');
-    struct log_directory_entry entry;
+    struct stray *stray = node->ready ? stray_read(node, path) : NULL;
     enum partition_owner owner;
-    enum stray_fate fate;
 
-    if (!node->ready || name == NULL) {
+    if (stray == NULL) {
         return;
     }
-    log_directory_entry_parse(name + 1, &entry);
-    if (!late && !directories_found(node->service.directories, entry.topic, entry.partition)) {
-        return; /* it was opened here, and may not be closed yet */
+    owner = stray->identity.owner;
+    /* Unless it is `late`, a directory that was not found at the start was opened here and may not be closed yet. What
+     * is nobody's may have been of the topic that waits. That begins again with nothing, and the checkpoints must not
+     * speak of its old log any more: the partition had forgotten those offsets before it was `late`. */
+    if ((late || directories_found(node->service.directories, stray->entry.topic, stray->entry.partition)) &&
+        (owner == OWNER_CLAIMED || owner == OWNER_PROVEN || (late && node_checkpointed(node, REPLICA_NAME_LATE_NS)))) {
+        stray_free_name(node, stray, stray_judge(node, stray));
     }
-    fate = stray_judge(node, path, image_topic_by_name(node->image, entry.topic), entry.partition, &owner);
-    /* What is nobody's may have been of the topic that waits. That begins again with nothing, and the checkpoints must
-     * not speak of its old log any more: the partition had forgotten those offsets before it was `late`. */
-    if (owner == OWNER_CLAIMED || owner == OWNER_PROVEN || (late && node_checkpointed(node, REPLICA_NAME_LATE_NS))) {
-        stray_free_name(node, path, fate);
+    memory_free(stray);
+}
+
+void node_keep_stray(struct node *node, const char *path)
+{
+    struct stray *stray = stray_read(node, path);
+
+    if (stray != NULL && stray_names_topic(stray)) {
+        stray_log_unknown(stray);
+        list_append(&node->strays, &stray->link);
+        return;
+    }
+    if (stray != NULL && stray->identity.owner == OWNER_NOBODY) {
+        /* A partition that never had records has no directory. */
+        directories_forget(node->service.directories, stray->entry.topic, stray->entry.partition);
+    }
+    memory_free(stray);
+}
+
+/* --- at the start --- */
+
+struct stray_scan {
+    struct node *node;
+    struct list found; /* of struct stray */
+    const char *log_directory;
+};
+
+static void scan_unassigned(void *context, const char *path)
+{
+    struct stray_scan *scan = context;
+    struct stray *stray = stray_read(scan->node, path);
+
+    if (stray != NULL) {
+        list_append(&scan->found, &stray->link);
+    } else {
+        trace_warn("partition_stray", T_TEXT("path", path));
     }
 }
 
 void node_remove_strays(struct node *node)
 {
-    struct strays strays = {0};
+    struct stray_scan scan = {.node = node};
+    struct list *link;
 
-    /* Removing changes what is walked: note first. */
-    directories_strays(node->service.directories, strays_note, &strays);
-    for (size_t i = 0; i < strays.count; i++) {
-        node_remove_stray(node, strays.paths[i]);
-        memory_free(strays.paths[i]);
+    node_drop_strays(node); /* the scan finds again what was kept while the node started */
+    /* Removing changes what is walked: collect first. */
+    list_init(&scan.found);
+    directories_strays(node->service.directories, scan_unassigned, &scan);
+    while ((link = list_take_first(&scan.found)) != NULL) {
+        struct stray *stray = LIST_ENTRY(link, struct stray, link);
+        const enum stray_fate fate = stray_judge(node, stray);
+
+        if (fate == STRAY_IS_UNKNOWN) {
+            stray_log_unknown(stray);
+            list_append(&node->strays, &stray->link);
+        } else {
+            stray_settle(node, stray, fate);
+            memory_free(stray);
+        }
     }
-    memory_free(strays.paths);
+}
+
+/* --- while the node runs --- */
+
+/* True once a partition of the metadata has claimed the directory's name, which makes it node_free_name's concern. */
+static bool stray_name_claimed(const struct node *node, const struct stray *stray)
+{
+    return !stray->set_aside &&
+           !directories_unclaimed(node->service.directories, stray->entry.topic, stray->entry.partition);
+}
+
+void node_judge_strays(struct node *node)
+{
+    for (struct list *link = node->strays.next, *next; link != &node->strays; link = next) {
+        struct stray *stray = LIST_ENTRY(link, struct stray, link);
+        const enum stray_fate fate = stray->set_aside ? STRAY_IS_KEPT : stray_judge_named(node, stray);
+
+        next = link->next;
+        if (stray_name_claimed(node, stray)) {
+            stray_drop(stray);
+        } else if (fate == STRAY_GOES || fate == STRAY_HAS_MOVED) {
+            stray_settle(node, stray, fate);
+            stray_drop(stray);
+        }
+    }
+}
+
+static void scan_set_aside(void *context, const struct log_directory_entry *entry)
+{
+    const struct stray_scan *scan = context;
+    const size_t size = strlen(entry->name);
+    const size_t ending = strlen(PARTITION_DIRECTORY_STRAY);
+    char path[DISK_PATH_MAX];
+    struct stray *stray;
+
+    if (size <= ending || strcmp(entry->name + size - ending, PARTITION_DIRECTORY_STRAY) != 0 ||
+        snprintf(path, sizeof(path), "%s/%s", scan->log_directory, entry->name) >= (int)sizeof(path)) {
+        return;
+    }
+    stray = stray_read(scan->node, path);
+    if (stray != NULL) {
+        stray->set_aside = true;
+        list_append(&scan->node->strays, &stray->link);
+    }
+}
+
+/* Brings the directories that were set aside, by this process or an earlier one, into node->strays. */
+static void list_set_aside(struct node *node)
+{
+    struct stray_scan scan = {.node = node};
+
+    for (struct list *link = node->strays.next, *next; link != &node->strays; link = next) {
+        next = link->next;
+        if (LIST_ENTRY(link, struct stray, link)->set_aside) {
+            stray_drop(LIST_ENTRY(link, struct stray, link));
+        }
+    }
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        scan.log_directory = directories_path(node->service.directories, i);
+        if (!directories_failed(node->service.directories, i)) {
+            (void)!log_directory_list(node->env->disk, scan.log_directory, scan_set_aside, &scan);
+        }
+    }
+    node->set_aside_listed = true;
+}
+
+static bool stray_exists(const struct node *node, const struct stray *stray)
+{
+    bool is_partition;
+
+    return log_directory_check_partition(node->env->disk, stray->path, &is_partition) != STATUS_NOT_FOUND;
+}
+
+void node_report_strays(struct node *node, struct problems *problems)
+{
+    struct stray_count {
+        size_t count;
+        const char *example;
+    } unknown = {0}, nameless = {0};
+
+    if (!node->set_aside_listed) {
+        list_set_aside(node);
+    }
+    for (struct list *link = node->strays.next, *next; link != &node->strays; link = next) {
+        struct stray *stray = LIST_ENTRY(link, struct stray, link);
+        const bool needed = stray_names_topic(stray) && !image_topic_was_deleted(node->image, stray->identity.topic_id);
+        struct stray_count *kind = needed ? &unknown : &nameless;
+
+        next = link->next;
+        if (stray_name_claimed(node, stray)) {
+            stray_drop(stray);
+        } else if (kind->count < STRAYS_VERIFIED_MAX && !stray_exists(node, stray)) {
+            if (!stray->set_aside) {
+                directories_forget(node->service.directories, stray->entry.topic, stray->entry.partition);
+            }
+            stray_drop(stray);
+        } else if (kind->count++ == 0) {
+            kind->example = stray->path;
+        }
+    }
+    if (unknown.count > 0) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "unknown_partitions",
+                     "it keeps %zu partition%s that the metadata does not know, such as %s: restore the controllers' "
+                     "metadata, or remove the directories if they are not needed",
+                     unknown.count, unknown.count == 1 ? "" : "s", unknown.example);
+    }
+    if (nameless.count > 0) {
+        problems_add(problems, PROBLEM_NOTICE, "partitions_set_aside",
+                     "it has set aside %zu partition%s, such as %s: remove them if the replicas have their records",
+                     nameless.count, nameless.count == 1 ? "" : "s", nameless.example);
+    }
+}
+
+void node_drop_strays(struct node *node)
+{
+    while (!list_empty(&node->strays)) {
+        stray_drop(LIST_ENTRY(node->strays.next, struct stray, link));
+    }
 }

@@ -20,6 +20,7 @@ struct image *image_create(void)
     ordered_init(&image->configs, &config_items);
     ordered_init(&image->features, &feature_items);
     ordered_init(&image->credentials, &credential_items);
+    removals_init(&image->removals);
     return image;
 }
 
@@ -44,6 +45,7 @@ void image_unref(struct image *image)
     ordered_deinit(&image->configs);
     ordered_deinit(&image->features);
     ordered_deinit(&image->credentials);
+    removals_deinit(&image->removals);
     memory_free(image);
 }
 
@@ -68,6 +70,7 @@ struct image *image_own(struct image *image)
     ordered_copy(&copy->configs, &image->configs);
     ordered_copy(&copy->features, &image->features);
     ordered_copy(&copy->credentials, &image->credentials);
+    removals_copy(&copy->removals, &image->removals);
     copy->own_topic = NULL;
     image_unref(image);
     return copy;

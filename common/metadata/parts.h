@@ -6,6 +6,7 @@
 #include "common/metadata/image.h"
 #include "common/metadata/ordered.h"
 #include "common/metadata/partitions.h"
+#include "common/metadata/removals.h"
 
 struct broker_item {
     struct counted counted;
@@ -74,6 +75,7 @@ struct image {
     struct ordered configs;        /* of struct config_item, by type and resource */
     struct ordered features;       /* of struct feature_item, by name */
     struct ordered credentials;    /* of struct credential_item, by user and mechanism */
+    struct removals removals;
     /* While records are replayed: the topic that was changed last. It belongs to this image alone, and its partitions
      * come one after the other. NULL: none. */
     struct topic_image *own_topic;

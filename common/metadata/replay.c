@@ -396,6 +396,7 @@ enum status image_replay(struct image *image, const struct metadata_record *reco
     case METADATA_REGISTER_CONTROLLER_RECORD:
         return replay_register_controller(image, record->message);
     case METADATA_NO_OP_RECORD:
+        removals_read(&image->removals, record->message);
         return STATUS_OK;
     case METADATA_ACCESS_CONTROL_ENTRY_RECORD:
     case METADATA_REMOVE_ACCESS_CONTROL_ENTRY_RECORD:

@@ -2,7 +2,7 @@
  *
  *     control batch  SnapshotHeader
  *     data batches   features | controllers | brokers | topics, each before its partitions | configs | credentials |
- *                    producer ids
+ *                    producer ids | removals
  *     control batch  SnapshotFooter        without it the snapshot is incomplete
  *
  * Offsets count from 0 within the snapshot; they are not the log's. */
@@ -285,6 +285,17 @@ static void write_producer_ids(struct snapshot_writer *writer, const struct imag
     snapshot_record(writer, &list);
 }
 
+static void write_removals(struct snapshot_writer *writer, const struct image *image)
+{
+    for (size_t at = 0; at < removals_count(&image->removals);) {
+        struct record_list list;
+
+        record_list_init(&list, &writer->arena);
+        at = removals_write(&image->removals, at, &writer->arena, record_list_add(&list, METADATA_NO_OP_RECORD));
+        snapshot_record(writer, &list);
+    }
+}
+
 void image_write_snapshot(const struct image *image, int64_t now_ms, size_t batch_bytes_max, struct buffer *into)
 {
     struct snapshot_writer writer = {
@@ -304,6 +315,7 @@ void image_write_snapshot(const struct image *image, int64_t now_ms, size_t batc
     write_configs(&writer, image);
     write_credentials(&writer, image);
     write_producer_ids(&writer, image);
+    write_removals(&writer, image);
     write_footer(&writer);
     arena_deinit(&writer.arena);
     buffer_deinit(&writer.value);

@@ -6,6 +6,6 @@ millrace_library(controller_api
             delete_topics.c describe_cluster.c describe_configs.c describe_quorum.c describe_topic_partitions.c
             describe_user_scram_credentials.c
             elect_leaders.c fetch.c fetch_snapshot.c incremental_alter_configs.c list_config_resources.c
-            list_partition_reassignments.c node_session.c problems.c routes.c unregister_broker.c update_features.c
-            write.c
+            list_partition_reassignments.c node_history.c node_session.c problems.c routes.c unregister_broker.c
+            update_features.c write.c
     LINK controller_machine controller_state topic_config config rpc trace wire)

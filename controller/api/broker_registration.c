@@ -17,8 +17,12 @@ static void heard(struct machine *machine, struct rpc_request *request, int64_t 
 static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
 {
     const struct broker_registration_request *body = request->body;
-    const struct broker_registration_response *response = request->response;
+    struct broker_registration_response *response = request->response;
 
+    if (string_is(body->cluster_id, machine->options.cluster_id) && api_node_history_differs(machine, body)) {
+        response->error_code = ERROR_OFFSET_OUT_OF_RANGE;
+        return;
+    }
     broker_table_register(decision, string_of(machine->options.cluster_id), &machine->heartbeats,
                           env_now_ns(machine->env), body, request->response);
     if (response->error_code == ERROR_NONE && decision->records->count == 0) {

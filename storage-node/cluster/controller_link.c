@@ -62,6 +62,7 @@ struct controller_link {
     size_t offline_dir_count;
     bool offline_news; /* the controllers have not been told of the last one */
     struct told_ends ends;
+    bool history_differs; /* the last active controller lacked metadata that we have */
     bool fenced;
     bool want_stop;
     bool may_stop;
@@ -226,7 +227,6 @@ static void link_opened(void *context, struct rpc_client *client)
     link->control_open = true;
     link->again = false;
     errands_connect(link);
-    metadata_feed_start(link->feed, string_of(link->cluster_id), &link->options.controllers[link->current]);
     link_register(link);
 }
 
@@ -341,6 +341,23 @@ static void link_asked_cluster(struct rpc_call *call)
     }
 }
 
+/* The active controller has responded to a registration. Only now is the metadata fetched from it: it is known not to
+ * lag, and to continue the log that we have replayed so far. */
+static void link_follow(struct controller_link *link, int16_t error)
+{
+    const bool differs = error == ERROR_OFFSET_OUT_OF_RANGE;
+
+    if (differs && !link->history_differs) {
+        trace_error("metadata_lost", T_INT("offset", image_offset(metadata_feed_image(link->feed))),
+                    T_TEXT("why", "the controllers lack metadata that this node has: it does not follow them"),
+                    T_TEXT("to_do", "restore the controllers' volumes, or restart the node to accept the loss"));
+    }
+    link->history_differs = differs;
+    if (!differs) {
+        metadata_feed_start(link->feed, string_of(link->cluster_id), &link->options.controllers[link->current]);
+    }
+}
+
 static void link_registered(struct rpc_call *call)
 {
     struct controller_link *link = call->context;
@@ -352,6 +369,9 @@ static void link_registered(struct rpc_call *call)
     rpc_call_deinit(call);
     if (link->stopping || !link->control_open) {
         return;
+    }
+    if (error != ERROR_NOT_CONTROLLER && error != ERROR_REQUEST_TIMED_OUT) {
+        link_follow(link, error);
     }
     switch (error) {
     case ERROR_NONE:
@@ -368,6 +388,7 @@ static void link_registered(struct rpc_call *call)
                                "the controllers belong to another cluster than this node's log directories: "
                                               "check controller.quorum.voters and cluster.id");
         return;
+    case ERROR_OFFSET_OUT_OF_RANGE:
     case ERROR_NOT_CONTROLLER:
         link_leave(link);
         return;
@@ -410,6 +431,8 @@ static void link_register(struct controller_link *link)
     request.broker_id = link->options.node_id;
     request.cluster_id = string_of(link->cluster_id);
     request.incarnation_id = link->options.incarnation_id;
+    request.metadata_offset = image_offset(metadata_feed_image(link->feed));
+    request.metadata_checksum = metadata_feed_checksum(link->feed);
     request.rack = string_of(link->options.rack);
     request.listeners_count = (int32_t)link->options.listener_count;
     request.listeners = arena_need(&arena, link->options.listener_count, sizeof(*request.listeners));
@@ -638,6 +661,11 @@ struct rpc_client *controller_link_client(struct controller_link *link)
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)
 {
     return link->control_open && link->state == LINK_REGISTERED ? &link->options.controllers[link->current] : NULL;
+}
+
+bool controller_link_history_differs(const struct controller_link *link)
+{
+    return link->history_differs;
 }
 
 int64_t controller_link_broker_epoch(const struct controller_link *link)

@@ -22,13 +22,13 @@
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/missing_logs.h"
+#include "storage-node/cluster/place_paths.h"
 #include "storage-node/cluster/unfinished_moves.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
-#include "storage-node/log/log_copy.h"
 #include "storage-node/log/partition_log.h"
 
 #include <stdarg.h>
@@ -135,17 +135,6 @@ struct directory_scan {
     const char *twice; /* a partition that lies in two directories */
 };
 
-/* A partition was moved to another directory, and the process ended before the old one had gone. True if `path` is the
- * new one. */
-static bool directory_was_moved_to(struct directories *directories, const char *path)
-{
-    char marker[DISK_PATH_MAX];
-    uint64_t size;
-
-    return snprintf(marker, sizeof(marker), "%s/%s", path, LOG_MOVED_NAME) < (int)sizeof(marker) &&
-           disk_file_size(directories->disk, marker, &size) == STATUS_OK;
-}
-
 /* Settles which of two directories of a name is the partition. False: nobody can say. */
 static bool directory_choose(const struct directory_scan *scan, struct place *there, const char *name)
 {
@@ -155,10 +144,10 @@ static bool directory_choose(const struct directory_scan *scan, struct place *th
 
     snprintf(old, sizeof(old), "%s/%s", directories->items[there->directory].path, name);
     snprintf(new, sizeof(new), "%s/%s", directories->items[scan->index].path, name);
-    if (directory_was_moved_to(directories, old)) {
+    if (directory_was_moved_to(directories->disk, old)) {
         return partition_directory_remove(directories->disk, new) == STATUS_OK;
     }
-    if (!directory_was_moved_to(directories, new) ||
+    if (!directory_was_moved_to(directories->disk, new) ||
         partition_directory_remove(directories->disk, old) != STATUS_OK) {
         return false;
     }
@@ -760,26 +749,6 @@ static bool directories_choose(const struct directories *directories, struct uui
     return found;
 }
 
-/* The name of a partition's directory, "TOPIC-N", in `text`. A topic may have ten thousand partitions: this is what
- * placing them all takes longest for. */
-static struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition)
-{
-    char digits[10];
-    uint32_t left = (uint32_t)partition;
-    size_t at = sizeof(digits);
-    size_t size = topic.size;
-
-    ASSERT(partition >= 0 && topic.size + 1 + sizeof(digits) <= DISK_PATH_MAX);
-    do {
-        digits[--at] = (char)('0' + left % 10);
-        left /= 10;
-    } while (left > 0);
-    memcpy(text, topic.data, topic.size);
-    text[size++] = '-';
-    memcpy(text + size, digits + at, sizeof(digits) - at);
-    return (struct string){text, size + sizeof(digits) - at};
-}
-
 static const char *place_path(const struct directories *directories, struct arena *arena, const struct place *place)
 {
     const struct string directory = string_of(directories->items[place->directory].path);
@@ -909,6 +878,29 @@ void directories_forget(struct directories *directories, struct string topic, in
     if (uuid_is_zero(place->owner)) {
         place_drop_offsets(place);
     }
+}
+
+const char *directories_release(struct directories *directories, struct arena *arena, struct string topic,
+                                int32_t partition)
+{
+    struct place *place = directories_find_partition(directories, topic, partition);
+
+    if (place == NULL) {
+        return NULL;
+    }
+    place->found = true;
+    place->asked = false;
+    /* The log has changed since the start and is not shut down: whoever opens it next must recover all of it. */
+    place_drop_offsets(place);
+    directories->items[place->directory].clean = false;
+    return place_path(directories, arena, place);
+}
+
+bool directories_unclaimed(const struct directories *directories, struct string topic, int32_t partition)
+{
+    const struct place *place = directories_find_partition(directories, topic, partition);
+
+    return place != NULL && !place->asked;
 }
 
 void directories_caught_up(struct directories *directories)

@@ -101,6 +101,12 @@ void directories_find_producers(const struct directories *directories, struct ar
  * the name has its records there: until directories_caught_up a place that was found keeps its directory and what the
  * checkpoints said of it, for whoever asks next. */
 void directories_forget(struct directories *directories, struct string topic, int32_t partition);
+/* The partition is closed and its files stay: from now on it counts as found at the start, after a crash. Returns its
+ * path, in the arena, or NULL if it has no place. */
+const char *directories_release(struct directories *directories, struct arena *arena, struct string topic,
+                                int32_t partition);
+/* Whether a directory of this name is known that no partition of the metadata has asked for. */
+bool directories_unclaimed(const struct directories *directories, struct string topic, int32_t partition);
 /* It lies in another directory from now on. */
 void directories_move(struct directories *directories, struct string topic, int32_t partition, uint16_t index);
 /* The metadata is that of today. */
@@ -111,8 +117,8 @@ bool directories_failed(const struct directories *directories, size_t index);
 size_t directories_working(const struct directories *directories);
 /* Whether a partition of this name was found on the disk at the start, and no topic of the name was deleted since. */
 bool directories_found(const struct directories *directories, struct string topic, int32_t partition);
-/* Partitions found on the disk at the start that directories_place was not asked for: their topics were deleted while
- * the node was away. */
+/* Partitions found on the disk at the start that directories_place was not asked for: the metadata does not assign
+ * them to this node. */
 void directories_strays(const struct directories *directories, void (*each)(void *context, const char *path),
                         void *context);
 

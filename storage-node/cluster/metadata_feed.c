@@ -30,6 +30,7 @@ struct feed_replay {
     struct env_job job;
     struct bytes records; /* borrowed from the answer that brought them */
     struct image *image;
+    int64_t checksum; /* of the last batch that was applied */
     enum status status;
     bool busy; /* a worker has it */
 };
@@ -45,6 +46,9 @@ struct metadata_feed {
     struct rpc_call call;
     struct feed_replay replay;
     struct image *image;
+    int64_t checksum;   /* metadata_feed_checksum */
+    int64_t end_offset; /* of the controller's log, by its last response */
+    bool current;       /* the image has reached end_offset once */
     char *cluster_id; /* NULL: not known yet */
     const struct controller_link_listener *controller;
     bool wanted; /* follow, once the old connection is gone */
@@ -126,8 +130,10 @@ static void feed_give_up(struct metadata_feed *feed)
 }
 
 /* Replays whole batches; a cut one at the end comes again. */
-static enum status replay_all(struct image **image, struct bytes records)
+static enum status replay_all(struct feed_replay *replay)
 {
+    struct image **image = &replay->image;
+    struct bytes records = replay->records;
     struct bytes batch;
     enum status status;
 
@@ -145,6 +151,7 @@ static enum status replay_all(struct image **image, struct bytes records)
         if (status != STATUS_OK) {
             return status;
         }
+        replay->checksum = header.crc;
     }
     return status == STATUS_END || status == STATUS_TRUNCATED ? STATUS_OK : status;
 }
@@ -153,12 +160,20 @@ static void replay_work(struct env_job *job)
 {
     struct feed_replay *replay = CONTAINER_OF(job, struct feed_replay, job);
 
-    replay->status = replay_all(&replay->image, replay->records);
+    replay->status = replay_all(replay);
 }
 
 static bool feed_follows(const struct metadata_feed *feed)
 {
     return feed->client != NULL && !feed->closing;
+}
+
+static void feed_publish(struct metadata_feed *feed)
+{
+    feed->current = feed->current || image_offset(feed->image) + 1 >= feed->end_offset;
+    if (feed->current) {
+        feed->handler->image(feed->context, feed->image);
+    }
 }
 
 static void feed_replayed(struct env_job *job)
@@ -176,7 +191,8 @@ static void feed_replayed(struct env_job *job)
     replay->image = NULL;
     rpc_call_deinit(&feed->call);
     if (news) {
-        feed->handler->image(feed->context, feed->image);
+        feed->checksum = replay->checksum;
+        feed_publish(feed);
     }
     if (!feed_follows(feed)) {
         feed_end(feed);
@@ -252,7 +268,8 @@ static void feed_load_snapshot(struct metadata_feed *feed)
         feed_give_up(feed);
         return;
     }
-    feed->handler->image(feed->context, feed->image);
+    feed->checksum = -1;
+    feed_publish(feed);
     if (!feed->closing) {
         feed_fetch(feed);
     }
@@ -313,6 +330,9 @@ static void feed_got(struct rpc_call *call)
     const bool followed = call->status == STATUS_OK && feed_follows(feed);
     const struct fetch_response_responses_partitions *partition = followed ? feed_answer(call->response) : NULL;
 
+    if (partition != NULL) {
+        feed->end_offset = partition->high_watermark;
+    }
     if (partition != NULL && partition->snapshot_id.end_offset >= 0) {
         feed->snapshot_end = partition->snapshot_id.end_offset;
         feed->snapshot_epoch = partition->snapshot_id.epoch;
@@ -375,6 +395,7 @@ struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uin
     feed->handler = handler;
     feed->context = context;
     feed->image = image_create();
+    feed->checksum = -1;
     feed->snapshot_end = -1;
     buffer_init(&feed->snapshot);
     return feed;
@@ -424,4 +445,9 @@ bool metadata_feed_idle(const struct metadata_feed *feed)
 struct image *metadata_feed_image(struct metadata_feed *feed)
 {
     return feed->image;
+}
+
+int64_t metadata_feed_checksum(const struct metadata_feed *feed)
+{
+    return feed->checksum;
 }

@@ -1,6 +1,9 @@
 /* Follows the metadata log: long polls at a controller, replay into images, snapshots when the log no longer reaches
  * back. The image survives a change of controllers: the next one is asked from where the last one ended. What is about
- * more partitions than a loop should take on in one turn is replayed by a worker. */
+ * more partitions than a loop should take on in one turn is replayed by a worker.
+ *
+ * The first image that the handler gets is the present one. The states that a start passes on its way there would undo
+ * what has happened since: a replica that was once reassigned away, and later came back, would lose its files. */
 #ifndef CLUSTER_METADATA_FEED_H
 #define CLUSTER_METADATA_FEED_H
 
@@ -32,5 +35,7 @@ void metadata_feed_pause(struct metadata_feed *feed);
 bool metadata_feed_idle(const struct metadata_feed *feed);
 /* What was replayed so far; borrowed until the next callback. Never NULL. */
 struct image *metadata_feed_image(struct metadata_feed *feed);
+/* The CRC-32C of the batch that the image ends with; -1 if it is empty or ends with a snapshot. */
+int64_t metadata_feed_checksum(const struct metadata_feed *feed);
 
 #endif

@@ -2,6 +2,7 @@
 #include "storage-node/cluster/reconcile.h"
 
 #include "common/base/assert.h"
+#include "common/metadata/removals.h"
 #include "storage-node/replica/topic_log.h"
 
 #include <inttypes.h>
@@ -134,11 +135,23 @@ static uint32_t reconcile_loop(const struct reconciler *reconciler, struct uuid 
 static void reconcile_close(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition,
                             uint32_t loop)
 {
-    struct replica_action *action =
-        reconcile_add(reconciler, REPLICA_CLOSE, topic_image_id(topic), partition, loop);
+    const struct reconcile_options *options = &reconciler->options;
+    const struct uuid topic_id = topic_image_id(topic);
+    struct replica_action *action = reconcile_add(reconciler, REPLICA_CLOSE, topic_id, partition, loop);
+    const char *path;
 
-    action->remove = true;
-    directories_forget(reconciler->options.directories, topic_image_name(topic), partition);
+    /* A snapshot may lack a partition for another reason than its removal: it can be from controllers that have lost
+     * their metadata. */
+    action->remove = image_topic_was_deleted(options->after, topic_id) ||
+                     image_replica_was_removed(options->after, topic_id, partition, options->node_id, -1);
+    if (action->remove) {
+        directories_forget(options->directories, topic_image_name(topic), partition);
+        return;
+    }
+    path = directories_release(options->directories, reconciler->arena, topic_image_name(topic), partition);
+    if (path != NULL && options->kept != NULL) {
+        options->kept(options->context, path);
+    }
 }
 
 static void reconcile_tell_place(const struct reconciler *reconciler, struct uuid topic_id, int32_t partition,
@@ -206,9 +219,10 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
 
 static void reconcile_removed(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition)
 {
+    const bool deleted = partition == 0 && image_topic_was_deleted(reconciler->options.after, topic_image_id(topic));
     struct partition_image row;
 
-    for (uint32_t loop = 0; partition == 0 && loop < reconciler->options.loop_count; loop++) {
+    for (uint32_t loop = 0; deleted && loop < reconciler->options.loop_count; loop++) {
         (void)reconcile_add(reconciler, REPLICA_TOPIC_GONE, topic_image_id(topic), -1, loop);
     }
     if (topic_image_partition(topic, partition, &row) && reconcile_hosts(reconciler, &row)) {

@@ -47,6 +47,8 @@ struct reconcile_options {
     uint32_t (*loop_of)(void *context, struct uuid topic_id, int32_t partition);
     /* A replica lies in a directory that the controllers have not noted for it. May be NULL. */
     void (*placed)(void *context, struct uuid topic_id, int32_t partition, struct uuid directory);
+    /* A replica is closed without proof that it was removed, so its files stay at `path`. May be NULL. */
+    void (*kept)(void *context, const char *path);
     void *context;
 };
 

@@ -1,0 +1,169 @@
+/* See removals.h. */
+#include "common/metadata/removals.h"
+
+#include "common/base/arena.h"
+#include "common/base/memory.h"
+#include "common/metadata/parts.h"
+#include "wire/metadata_records.h"
+
+#define REMOVALS_PER_RECORD 256
+
+struct removal_item {
+    struct counted counted;
+    struct removal_image image;
+    uint64_t age;
+};
+
+static const void *item_key(const void *item)
+{
+    return &((const struct removal_item *)item)->image;
+}
+
+static int item_compare_key(const void *item, const void *key)
+{
+    const struct removal_image *a = item_key(item);
+    const struct removal_image *b = key;
+    const int order = uuid_compare(a->topic_id, b->topic_id);
+
+    if (order != 0) {
+        return order;
+    }
+    if (a->partition != b->partition) {
+        return a->partition < b->partition ? -1 : 1;
+    }
+    return (a->node > b->node) - (a->node < b->node);
+}
+
+static const void *item_age(const void *item)
+{
+    return &((const struct removal_item *)item)->age;
+}
+
+static int item_compare_age(const void *item, const void *key)
+{
+    const uint64_t a = ((const struct removal_item *)item)->age;
+    const uint64_t b = *(const uint64_t *)key;
+
+    return (a > b) - (a < b);
+}
+
+static struct removal_item *item_create(const struct removal_image *removal, uint64_t age)
+{
+    struct removal_item *item = memory_alloc(sizeof(*item));
+
+    counted_init(&item->counted);
+    item->image = *removal;
+    item->age = age;
+    return item;
+}
+
+static void *item_clone(const void *item)
+{
+    const struct removal_item *from = item;
+
+    return item_create(&from->image, from->age);
+}
+
+static const struct ordered_type BY_KEY = {item_key, item_compare_key, item_clone, memory_free};
+static const struct ordered_type BY_AGE = {item_age, item_compare_age, item_clone, memory_free};
+
+void removals_init(struct removals *removals)
+{
+    ordered_init(&removals->by_key, &BY_KEY);
+    ordered_init(&removals->by_age, &BY_AGE);
+    removals->added = 0;
+}
+
+void removals_deinit(struct removals *removals)
+{
+    ordered_deinit(&removals->by_key);
+    ordered_deinit(&removals->by_age);
+}
+
+void removals_copy(struct removals *copy, const struct removals *removals)
+{
+    ordered_copy(&copy->by_key, &removals->by_key);
+    ordered_copy(&copy->by_age, &removals->by_age);
+    copy->added = removals->added;
+}
+
+static void removals_drop(struct removals *removals, const struct removal_item *item)
+{
+    const uint64_t age = item->age;
+
+    ordered_remove(&removals->by_key, &item->image); /* by_age keeps the item alive meanwhile */
+    ordered_remove(&removals->by_age, &age);
+}
+
+void removals_add(struct removals *removals, const struct removal_image *removal)
+{
+    const struct removal_item *earlier = ordered_find(&removals->by_key, removal);
+    struct removal_item *item = item_create(removal, removals->added++);
+
+    if (earlier != NULL) {
+        removals_drop(removals, earlier);
+    } else if (removals->by_age.count == REMOVALS_MAX) {
+        removals_drop(removals, ordered_at(&removals->by_age, 0));
+    }
+    counted_ref(&item->counted);
+    ordered_insert(&removals->by_key, item);
+    ordered_insert(&removals->by_age, item);
+}
+
+size_t removals_count(const struct removals *removals)
+{
+    return removals->by_age.count;
+}
+
+void removals_read(struct removals *removals, const struct no_op_record *record)
+{
+    for (int32_t i = 0; i < record->removals_count; i++) {
+        const struct no_op_record_removals *row = &record->removals[i];
+
+        removals_add(removals, &(struct removal_image){row->topic_id, row->partition, row->node, row->leader_epoch});
+    }
+}
+
+size_t removals_write(const struct removals *removals, size_t first, struct arena *arena, struct no_op_record *record)
+{
+    size_t at = first;
+
+    record->removals = arena_need(arena, REMOVALS_PER_RECORD, sizeof(*record->removals));
+    for (; at < removals_count(removals) && at - first < REMOVALS_PER_RECORD; at++) {
+        const struct removal_image *removal = item_key(ordered_at(&removals->by_age, at));
+
+        record->removals[at - first] = (struct no_op_record_removals){.topic_id = removal->topic_id,
+                                                                      .partition = removal->partition,
+                                                                      .node = removal->node,
+                                                                      .leader_epoch = removal->leader_epoch};
+    }
+    record->removals_count = (int32_t)(at - first);
+    return at;
+}
+
+bool image_topic_was_deleted(const struct image *image, struct uuid topic_id)
+{
+    const struct removal_image key = {.topic_id = topic_id, .partition = REMOVAL_OF_TOPIC, .node = REMOVAL_OF_TOPIC};
+
+    return ordered_find(&image->removals.by_key, &key) != NULL && image_topic_by_id(image, topic_id) == NULL;
+}
+
+bool image_replica_was_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node,
+                               int32_t log_epoch)
+{
+    const struct removal_image key = {.topic_id = topic_id, .partition = partition, .node = node};
+    const struct removal_item *item = ordered_find(&image->removals.by_key, &key);
+    const struct topic_image *topic = image_topic_by_id(image, topic_id);
+    struct partition_image row;
+
+    if (item == NULL || log_epoch > item->image.leader_epoch || topic == NULL ||
+        !topic_image_partition(topic, partition, &row)) {
+        return false;
+    }
+    for (int16_t i = 0; i < row.replica_count; i++) {
+        if (row.replicas[i] == node) {
+            return false;
+        }
+    }
+    return true;
+}

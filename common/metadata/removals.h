@@ -1,0 +1,57 @@
+/* The removals that an image remembers: deleted topics, and replicas that a reassignment took from a node. They are the
+ * proof that a node needs before it deletes files (docs/decisions/0014-delete-on-proof.md).
+ *
+ * Replay derives them from RemoveTopicRecords and from changes of a partition's replicas, so the log has no records of
+ * their own. Snapshots carry them in a tagged field of NoOpRecords, which earlier releases skip. An image can therefore
+ * lack a removal that did happen: it came from such a release's snapshot, or the removal is older than the newest
+ * REMOVALS_MAX. For the same reason image_hash does not cover them. */
+#ifndef METADATA_REMOVALS_H
+#define METADATA_REMOVALS_H
+
+#include "common/metadata/image.h"
+#include "common/metadata/ordered.h"
+
+/* Costs at most about 10 MB of memory and 4 MB of a snapshot. */
+#define REMOVALS_MAX 131072
+/* The partition and node of a removal that stands for a whole topic. */
+#define REMOVAL_OF_TOPIC (-1)
+
+struct removal_image {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t node;
+    int32_t leader_epoch; /* of a replica: the last one in which the node had it */
+};
+
+bool image_topic_was_deleted(const struct image *image, struct uuid topic_id);
+/* True if a reassignment took the partition from `node`, which has not got it back. `log_epoch` is the newest leader
+ * epoch in the node's copy, or -1. A copy with a later epoch than the removal was written after it: the image is from
+ * before the partition returned to the node, and proves nothing. */
+bool image_replica_was_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node,
+                               int32_t log_epoch);
+
+/* The rest is for the files of this folder. */
+
+struct removals {
+    struct ordered by_key; /* both sets hold the same items */
+    struct ordered by_age;
+    uint64_t added; /* ever; orders by_age */
+};
+
+void removals_init(struct removals *removals);
+void removals_deinit(struct removals *removals);
+/* Makes `copy` share everything with `removals`. */
+void removals_copy(struct removals *copy, const struct removals *removals);
+/* Replaces an earlier removal of the same replica, and evicts the oldest one above REMOVALS_MAX. */
+void removals_add(struct removals *removals, const struct removal_image *removal);
+size_t removals_count(const struct removals *removals);
+
+/* Replays the removals of a snapshot's record. */
+struct no_op_record;
+void removals_read(struct removals *removals, const struct no_op_record *record);
+/* Fills `record` with as many removals from index `first` on as one record takes, in `arena`. Returns the index after
+ * the last one. */
+struct arena;
+size_t removals_write(const struct removals *removals, size_t first, struct arena *arena, struct no_op_record *record);
+
+#endif
