@@ -184,6 +184,8 @@ static void make_server(struct controller *controller)
         .is_shared = api_is_shared,
         .service = controller->machine,
         .protocols = options->protocols,
+        .members = logins_members(controller->logins),
+        .is_server_certificate = api_is_server_certificate,
         .logins = logins_rules(controller->logins),
         .image = machine_image,
         .protocol_count = options->listener_count,

@@ -399,6 +399,7 @@ static void node_create_shard(struct node *node, uint32_t index)
     struct marker_way markers;
 
     server_options.routes = node_routes(&server_options.route_count);
+    server_options.members = logins_members(node->logins);
     server_options.logins = logins_rules(node->logins);
     server_options.image = shard_image;
     server_options.protocols = server_config_protocols(config, &node->arena, &server_options.protocol_count);

@@ -1,5 +1,6 @@
 /* The problems that a node reports to `millrace status` (common/rpc/problems.h). Each check reads the node's current
  * state on the first loop and must be cheap: it runs for every `status`. */
+#include "common/config/members.h"
 #include "common/rpc/problems.h"
 #include "storage-node/node_private.h"
 
@@ -21,4 +22,7 @@ void node_find_problems(struct service *service, struct problems *problems)
 
     check_controllers(node, problems);
     node_report_strays(node, problems);
+    for (const char **notice = members_notices(node->options.config, problems->arena); *notice != NULL; notice++) {
+        problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *notice);
+    }
 }

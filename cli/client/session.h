@@ -24,6 +24,7 @@ struct server {
     enum status why;       /* CLOSED: what ended it */
     uint64_t closed_at_ns; /* CLOSED: when, of env_now_ns */
     struct rpc_client *client;
+    bool denies_access; /* a controller that serves only callers with a certificate */
 };
 
 struct session {

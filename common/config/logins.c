@@ -3,8 +3,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/config/members.h"
 #include "common/config/server_config.h"
 #include "common/env/env.h"
+#include "common/trace/trace.h"
 
 #define JAAS_KEY "sasl.jaas.config"
 
@@ -27,6 +29,7 @@ struct logins {
     struct login *logins; /* of our listeners, and last of the controllers' */
     size_t count;
     const struct sasl_rules **rules;
+    struct membership *members;
     bool to_controllers; /* they want it */
 };
 
@@ -157,7 +160,6 @@ static void make_rules(const struct logins *logins, const struct config *config,
         rules->offered[i] = is_offered(config, listener, i);
     }
     rules->plain = &login->plain;
-    rules->super_users = string_of(config_string(config, "super.users"));
     rules->secret = logins->secret;
     rules->message_size_max = (uint32_t)config_int64(config, "sasl.server.max.receive.size");
     rules->session_ns =
@@ -168,6 +170,21 @@ static void make_rules(const struct logins *logins, const struct config *config,
         sasl_member_prepare(&login->member, logins->secret);
         rules->member = &login->member;
     }
+}
+
+/* Also logs, at each start, if the listener cannot tell members from clients. */
+static struct membership make_members(const struct config *config, const struct config_listener *listener,
+                                      const struct sasl_rules *rules)
+{
+    const struct string user = rules != NULL && rules->member != NULL ? rules->member->name : STRING_NULL;
+    const struct membership membership = members_of_listener(config, listener, user);
+    const char *weakness = members_weakness(&membership, listener->protocol);
+
+    if (weakness != NULL) {
+        TRACE_EVENT(members_listener_is_local(listener) ? TRACE_INFO : TRACE_WARN, "members_not_verified",
+                    T_STRING("listener", listener->name), T_TEXT("why", weakness));
+    }
+    return membership;
 }
 
 struct logins *logins_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE])
@@ -181,12 +198,14 @@ struct logins *logins_create(const struct config *config, const uint8_t secret[S
     listeners = server_config_listeners(config, &logins->arena, &count);
     logins->logins = arena_need(&logins->arena, count + 1, sizeof(*logins->logins));
     logins->rules = arena_need(&logins->arena, count, sizeof(void *));
+    logins->members = arena_need(&logins->arena, count, sizeof(*logins->members));
     for (size_t i = 0; i < count; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
             add_login(logins, config, listeners[i].name);
             make_rules(logins, config, &listeners[i], &logins->logins[logins->count - 1]);
             logins->rules[i] = &logins->logins[logins->count - 1].rules;
         }
+        logins->members[i] = make_members(config, &listeners[i], logins->rules[i]);
     }
     logins->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
     if (logins->to_controllers) {
@@ -206,6 +225,11 @@ void logins_destroy(struct logins *logins)
 const struct sasl_rules *const *logins_rules(const struct logins *logins)
 {
     return logins->rules;
+}
+
+const struct membership *logins_members(const struct logins *logins)
+{
+    return logins->members;
 }
 
 const struct sasl_identity *logins_identity(const struct logins *logins, struct string listener)

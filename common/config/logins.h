@@ -7,6 +7,7 @@
 #define CONFIG_LOGINS_H
 
 #include "common/config/config.h"
+#include "common/sasl/membership.h"
 #include "common/sasl/rules.h"
 
 struct logins;
@@ -20,6 +21,8 @@ void logins_destroy(struct logins *logins); /* NULL is allowed */
 
 /* Of each listener in the order of the configuration, NULL for those without SASL; for rpc_server_options. */
 const struct sasl_rules *const *logins_rules(const struct logins *logins);
+/* Who is a member, for each listener in the order of the configuration; for rpc_server_options. */
+const struct membership *logins_members(const struct logins *logins);
 /* As whom to sign in at a listener of this name; NULL if the configuration does not say. */
 const struct sasl_identity *logins_identity(const struct logins *logins, struct string listener);
 /* The same for the controllers; NULL too if they do not want it. */

@@ -12,7 +12,9 @@
 #include "common/base/version.h"
 #include "common/env/net.h"
 #include "common/rpc/entrance.h"
+#include "common/rpc/envelope.h"
 #include "common/rpc/remains.h"
+#include "common/wire/error.h"
 #include "wire/api_versions.h"
 
 #include <stdio.h>
@@ -220,16 +222,14 @@ static void rpc_client_sent(struct send *send, enum status status)
     }
 }
 
-/* `call`: ends when the request is sent; NULL: it waits for an answer. */
-static void rpc_client_transmit(struct rpc_client *client, int32_t correlation_id, int16_t key, int16_t version,
-                                const void *request, struct rpc_call *call)
+static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call, const void *request)
 {
     struct rpc_client_send *out = memory_alloc_zero(1, sizeof(*out));
     struct writer *writer = &out->writer;
     const struct request_header header = {
-        .key = key,
-        .version = version,
-        .correlation_id = correlation_id,
+        .key = call->key,
+        .version = call->version,
+        .correlation_id = call->correlation_id,
         .client_id = string_of(client->client_id),
     };
     size_t at = 0;
@@ -238,7 +238,10 @@ static void rpc_client_transmit(struct rpc_client *client, int32_t correlation_i
     writer_init(writer);
     write_int32(writer, 0);
     request_header_write(&header, writer);
-    api_find(key)->request.write(request, writer, version);
+    api_find(call->key)->request.write(request, writer, call->version);
+    if (call->enveloped) {
+        rpc_envelope_wrap_request(writer, &header, call->sender);
+    }
     store_i32(writer->buffer.data, (int32_t)(writer_size(writer) - 4));
     /* Records that were spliced are copied here: the caller's memory need not outlive the call. */
     if (writer->splice_count > 0) {
@@ -264,7 +267,7 @@ static void rpc_client_transmit(struct rpc_client *client, int32_t correlation_i
     out->send.parts = out->parts;
     out->send.part_count = count;
     out->send.sent = rpc_client_sent;
-    out->call = call;
+    out->call = call->unanswered ? call : NULL;
     stream_send(client->stream, &out->send);
 }
 
@@ -282,7 +285,8 @@ static void rpc_client_start(struct rpc_client *client, struct rpc_call *call, i
     if (!call->unanswered) {
         list_append(&client->pending, &call->link);
     }
-    rpc_client_transmit(client, call->correlation_id, key, version, request, call->unanswered ? call : NULL);
+    call->enveloped = call->sender != NULL && rpc_client_version(client, API_ENVELOPE, 0) == 0;
+    rpc_client_transmit(client, call, request);
 }
 
 void rpc_client_call(struct rpc_client *client, struct rpc_call *call, int16_t key, int16_t version,
@@ -386,6 +390,9 @@ static enum status rpc_call_decode(struct rpc_call *call)
     call->response = arena_need(&call->arena, 1, type->size);
     type->init(call->response);
     reader_init(&reader, bytes_of(call->frame, call->frame_size), &call->arena);
+    if (call->enveloped && rpc_envelope_open_response(&reader, call->correlation_id) != ERROR_NONE) {
+        return STATUS_LOGIN_REFUSED; /* the server does not take us for a member, or cannot read the principal */
+    }
     if (response_header_read(call->key, version, &reader) != call->correlation_id) {
         return STATUS_CORRUPT;
     }

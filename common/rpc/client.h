@@ -15,6 +15,7 @@
 
 struct rpc_client;
 struct rpc_call;
+struct rpc_request;
 
 struct rpc_client_options {
     const char *host;          /* borrowed for the call of rpc_client_open */
@@ -58,6 +59,9 @@ struct rpc_call {
     bool unanswered;
     /* A long answer is decoded on a worker; then `done` may come after the client is closed. */
     bool patient;
+    /* The client's request that this call forwards or relays; NULL: the call is the caller's own. Its principal is sent
+     * along in an Envelope, unless the server is of a release without one. Borrowed for rpc_client_call. */
+    const struct rpc_request *sender;
     /* Valid in `done`: STATUS_OK and the decoded response, or what went wrong and NULL: STATUS_TIMEOUT, STATUS_CLOSED,
      * STATUS_CORRUPT (undecodable answer; the connection closes). The response and its views live until
      * rpc_call_deinit. */
@@ -70,6 +74,7 @@ struct rpc_call {
     int16_t key;
     int16_t version;
     bool pending;
+    bool enveloped;
     struct rpc_client *client;
     size_t frame_size;
     size_t frame_room; /* bytes that `frame` has */

@@ -14,6 +14,8 @@
 #include "common/base/buffer.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/rpc/access.h"
+#include "common/rpc/envelope.h"
 #include "common/trace/trace.h"
 
 #include "wire/sasl_authenticate.h"
@@ -66,6 +68,8 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
     connection->login = security_needs_sasl(connection->protocol)
                             ? rpc_login_create(server->options.logins[listener])
                             : NULL;
+    connection->role =
+        connection->login != NULL ? CALLER_UNAUTHENTICATED : rpc_access_role(connection, RPC_ANONYMOUS, false);
     connection->place = place;
     connection->active_ns = env_now_ns(server->env);
     /* Peers of another protocol have to sign in, too, before they show which it is. */
@@ -98,6 +102,7 @@ bool rpc_connection_sign_in(struct rpc_connection *connection, struct string pri
         return string_equal(connection->principal, principal);
     }
     connection->principal = (struct string){memory_copy_text(principal.data, principal.size), principal.size};
+    connection->role = rpc_access_role(connection, principal, false);
     return true;
 }
 
@@ -347,7 +352,9 @@ static void rpc_request_start(struct rpc_request *request)
     /* What handlers take from now on is in proportion to what was decoded. */
     request->arena.limit = SIZE_MAX / 2;
     connection->server->requests_total++;
-    route->handle(request);
+    if (rpc_access_admits(request, route)) {
+        route->handle(request);
+    }
     /* What a handler takes tells what it does, or how much the request names: of one that travels nothing else is
      * known. */
     used = (request->away ? used : arena_used(&request->arena)) / RPC_COST_BYTES;
@@ -448,6 +455,29 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
     return true;
 }
 
+/* If the identified request is an Envelope from a member, it becomes the request inside. Any other Envelope goes on to
+ * be refused. False if the connection was closed. */
+static bool rpc_request_unwrap(struct rpc_request *request, struct reader *reader)
+{
+    struct request_header header = {.key = API_ENVELOPE};
+
+    if (request->api->key != API_ENVELOPE || !rpc_request_is_from_member(request) ||
+        !rpc_envelope_open(request, reader)) {
+        return true;
+    }
+    if (!rpc_request_identify(request, reader)) {
+        return false;
+    }
+    header.key = request->api->key;
+    header.version = request->version;
+    /* These are about the connection, which is the forwarder's. */
+    if (header.key == API_ENVELOPE || header.key == API_SASL_HANDSHAKE || header.key == API_SASL_AUTHENTICATE) {
+        rpc_connection_reject(request->connection, "a request that cannot be forwarded", &header);
+        return false;
+    }
+    return true;
+}
+
 /* The frame is one of SASL's own messages: a SaslAuthenticate without its header. */
 static void rpc_connection_token(struct rpc_connection *connection, const uint8_t *at, size_t size)
 {
@@ -483,7 +513,7 @@ static void rpc_connection_frame(struct rpc_connection *connection, const uint8_
     request->arena.limit = limit < RPC_ARENA_MAX ? limit : RPC_ARENA_MAX;
     request->frame_size = size + 4;
     reader_init(&reader, bytes_of(rpc_request_keep(request, at, size), size), &request->arena);
-    if (!rpc_request_identify(request, &reader)) {
+    if (!rpc_request_identify(request, &reader) || !rpc_request_unwrap(request, &reader)) {
         rpc_request_release(request);
         return;
     }
@@ -513,15 +543,22 @@ static void rpc_connection_close_upgraded(void *connection)
 static void rpc_connection_upgrade(struct rpc_connection *connection)
 {
     const struct rpc_server_options *options = &connection->server->options;
+    const struct string proven = connection->role == CALLER_MEMBER ? connection->principal : STRING_NULL;
 
-    connection->upgraded = options->upgrade->open(options->service, connection->principal,
-                                                  rpc_connection_close_upgraded, connection);
+    if (connection->role < CALLER_PRESUMED_MEMBER) {
+        trace_warn("peer_refused", T_TEXT("peer", stream_peer(connection->stream)),
+                   T_STRING("principal", connection->principal),
+                   T_TEXT("why", "it speaks for a controller and is not a cluster member: see super.users"));
+        rpc_connection_close(connection);
+        return;
+    }
+    connection->upgraded = options->upgrade->open(options->service, proven, rpc_connection_close_upgraded, connection);
     if (connection->upgraded == NULL) {
         rpc_connection_close(connection);
     }
 }
 
-/* A member of the cluster has signed in and goes on in the other protocol. True: its first bytes are there, or some of
+/* The caller has authenticated by SASL and goes on in the other protocol. True: its first bytes are there, or some of
  * them, and nothing is to be read as a frame. */
 static bool rpc_connection_upgrades(struct rpc_connection *connection)
 {
@@ -529,7 +566,7 @@ static bool rpc_connection_upgrades(struct rpc_connection *connection)
     struct rpc_block *block = connection->block;
     const size_t have = block->used - block->parsed;
 
-    if (upgrade == NULL || !rpc_login_is_member(connection->login) ||
+    if (upgrade == NULL || !rpc_login_is_done(connection->login) ||
         memcmp(block->data + block->parsed, upgrade->preface.data, have < RPC_PREFACE_SIZE ? have : RPC_PREFACE_SIZE) !=
             0) {
         return false;
@@ -669,6 +706,7 @@ static void rpc_connection_parse(struct rpc_connection *connection)
 /* Who shows a certificate is known by its subject; with SASL the credentials count, as with Kafka. */
 static void rpc_connection_look_at_certificate(struct rpc_connection *connection)
 {
+    const struct rpc_server_options *options = &connection->server->options;
     const char *subject = stream_subject(connection->stream);
     struct buffer name;
 
@@ -677,6 +715,10 @@ static void rpc_connection_look_at_certificate(struct rpc_connection *connection
         buffer_append_format(&name, "User:%s", subject);
         (void)rpc_connection_sign_in(connection, (struct string){(const char *)name.data, name.size});
         buffer_deinit(&name);
+        if (options->is_server_certificate != NULL &&
+            options->is_server_certificate(options->service, connection->listener, string_of(subject))) {
+            connection->role = rpc_access_role(connection, connection->principal, true);
+        }
     }
 }
 

@@ -117,6 +117,7 @@ struct rpc_connection {
     enum security_protocol protocol;
     struct rpc_login *login;  /* NULL: nobody has to sign in */
     struct string principal;  /* who it is; null: nobody that is known. Stays what it is, in memory of its own */
+    enum caller_role role;    /* of `principal` */
     uint32_t in_flight;
     size_t frame_last;        /* size of the last whole frame with its length: the next one most likely is alike */
     struct env_budget budget;

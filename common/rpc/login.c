@@ -13,7 +13,6 @@
 
 /* Who signs in again more often than that is told that he is signed in. */
 #define AGAIN_MIN_NS NS_PER_SECOND
-#define PRINCIPAL_TYPE "User:"
 
 enum login_state { LOGIN_HANDSHAKE, LOGIN_EXCHANGE, LOGIN_DONE, LOGIN_FAILED };
 
@@ -22,7 +21,6 @@ struct rpc_login {
     enum login_state state;
     bool tokens; /* messages come without a header */
     bool again;  /* somebody has signed in before */
-    bool member; /* of the cluster; when DONE */
     enum sasl_mechanism mechanism;
     struct sasl_server exchange; /* while EXCHANGE */
     struct image *image;         /* that the worker looks at */
@@ -79,9 +77,9 @@ bool rpc_login_takes_tokens(const struct rpc_login *login)
     return login != NULL && login->state == LOGIN_EXCHANGE && login->tokens;
 }
 
-bool rpc_login_is_member(const struct rpc_login *login)
+bool rpc_login_is_done(const struct rpc_login *login)
 {
-    return login != NULL && login->state == LOGIN_DONE && login->member;
+    return login != NULL && login->state == LOGIN_DONE;
 }
 
 uint32_t rpc_login_frame_max(const struct rpc_login *login, uint32_t otherwise)
@@ -235,7 +233,7 @@ static void succeed(struct rpc_request *request)
     struct sasl_authenticate_response *response = request->response;
     const struct sasl_rules *rules = login->rules;
     const struct string user = login->exchange.user;
-    const struct string principal = arena_format(&request->arena, PRINCIPAL_TYPE "%.*s", STRING_ARGS(user));
+    const struct string principal = arena_format(&request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(user));
 
     if (!rpc_request_sign_in(request, principal)) {
         tell_failure(request, arena_format(&request->arena,
@@ -243,11 +241,11 @@ static void succeed(struct rpc_request *request)
                                            STRING_ARGS(request->principal), STRING_ARGS(principal)));
         return;
     }
-    login->member = sasl_rules_know(rules, principal);
     end_exchange(login);
     login->state = LOGIN_DONE;
     /* A member's password is in its configuration for good. */
-    login->expires_ns = rules->session_ns == 0 || login->member ? 0 : env_now_ns(request->env) + rules->session_ns;
+    login->expires_ns =
+        rules->session_ns == 0 || request->role == CALLER_MEMBER ? 0 : env_now_ns(request->env) + rules->session_ns;
     response->session_lifetime_ms = login->expires_ns == 0 ? 0 : (int64_t)(rules->session_ns / NS_PER_MS);
     rpc_request_complete(request);
 }

@@ -21,8 +21,8 @@ const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64
  *
  * The next frame is a message of the mechanism without a header, as clients of Kafka 0.10 send it. */
 bool rpc_login_takes_tokens(const struct rpc_login *login);
-/* Whether one of the cluster's members has signed in. */
-bool rpc_login_is_member(const struct rpc_login *login);
+/* Whether the caller has authenticated, and is not authenticating again. */
+bool rpc_login_is_done(const struct rpc_login *login);
 /* The largest frame that is read now; `otherwise` once somebody has signed in. */
 uint32_t rpc_login_frame_max(const struct rpc_login *login, uint32_t otherwise);
 

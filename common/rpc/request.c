@@ -9,6 +9,7 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/rpc/envelope.h"
 #include "common/rpc/remains.h"
 
 #include "wire/sasl_authenticate.h"
@@ -41,6 +42,7 @@ struct rpc_request *rpc_request_acquire(struct rpc_connection *connection)
     request->listener = connection->listener;
     request->protocol = connection->protocol;
     request->principal = connection->principal.data != NULL ? connection->principal : RPC_ANONYMOUS;
+    request->role = connection->role;
     request->received_ns = env_now_ns(server->env);
     return request;
 }
@@ -195,6 +197,9 @@ void rpc_request_release(struct rpc_request *request)
     if (request->block != NULL) {
         rpc_server_unref_block(server, request->block);
     }
+    if (request->enveloped) {
+        memory_free((void *)(uintptr_t)request->principal.data);
+    }
     list_remove(&request->link);
     rpc_request_recycle(server, request);
 }
@@ -319,6 +324,9 @@ static void rpc_request_encode(struct rpc_request *request)
     write_int32(writer, 0);
     response_header_write(request->correlation_id, request->api->key, request->version, writer);
     request->api->response.write(request->response, writer, request->version);
+    if (request->enveloped) {
+        rpc_envelope_wrap_response(writer, request->envelope_correlation_id);
+    }
     store_i32(writer->buffer.data, (int32_t)(writer_size(writer) - 4));
     request->encoded = true;
 }
@@ -517,6 +525,7 @@ bool rpc_request_sign_in(struct rpc_request *request, struct string principal)
         return false;
     }
     request->principal = request->connection->principal;
+    request->role = request->connection->role;
     return true;
 }
 

@@ -450,6 +450,10 @@ struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_op
     for (size_t i = 1; i < options->route_count; i++) {
         ASSERT(options->routes[i - 1].key < options->routes[i].key);
     }
+    for (size_t i = 0; i < options->route_count; i++) {
+        ASSERT(options->routes[i].access != NULL);
+    }
+    ASSERT(options->protocol_count == 0 || options->members != NULL);
     ASSERT(options->requests_in_flight_max > 0);
     server->tallies = memory_alloc_zero(options->route_count, sizeof(*server->tallies));
     server->env = env;

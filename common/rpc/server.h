@@ -23,6 +23,7 @@
 #include "common/env/security.h"
 #include "common/rpc/gate.h"
 #include "common/rpc/tally.h"
+#include "common/sasl/membership.h"
 #include "common/wire/api.h"
 
 struct rpc_server;
@@ -51,6 +52,8 @@ struct rpc_request {
     uint32_t listener;       /* of the connection, as given to rpc_server_adopt */
     enum security_protocol protocol; /* of that listener */
     struct string principal; /* who sent it, "User:alice"; RPC_ANONYMOUS if its connection has not signed in */
+    enum caller_role role;   /* of `principal` */
+    bool enveloped;          /* a member forwarded it: `principal` and `role` are its sender's, the rest the member's */
     uint32_t named;          /* topics, partitions, settings... that the request names, together */
     /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
      * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
@@ -66,6 +69,7 @@ struct rpc_request {
 
     /* Private to rpc. */
     struct rpc_tally *tally;
+    int32_t envelope_correlation_id;
     struct env_message message;
     struct env_step step;
     struct env_job job;
@@ -98,16 +102,22 @@ struct rpc_request {
 
 typedef void (*rpc_handler)(struct rpc_request *request);
 
+/* Who may send a request; see access.h. */
+enum rpc_class { RPC_CLASS_NOBODY, RPC_CLASS_MEMBERS, RPC_CLASS_CLIENTS, RPC_CLASS_ANYBODY };
+
 /* An API that this server offers. */
 struct rpc_route {
     int16_t key;
     int16_t version_min; /* as ApiVersions tells; older ones than the schema decodes close the connection */
     int16_t version_max;
     rpc_handler handle;
+    /* The class of a decoded request, on the connection's loop. There is no default: rpc_server_create aborts if it is
+     * NULL. */
+    enum rpc_class (*access)(const struct rpc_request *request);
 };
 
 /* Of connections that have shown neither certificate nor credentials. */
-#define RPC_ANONYMOUS STRING("User:ANONYMOUS")
+#define RPC_ANONYMOUS PRINCIPAL_ANONYMOUS
 
 #define RPC_PREFACE_SIZE 8
 
@@ -116,7 +126,8 @@ struct rpc_route {
  * connections that are of no use: it is never closed as idle. */
 struct rpc_upgrade {
     struct bytes preface; /* RPC_PREFACE_SIZE; impossible as the start of a Kafka frame */
-    /* NULL: refuse. `principal`: who the connection is, null if that is not known; borrowed for the call. */
+    /* Called for members only; NULL: refuse. `principal`: who the connection is, null if its membership is merely
+     * presumed; borrowed for the call. */
     void *(*open)(void *service, struct string principal, void (*close)(void *connection), void *connection);
     bool (*bytes)(void *upgraded, struct bytes data);                                /* false: close */
     void (*closed)(void *upgraded);
@@ -129,6 +140,10 @@ struct rpc_server_options {
     /* Of the listeners, by the numbers that rpc_server_adopt gets; borrowed. Those behind the last are PLAINTEXT. */
     const enum security_protocol *protocols;
     size_t protocol_count;
+    /* Of the same listeners: who is a member; borrowed. Those behind the last presume that everybody is. */
+    const struct membership *members;
+    /* Whether `subject` is that of this server's certificate on the listener, or of another voter's. May be NULL. */
+    bool (*is_server_certificate)(void *service, uint32_t listener, struct string subject);
     /* Of the same listeners: who may sign in; borrowed. Needed for those with SASL, and then `image`, too. */
     const struct sasl_rules *const *logins;
     const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */

@@ -10,14 +10,10 @@ struct sasl_rules {
     bool offered[SASL_MECHANISMS];
     const struct jaas *plain;          /* its own users, for PLAIN; NULL: none */
     const struct sasl_member *member;  /* whom the members of the cluster sign in as; NULL: nobody */
-    struct string super_users;         /* "User:NAME;User:NAME", members too; null: none */
     const uint8_t *secret;             /* of SASL_SECRET_SIZE bytes */
     uint32_t message_size_max;         /* bytes of a request before somebody has signed in */
     uint64_t session_ns;               /* then he has to sign in again; 0: never */
     uint64_t failure_delay_ns;         /* before a failed login is answered */
 };
-
-/* Whether `principal`, "User:NAME", is one of the cluster's members. */
-bool sasl_rules_know(const struct sasl_rules *rules, struct string principal);
 
 #endif

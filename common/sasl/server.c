@@ -204,7 +204,9 @@ static bool check_plain(struct sasl_server *server, const struct sasl_users *use
     if (user != NULL && passwords_equal(users, user->password, password)) {
         return true;
     }
-    return check_kept(server, users, name, password);
+    /* A stored credential never stands in for the member's configured password. It is still checked, so that the time
+     * does not reveal the member's name. */
+    return check_kept(server, users, name, password) && !is_member(users, name);
 }
 
 /* How many parts; the first three of them. */

@@ -45,6 +45,8 @@ const struct api_write *api_write_find(int16_t key);
 /* Whether the request came over the connection of a node or of another controller. These bring the requests of many
  * clients, and the node's heartbeats, which do not wait for each other. */
 bool api_is_shared(const struct rpc_request *request);
+/* For rpc_server_options: whether `subject` is that of a controller's certificate. */
+bool api_is_server_certificate(void *service, uint32_t listener, struct string subject);
 /* Carries out a write, or passes it on. The handler of all writes. */
 void api_write_handle(struct rpc_request *request);
 /* Passes a request that only the active controller can answer on to it; `request` is that of a write or of

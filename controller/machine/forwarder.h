@@ -5,10 +5,11 @@
 #define MACHINE_FORWARDER_H
 
 #include "common/rpc/client.h"
+#include "common/rpc/forward.h"
 #include "common/rpc/server.h"
 #include "controller/quorum/quorum.h"
 
-#define FORWARDER_CLIENT_ID "controller-"
+#define FORWARDER_CLIENT_ID RPC_FORWARD_CONTROLLER_CLIENT_ID
 
 struct forwarder_options {
     int32_t id; /* our own */

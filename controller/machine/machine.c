@@ -308,7 +308,6 @@ enum status machine_create(struct env *env, const struct machine_options *option
     machine->image = image_create();
     machine->leader_id = QUORUM_ID_UNKNOWN;
     list_init(&machine->watches);
-    list_init(&machine->guests);
     env_hook_init(&machine->lead_hook, lead, machine);
     env_hook_init(&machine->watch_hook, wake_all, machine);
     env_timer_init(&machine->orphan_timer, orphan, machine);

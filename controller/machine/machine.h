@@ -103,7 +103,6 @@ struct machine {
     bool feature_writing;
 
     struct heartbeat_table heartbeats;
-    struct list guests;       /* controller/api's: connections on which nodes speak for themselves */
     struct env_timer session_timer;
     uint64_t session_deadline_ns; /* when it should fire */
 

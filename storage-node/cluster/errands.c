@@ -118,6 +118,7 @@ static void errands_ask(struct errands_node *node, struct errands_request *reque
     }
     arena_init(&arena, ARENA_MAX);
     rpc_call_init(&request->call, errands_answered, request);
+    request->call.sender = LIST_ENTRY(request->errands.next, struct errand, link)->sender;
     rpc_client_call(node->client, &request->call, options->api, version,
                     options->write(options->context, &request->errands, version, &arena), options->timeout_ms);
     arena_deinit(&arena);

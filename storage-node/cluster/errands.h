@@ -17,6 +17,9 @@ struct errands;
 /* One thing that a request carries. Embedded in its owner. */
 struct errand {
     struct list link;
+    /* The client's request that is relayed, whose principal is sent along; only with a count_max of 1. NULL: the node
+     * acts for itself. */
+    const struct rpc_request *sender;
 };
 
 struct errands_options {

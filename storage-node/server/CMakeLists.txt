@@ -13,7 +13,7 @@ millrace_library(server
         handlers/list_transactions.c handlers/metadata.c handlers/offset_commit.c handlers/offset_delete.c
         handlers/offset_fetch.c handlers/offset_for_leader_epoch.c handlers/produce.c handlers/replica_fetch.c
         handlers/routes.c handlers/sync_group.c handlers/txn_offset_commit.c handlers/write_txn_markers.c
-        handlers/no_rules.c handlers/no_tokens.c
+        handlers/access.c handlers/no_rules.c handlers/no_tokens.c
     LINK cluster coordinator replica rpc metadata topic_config config batch trace wire env base)
 target_sources(server PRIVATE record_time.c)
 target_sources(server PRIVATE handlers/consumer_group_describe.c handlers/streams_group_describe.c

@@ -165,7 +165,7 @@ void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request
         return;
     }
     relayed = arena_need(&request->arena, 1, sizeof(*relayed));
-    *relayed = (struct relayed){.request = request};
+    *relayed = (struct relayed){.errand = {.sender = request}, .request = request};
     list_init(&relayed->errand.link);
     errands_add(relay->errands, leader, &relayed->errand);
 }

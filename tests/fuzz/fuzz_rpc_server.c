@@ -6,6 +6,7 @@
  *
  * What a handler does is the request's correlation id's to say. */
 #include "common/base/memory.h"
+#include "common/rpc/access.h"
 #include "common/rpc/server.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/loop.h"
@@ -260,7 +261,8 @@ static void world_init(struct world *world)
     fuzz_net_init(&world->net);
     fuzz_loop_init(&world->loop, &world->net.net);
     for (size_t i = 0; i < count && i < ROUTES_MAX; i++) {
-        world->routes[i] = (struct rpc_route){apis[i].key, apis[i].version_min, apis[i].version_max, handle};
+        world->routes[i] =
+            (struct rpc_route){apis[i].key, apis[i].version_min, apis[i].version_max, handle, rpc_for_clients};
         options.route_count++;
     }
     world->server = rpc_server_create(&world->loop.env, &options);

@@ -13,6 +13,7 @@
 #include "common/batch/record_batch.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/look.h"
+#include "common/rpc/access.h"
 #include "common/wire/error.h"
 #include "storage-node/server/convert.h"
 #include "storage-node/server/handlers/handlers.h"
@@ -800,7 +801,7 @@ static void produce_add(struct produce *produce, const struct image *image,
         answer->error_code = ERROR_NONE; /* the replica hears of its election first */
     }
     if (answer->error_code == ERROR_NONE && topic_name_internal(topic_image_name(found)) &&
-        !string_is(produce->request->client_id, ADMIN_CLIENT)) {
+        !(string_is(produce->request->client_id, ADMIN_CLIENT) && rpc_request_is_from_member(produce->request))) {
         answer->error_code = ERROR_INVALID_TOPIC_EXCEPTION;
     }
     if (answer->error_code != ERROR_NONE) {

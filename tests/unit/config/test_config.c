@@ -317,10 +317,10 @@ static void logins_come_from_jaas_texts(void **state)
     assert_null(rules[2]);
     assert_true(string_is(rules[0]->member->name, "node"));
     assert_true(string_is(jaas_find(rules[1]->plain, STRING("paula"))->password, "p"));
-    assert_true(sasl_rules_know(rules[0], STRING("User:node")));
-    assert_true(sasl_rules_know(rules[0], STRING("User:root")));
-    assert_true(sasl_rules_know(rules[1], STRING("User:CN=c1,O=x")));
-    assert_false(sasl_rules_know(rules[0], STRING("User:paula")));
+    assert_true(membership_names(&logins_members(logins)[0], STRING("node")));
+    assert_true(membership_names(&logins_members(logins)[0], STRING("root")));
+    assert_true(membership_names(&logins_members(logins)[1], STRING("CN=c1,O=x")));
+    assert_false(membership_names(&logins_members(logins)[0], STRING("paula")));
     assert_int_equal(rules[0]->session_ns, 0);
     assert_int_equal(rules[1]->session_ns, 5 * NS_PER_SECOND);
     assert_true(string_is(logins_identity(logins, STRING("A"))->password, "all"));

@@ -5,6 +5,7 @@ millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c te
                                       test_server_share.c test_server_storm.c
               LINK rpc)
 millrace_test(test_rpc_login SOURCES ${world} test_login.c LINK rpc)
+millrace_test(test_rpc_access SOURCES ${world} test_access.c LINK rpc)
 millrace_test(test_rpc_block SOURCES test_block.c LINK rpc)
 # Real ones.
 millrace_test(test_rpc_loopback SOURCES test_loopback.c LINK rpc runtime)

@@ -3,6 +3,7 @@
 
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/rpc/access.h"
 #include "common/rpc/api_versions.h"
 #include "wire/init_producer_id.h"
 #include "wire/metadata.h"
@@ -91,10 +92,10 @@ void handle_travel(struct rpc_request *request)
 }
 
 static const struct rpc_route ROUTES_HERE[] = {
-    {API_PRODUCE, 3, 8, handle_hold},
-    {API_METADATA, 0, 12, handle_big},
-    {API_API_VERSIONS, 0, 4, NULL},
-    {API_INIT_PRODUCER_ID, 0, 4, handle_number},
+    {API_PRODUCE, 3, 8, handle_hold, rpc_for_clients},
+    {API_METADATA, 0, 12, handle_big, rpc_for_clients},
+    {API_API_VERSIONS, 0, 4, NULL, rpc_for_anybody},
+    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients},
 };
 
 struct rpc_route routes[4];

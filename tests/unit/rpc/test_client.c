@@ -8,6 +8,7 @@
 
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/rpc/access.h"
 #include "common/rpc/client.h"
 #include "common/rpc/failure.h"
 #include "common/rpc/forward.h"
@@ -667,7 +668,7 @@ static void handle_create_topics(struct rpc_request *request)
     rpc_request_run_on(request, world_env(&fixture->world, 0), forward_here);
 }
 
-static const struct rpc_route FRONT_ROUTES[] = {{API_CREATE_TOPICS, 2, 5, handle_create_topics}};
+static const struct rpc_route FRONT_ROUTES[] = {{API_CREATE_TOPICS, 2, 5, handle_create_topics, rpc_for_clients}};
 
 static struct fake_stream *open_front(struct fixture *fixture)
 {

@@ -10,6 +10,7 @@
 
 #include "common/base/memory.h"
 #include "common/metadata/image.h"
+#include "common/rpc/access.h"
 #include "common/rpc/api_versions.h"
 #include "common/rpc/client.h"
 #include "common/rpc/login.h"
@@ -47,6 +48,7 @@ struct fixture {
 
 static const uint8_t secret[SASL_SECRET_SIZE] = "of the test";
 static const enum security_protocol PROTOCOLS[] = {SECURITY_SASL_PLAINTEXT};
+static const struct membership MEMBERS[] = {{.user = {"node", 4}}};
 
 static void handle_number(struct rpc_request *request)
 {
@@ -59,10 +61,10 @@ static void handle_number(struct rpc_request *request)
 static void handle_api_versions(struct rpc_request *request);
 
 static const struct rpc_route ROUTES[] = {
-    {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake},
-    {API_API_VERSIONS, 0, 4, handle_api_versions},
-    {API_INIT_PRODUCER_ID, 0, 4, handle_number},
-    {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate},
+    {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody},
+    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody},
+    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients},
+    {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody},
 };
 
 static void handle_api_versions(struct rpc_request *request)
@@ -138,6 +140,7 @@ static int setup(void **state)
         .service = fixture,
         .protocols = PROTOCOLS,
         .protocol_count = 1,
+        .members = MEMBERS,
         .logins = fixture->logins,
         .image = image_of,
         .frame_size_max = 1000000,

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
+#include "common/rpc/access.h"
 #include "common/rpc/api_versions.h"
 #include "common/rpc/client.h"
 #include "common/rpc/server.h"
@@ -177,9 +178,9 @@ static void handle_produce(struct rpc_request *request)
 static void handle_api_versions(struct rpc_request *request);
 
 static const struct rpc_route ROUTES[] = {
-    {API_PRODUCE, 3, 9, handle_produce},
-    {API_API_VERSIONS, 0, 4, handle_api_versions},
-    {API_INIT_PRODUCER_ID, 0, 4, handle_number},
+    {API_PRODUCE, 3, 9, handle_produce, rpc_for_clients},
+    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody},
+    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients},
 };
 
 static void handle_api_versions(struct rpc_request *request)

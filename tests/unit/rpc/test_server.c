@@ -42,10 +42,12 @@ static void a_request_may_be_completed_after_its_connection_has_closed(void **st
 static void requests_know_the_listener_and_who_signed_in(void **state)
 {
     static const enum security_protocol PROTOCOLS[6] = {[5] = SECURITY_SSL};
+    static const struct membership MEMBERS[6] = {0};
     struct fixture *fixture = *state;
     struct fake_stream *stream;
 
     fixture->options.protocols = PROTOCOLS;
+    fixture->options.members = MEMBERS;
     fixture->options.protocol_count = 6;
     start(fixture);
     stream = connect_to(fixture);

@@ -885,7 +885,7 @@ static void damage(struct buffer *frame, struct prng *prng)
 static void damaged_requests_get_an_answer_or_a_closed_connection(void **state)
 {
     struct fixture *fixture = *state;
-    struct buffer *samples = memory_alloc_zero(256, sizeof(*samples));
+    struct buffer *samples = memory_alloc_zero(512, sizeof(*samples));
     struct prng prng;
     size_t count;
 

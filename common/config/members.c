@@ -1,0 +1,115 @@
+/* See members.h. */
+#include "common/config/members.h"
+
+#include "common/config/server_config.h"
+
+/* Only a node's schema has keys for replication. */
+static bool is_controller(const struct config *config)
+{
+    return config_find(config, STRING("inter.broker.listener.name")) == NULL;
+}
+
+/* Without an explicit choice each peer picks a listener by its own configuration and release, so any may be used. */
+static bool may_carry_replication(const struct config *config, struct string name)
+{
+    const char *protocol = config_string(config, "security.inter.broker.protocol");
+    const char *chosen = protocol != NULL ? protocol : config_string(config, "inter.broker.listener.name");
+
+    return chosen == NULL || string_is(name, chosen);
+}
+
+struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
+                                      struct string user)
+{
+    const bool of_quorum = string_equal(listener->name, server_config_controller_listener(config));
+    const bool controller = of_quorum || is_controller(config);
+    const bool tls = listener->protocol == SECURITY_SSL;
+    const struct string auth = config_of_listener(config, listener->name, "ssl.client.auth")->value.text;
+    /* The controllers' first listener asks for a certificate even with ssl.client.auth=none (security.c). */
+    const bool asks_for_certificate = tls && (of_quorum || !string_is(auth, "none"));
+    struct membership membership = {
+        .user = user,
+        .super_users = string_of(config_string(config, "super.users")),
+        .serves_members = controller || may_carry_replication(config, listener->name),
+        .refuses_anonymous = controller && asks_for_certificate,
+    };
+
+    if (security_needs_sasl(listener->protocol)) {
+        return membership;
+    }
+    if ((membership.serves_members && !asks_for_certificate) ||
+        (!(tls && string_is(auth, "required")) && membership_names(&membership, STRING("ANONYMOUS")))) {
+        membership.presumes = PRESUME_EVERYBODY;
+    } else if (membership.serves_members && !membership_lists_certificates(&membership)) {
+        /* Each server may have a certificate of its own, and nothing says which subjects those have. */
+        membership.presumes = PRESUME_AUTHENTICATED;
+    }
+    return membership;
+}
+
+const char *members_weakness(const struct membership *membership, enum security_protocol protocol)
+{
+    if (membership->presumes == PRESUME_NOBODY) {
+        return NULL;
+    }
+    if (membership->presumes == PRESUME_AUTHENTICATED) {
+        return "any trusted certificate can act as a cluster member: list the members' subjects in super.users";
+    }
+    if (membership_names(membership, STRING("ANONYMOUS"))) {
+        return "anybody who can connect can act as a cluster member: super.users lists User:ANONYMOUS";
+    }
+    if (protocol == SECURITY_SSL) {
+        return "anybody who can connect can act as a cluster member: set ssl.client.auth to requested or required "
+               "and list the members' subjects in super.users";
+    }
+    return "anybody who can connect can act as a cluster member: let members use a listener with SASL or client "
+           "certificates, and name it in inter.broker.listener.name on nodes";
+}
+
+bool members_listener_is_local(const struct config_listener *listener)
+{
+    const struct string host = listener->address.host;
+    bool numeric = host.size > 4 && memcmp(host.data, "127.", 4) == 0;
+
+    for (size_t i = 0; numeric && i < host.size; i++) {
+        numeric = host.data[i] == '.' || (host.data[i] >= '0' && host.data[i] <= '9');
+    }
+    return numeric || string_is(host, "localhost") || string_is(host, "::1");
+}
+
+/* NULL if there is nothing to report. All loopback listeners share one text, which `status` prints once. */
+static const char *notice_of(const struct config *config, const struct config_listener *listener, struct arena *arena)
+{
+    const struct membership membership = members_of_listener(config, listener, STRING_NULL);
+    const char *weakness = members_weakness(&membership, listener->protocol);
+
+    if (weakness == NULL) {
+        return NULL;
+    }
+    if (listener->protocol == SECURITY_PLAINTEXT && members_listener_is_local(listener)) {
+        return "plaintext on loopback: any local process can act as a cluster member";
+    }
+    return arena_format(arena, "listener %.*s: %s", STRING_ARGS(listener->name), weakness).data;
+}
+
+const char **members_notices(const struct config *config, struct arena *arena)
+{
+    size_t count;
+    size_t controller_count;
+    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+    const struct config_listener controllers = {.name = server_config_controller_listener(config),
+                                                .address = *server_config_controllers(config, arena, &controller_count),
+                                                .protocol = server_config_controller_protocol(config)};
+    const char **notices = arena_need(arena, count + 2, sizeof(*notices));
+    size_t found = 0;
+
+    for (size_t i = 0; i < count + (is_controller(config) ? 0 : 1); i++) {
+        const char *notice = notice_of(config, i < count ? &listeners[i] : &controllers, arena);
+
+        if (notice != NULL && (found == 0 || strcmp(notice, notices[found - 1]) != 0)) {
+            notices[found++] = notice;
+        }
+    }
+    notices[found] = NULL;
+    return notices;
+}

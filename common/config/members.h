@@ -1,0 +1,22 @@
+/* The membership rules of a server's listeners, derived from its configuration. */
+#ifndef CONFIG_MEMBERS_H
+#define CONFIG_MEMBERS_H
+
+#include "common/config/addresses.h"
+#include "common/config/config.h"
+#include "common/sasl/membership.h"
+
+/* The rules of one of this process's listeners. `user`: the user of its sasl.jaas.config; null: none. The result
+ * borrows `config` and `user`. */
+struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
+                                      struct string user);
+/* NULL if the listener can tell members from clients; else a static clause that says who passes for a member and
+ * what to change. */
+const char *members_weakness(const struct membership *membership, enum security_protocol protocol);
+/* Whether only this machine can connect to the listener. */
+bool members_listener_is_local(const struct config_listener *listener);
+/* For `status`: a sentence for each listener with a weakness, in `arena`, ended by NULL. A node includes the
+ * controllers' listener as its own configuration describes it, because `status` may not reach the controllers. */
+const char **members_notices(const struct config *config, struct arena *arena);
+
+#endif

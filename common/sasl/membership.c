@@ -1,0 +1,83 @@
+/* See membership.h. */
+#include "common/sasl/membership.h"
+
+#define PREFIX_SIZE (sizeof(PRINCIPAL_PREFIX) - 1)
+
+static struct string trim(struct string text)
+{
+    while (text.size > 0 && text.data[0] == ' ') {
+        text.data++;
+        text.size--;
+    }
+    while (text.size > 0 && text.data[text.size - 1] == ' ') {
+        text.size--;
+    }
+    return text;
+}
+
+static bool has_prefix(struct string principal)
+{
+    return principal.size > PREFIX_SIZE && memcmp(principal.data, PRINCIPAL_PREFIX, PREFIX_SIZE) == 0;
+}
+
+static struct string name_of(struct string principal)
+{
+    return (struct string){principal.data + PREFIX_SIZE, principal.size - PREFIX_SIZE};
+}
+
+/* Takes the next name, without its prefix, off a list of principals; false at the end. */
+static bool next_name(struct string *rest, struct string *name)
+{
+    while (rest->size > 0) {
+        const char *end = memchr(rest->data, ';', rest->size);
+        const size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
+        const struct string principal = trim((struct string){rest->data, size});
+
+        rest->data += size + (end != NULL ? 1 : 0);
+        rest->size -= size + (end != NULL ? 1 : 0);
+        if (has_prefix(principal)) {
+            *name = name_of(principal);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool membership_names(const struct membership *membership, struct string name)
+{
+    struct string rest = membership->super_users;
+    struct string listed;
+    bool found = membership->user.data != NULL && string_equal(membership->user, name);
+
+    while (!found && next_name(&rest, &listed)) {
+        found = string_equal(listed, name);
+    }
+    return found;
+}
+
+bool membership_lists_certificates(const struct membership *membership)
+{
+    struct string rest = membership->super_users;
+    struct string listed;
+    bool found = false;
+
+    while (!found && next_name(&rest, &listed)) {
+        found = memchr(listed.data, '=', listed.size) != NULL;
+    }
+    return found;
+}
+
+enum caller_role membership_decide(const struct membership *membership, struct string principal,
+                                   bool server_certificate)
+{
+    if (!has_prefix(principal) || string_equal(principal, PRINCIPAL_ANONYMOUS)) {
+        if (membership->presumes == PRESUME_EVERYBODY) {
+            return CALLER_PRESUMED_MEMBER;
+        }
+        return membership->refuses_anonymous ? CALLER_UNAUTHENTICATED : CALLER_CLIENT;
+    }
+    if (membership_names(membership, name_of(principal)) || (server_certificate && membership->serves_members)) {
+        return CALLER_MEMBER;
+    }
+    return membership->presumes == PRESUME_NOBODY ? CALLER_CLIENT : CALLER_PRESUMED_MEMBER;
+}

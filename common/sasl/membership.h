@@ -1,0 +1,45 @@
+/* The one definition of who is a member of the cluster (a node or a controller), from the authenticated principal and
+ * the listener that the caller used. Pure. See docs/decisions/0018-members-and-clients.md. */
+#ifndef SASL_MEMBERSHIP_H
+#define SASL_MEMBERSHIP_H
+
+#include "common/base/bytes.h"
+
+#include <stdbool.h>
+
+/* A principal is this prefix and a SASL user name or a certificate's subject. */
+#define PRINCIPAL_PREFIX "User:"
+/* The principal of a caller that has presented neither a certificate nor credentials. */
+#define PRINCIPAL_ANONYMOUS STRING(PRINCIPAL_PREFIX "ANONYMOUS")
+
+/* Ordered: each role may do what the roles before it may. */
+enum caller_role {
+    CALLER_UNAUTHENTICATED, /* the listener requires authentication, and there was none */
+    CALLER_CLIENT,          /* authenticated, or anonymous on a listener that admits anonymous clients */
+    CALLER_PRESUMED_MEMBER, /* on a listener that members use and that cannot tell them from this caller */
+    CALLER_MEMBER,          /* has proved it */
+};
+
+/* Which callers a listener must treat as members because real members would look the same. */
+enum membership_presumption { PRESUME_NOBODY, PRESUME_AUTHENTICATED, PRESUME_EVERYBODY };
+
+/* The rules of one listener. Immutable after the start; the strings are borrowed from the configuration. */
+struct membership {
+    struct string user;        /* the SASL user that members authenticate as; null: none */
+    struct string super_users; /* further members, "User:NAME;User:NAME"; null: none */
+    enum membership_presumption presumes;
+    bool serves_members;    /* other members connect to this listener */
+    bool refuses_anonymous; /* although the transport lets anonymous callers connect */
+};
+
+/* The role of `principal` on this listener. `server_certificate`: the caller authenticated with a certificate whose
+ * subject is that of this server or of another voter. */
+enum caller_role membership_decide(const struct membership *membership, struct string principal,
+                                   bool server_certificate);
+/* Whether a SASL user of this name, without the prefix, is a member: its credentials are a member's. */
+bool membership_names(const struct membership *membership, struct string name);
+/* Whether super.users has a name in the form of a certificate's: a subject ("CN=node-1"), alternative names
+ * ("SAN=DNS:node-1") or a fingerprint ("fingerprint=..."). */
+bool membership_lists_certificates(const struct membership *membership);
+
+#endif

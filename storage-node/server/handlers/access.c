@@ -1,0 +1,52 @@
+/* The classes of the requests that are for members in some forms and for clients in others. */
+#include "storage-node/server/handlers/access.h"
+
+#include "wire/fetch.h"
+#include "wire/list_offsets.h"
+#include "wire/offset_for_leader_epoch.h"
+#include "wire/write_txn_markers.h"
+
+/* From this version on AddPartitionsToTxn is sent by partition leaders (KIP-890). */
+#define ADD_PARTITIONS_LEADER_VERSION 4
+
+static enum rpc_class members_if(bool member_form)
+{
+    return member_form ? RPC_CLASS_MEMBERS : RPC_CLASS_CLIENTS;
+}
+
+enum rpc_class fetch_access(const struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+
+    return members_if(body->replica_id >= 0 || body->replica_state.replica_id >= 0);
+}
+
+enum rpc_class list_offsets_access(const struct rpc_request *request)
+{
+    const struct list_offsets_request *body = request->body;
+
+    return members_if(body->replica_id >= 0);
+}
+
+enum rpc_class offset_for_leader_epoch_access(const struct rpc_request *request)
+{
+    const struct offset_for_leader_epoch_request *body = request->body;
+
+    return members_if(body->replica_id >= 0);
+}
+
+enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request)
+{
+    return members_if(request->version >= ADD_PARTITIONS_LEADER_VERSION);
+}
+
+enum rpc_class write_txn_markers_access(const struct rpc_request *request)
+{
+    const struct write_txn_markers_request *body = request->body;
+    bool commits = false;
+
+    for (int32_t i = 0; i < body->markers_count; i++) {
+        commits = commits || body->markers[i].transaction_result;
+    }
+    return members_if(commits);
+}

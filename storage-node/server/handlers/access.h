@@ -1,0 +1,17 @@
+/* `access` functions (common/rpc/access.h) of the node's routes whose class depends on the request. */
+#ifndef HANDLERS_ACCESS_H
+#define HANDLERS_ACCESS_H
+
+#include "common/rpc/access.h"
+
+/* For members if the request has a replica id. */
+enum rpc_class fetch_access(const struct rpc_request *request);
+enum rpc_class list_offsets_access(const struct rpc_request *request);
+enum rpc_class offset_for_leader_epoch_access(const struct rpc_request *request);
+/* For members from version 4 on. */
+enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request);
+/* For members if any marker commits. Clients may abort: that is how Kafka's tools end a hanging transaction
+ * (KIP-664). */
+enum rpc_class write_txn_markers_access(const struct rpc_request *request);
+
+#endif

@@ -1,0 +1,192 @@
+/* The class of every route of node and controller, and what a client gets for the forms that are for members. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/memory.h"
+#include "common/rpc/access.h"
+#include "common/wire/error.h"
+#include "controller/api/api.h"
+#include "storage-node/server/handlers/handlers.h"
+#include "tests/unit/server/box.h"
+#include "wire/add_partitions_to_txn.h"
+#include "wire/fetch.h"
+#include "wire/list_offsets.h"
+#include "wire/offset_for_leader_epoch.h"
+#include "wire/write_txn_markers.h"
+
+#define DENIED ERROR_CLUSTER_AUTHORIZATION_FAILED
+#define UNKNOWN ERROR_UNKNOWN_TOPIC_OR_PARTITION
+
+struct fixture {
+    struct box box;
+    struct rpc_server *server; /* the node's routes on a listener where nobody is a member */
+    struct fake_stream *client;
+    struct arena arena;
+};
+
+static int setup(void **state)
+{
+    static const enum security_protocol protocols[] = {SECURITY_PLAINTEXT};
+    static const struct membership members[] = {{.presumes = PRESUME_NOBODY}};
+    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+    struct rpc_server_options options = {.service = &fixture->box.shards[0],
+                                         .protocols = protocols,
+                                         .protocol_count = 1,
+                                         .members = members,
+                                         .frame_size_max = 100000,
+                                         .requests_in_flight_max = 8,
+                                         .receive_bytes_max = 1000000};
+
+    box_init(&fixture->box);
+    arena_init(&fixture->arena, 1 << 20);
+    options.routes = node_routes(&options.route_count);
+    fixture->server = rpc_server_create(world_env(&fixture->box.world, 0), &options);
+    rpc_server_adopt(fixture->server, world_accept(&fixture->box.world), 0, NULL);
+    fixture->client = fixture->box.world.adopted;
+    *state = fixture;
+    return 0;
+}
+
+static void ignore(void *context)
+{
+    (void)context;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *fixture = *state;
+
+    rpc_server_stop(fixture->server, ignore, NULL);
+    world_run(&fixture->box.world);
+    rpc_server_destroy(fixture->server);
+    box_deinit(&fixture->box);
+    arena_deinit(&fixture->arena);
+    memory_free(fixture);
+    return 0;
+}
+
+static void ask(struct fixture *fixture, int16_t key, int16_t version, const void *request, void *response)
+{
+    box_ask(&fixture->box, fixture->client, key, version, request, &fixture->arena, response);
+}
+
+static void check_routes(const struct rpc_route *routes, size_t count, const int16_t *for_members, size_t member_count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const int16_t key = routes[i].key;
+        bool listed = false;
+
+        for (size_t j = 0; j < member_count; j++) {
+            listed = listed || for_members[j] == key;
+        }
+        assert_non_null(routes[i].access);
+        assert_int_equal(routes[i].access == rpc_for_members, listed);
+        assert_int_equal(routes[i].access == rpc_for_anybody,
+                         key == API_API_VERSIONS || key == API_SASL_HANDSHAKE || key == API_SASL_AUTHENTICATE);
+        assert_int_equal(routes[i].access == rpc_credentials_access, key == API_ALTER_USER_SCRAM_CREDENTIALS);
+    }
+}
+
+static void every_route_has_its_class(void **state)
+{
+    static const int16_t of_node[] = {API_ENVELOPE};
+    static const int16_t of_controller[] = {
+        API_FETCH,            API_FETCH_SNAPSHOT,  API_ENVELOPE,              API_BROKER_REGISTRATION,
+        API_BROKER_HEARTBEAT, API_ALTER_PARTITION, API_ALLOCATE_PRODUCER_IDS, API_ASSIGN_REPLICAS_TO_DIRS};
+    size_t count;
+    const struct rpc_route *routes = node_routes(&count);
+
+    (void)state;
+    check_routes(routes, count, of_node, ARRAY_COUNT(of_node));
+    routes = api_routes(&count);
+    check_routes(routes, count, of_controller, ARRAY_COUNT(of_controller));
+}
+
+static void a_client_cannot_fetch_as_a_replica(void **state)
+{
+    struct fetch_request_topics_partitions partition;
+    struct fetch_request_topics topic = {.topic = STRING("t"), .partitions = &partition, .partitions_count = 1};
+    struct fetch_request request;
+    struct fetch_response response;
+
+    fetch_request_topics_partitions_init(&partition);
+    partition.partition = 3;
+    fetch_request_init(&request);
+    request.topics = &topic;
+    request.topics_count = 1;
+    ask(*state, API_FETCH, 4, &request, &response);
+    assert_int_equal(response.responses[0].partitions[0].error_code, UNKNOWN);
+    request.replica_id = BOX_NODE;
+    ask(*state, API_FETCH, 4, &request, &response);
+    assert_int_equal(response.responses[0].partitions[0].error_code, DENIED);
+    request.replica_id = -1;
+    request.replica_state.replica_id = BOX_NODE;
+    request.replica_state.replica_epoch = INT64_MAX;
+    ask(*state, API_FETCH, 17, &request, &response);
+    assert_int_equal(response.error_code, DENIED);
+    assert_int_equal(response.responses[0].partitions[0].partition_index, 3);
+}
+
+static void a_client_cannot_look_up_offsets_as_a_replica(void **state)
+{
+    struct list_offsets_request_topics_partitions partition = {0};
+    struct list_offsets_request_topics topic = {.name = STRING("t"), .partitions = &partition, .partitions_count = 1};
+    struct offset_for_leader_epoch_request_topics_partitions epoch = {0};
+    struct offset_for_leader_epoch_request_topics epochs = {
+        .topic = STRING("t"), .partitions = &epoch, .partitions_count = 1};
+    struct list_offsets_response offsets;
+    struct offset_for_leader_epoch_response ends;
+
+    for (int32_t id = -2; id <= 0; id++) {
+        ask(*state, API_LIST_OFFSETS, 7,
+            &(struct list_offsets_request){.replica_id = id, .topics = &topic, .topics_count = 1}, &offsets);
+        assert_int_equal(offsets.topics[0].partitions[0].error_code, id < 0 ? UNKNOWN : DENIED);
+        ask(*state, API_OFFSET_FOR_LEADER_EPOCH, 4,
+            &(struct offset_for_leader_epoch_request){.replica_id = id, .topics = &epochs, .topics_count = 1}, &ends);
+        assert_int_equal(ends.topics[0].partitions[0].error_code, id < 0 ? UNKNOWN : DENIED);
+    }
+}
+
+static void a_client_may_abort_but_not_commit_or_speak_for_a_leader(void **state)
+{
+    int32_t index = 0;
+    struct write_txn_markers_request_markers_topics topic = {
+        .name = STRING("t"), .partition_indexes = &index, .partition_indexes_count = 1};
+    struct write_txn_markers_request_markers markers[2];
+    const struct write_txn_markers_request request = {.markers = markers, .markers_count = 2};
+    struct write_txn_markers_response response;
+    struct add_partitions_to_txn_request add;
+    struct add_partitions_to_txn_response added;
+
+    for (size_t i = 0; i < ARRAY_COUNT(markers); i++) {
+        write_txn_markers_request_markers_init(&markers[i]);
+        markers[i].topics = &topic;
+        markers[i].topics_count = 1;
+    }
+    ask(*state, API_WRITE_TXN_MARKERS, 1, &request, &response);
+    assert_int_equal(response.markers[0].topics[0].partitions[0].error_code, UNKNOWN);
+    markers[1].transaction_result = true;
+    ask(*state, API_WRITE_TXN_MARKERS, 1, &request, &response);
+    assert_int_equal(response.markers[0].topics[0].partitions[0].error_code, DENIED);
+    assert_int_equal(response.markers[1].topics[0].partitions[0].error_code, DENIED);
+    add_partitions_to_txn_request_init(&add);
+    ask(*state, API_ADD_PARTITIONS_TO_TXN, 4, &add, &added);
+    assert_int_equal(added.error_code, DENIED);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_route_has_its_class),
+        TEST(a_client_cannot_fetch_as_a_replica),
+        TEST(a_client_cannot_look_up_offsets_as_a_replica),
+        TEST(a_client_may_abort_but_not_commit_or_speak_for_a_leader),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
