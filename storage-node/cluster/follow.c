@@ -159,8 +159,13 @@ static void follow_kept(struct append_wait *wait, enum status status)
     }
 }
 
-/* Stores one batch as it is. */
-static enum status follow_store(struct follow *follow, struct bytes batch)
+/* Stores one batch as it is. `*epoch` is the leader epoch of the previous batch of the response, and is updated.
+ *
+ * The leader served the fetch in `fetch_epoch`, when its log had no later epoch and its epochs ascended. A batch that
+ * breaks either rule was read after the leader resigned, truncated its log and refilled it (KAFKA-18723). Appended
+ * after batches of the old log, it would hide the divergence from the next leader, which compares only the last
+ * epoch. */
+static enum status follow_store(struct follow *follow, struct bytes batch, int32_t *epoch)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
     struct batch_header header;
@@ -170,6 +175,11 @@ static enum status follow_store(struct follow *follow, struct bytes batch)
         follow_complain(follow, batch_error_text(error));
         return STATUS_CORRUPT;
     }
+    if (header.partition_leader_epoch > follow->fetch_epoch || header.partition_leader_epoch < *epoch) {
+        follow_complain(follow, "a batch has a leader epoch that the leader's log cannot have had at this fetch");
+        return STATUS_INVALID;
+    }
+    *epoch = header.partition_leader_epoch;
     return partition_append_copy(follow->partition, batch, NULL);
 }
 
@@ -207,6 +217,7 @@ static void follow_take(struct follow *follow, struct bytes records)
     enum status status = STATUS_OK;
     struct bytes batch;
     const size_t size = records.size;
+    int32_t epoch = INT32_MIN;
     int64_t offset;
 
     if (follow_begins_earlier(follow, records, &offset)) {
@@ -214,7 +225,7 @@ static void follow_take(struct follow *follow, struct bytes records)
         return;
     }
     while (status == STATUS_OK && (status = batch_next(&records, &batch)) == STATUS_OK) {
-        status = follow_store(follow, batch);
+        status = follow_store(follow, batch, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
         follow_complain(follow, status_text(status));

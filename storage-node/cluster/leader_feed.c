@@ -238,7 +238,8 @@ static void fetch_name_partition(struct follow *follow, struct fetch_request_top
 
     fetch_request_topics_partitions_init(partition);
     partition->partition = follow->partition->index;
-    partition->current_leader_epoch = follow->leader_epoch;
+    follow->fetch_epoch = follow->leader_epoch;
+    partition->current_leader_epoch = follow->fetch_epoch;
     partition->fetch_offset = follow_offset(follow);
     partition->last_fetched_epoch = partition_log_latest_epoch(follow->partition->log);
     follow->said_start = partition_log_start_offset(follow->partition->log);

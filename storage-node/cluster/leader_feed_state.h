@@ -35,6 +35,7 @@ struct follow {
     size_t keeping;           /* bytes that are being written and synced, ... */
     uint16_t keeping_in;      /* ... counted for this log directory */
     int32_t leader_epoch;     /* that it follows in */
+    int32_t fetch_epoch;      /* the leader epoch in the last fetch request that named it */
     uint32_t pause_ms;        /* the last pause; 0: all is well */
     enum follow_state state;
     bool trouble;             /* a pause follows what is being kept */

@@ -9,7 +9,6 @@
 
 #include <stdio.h>
 
-#define COPY_BUFFER_SIZE (1U << 20)
 #define COPY_OPEN_MAX 16
 
 /* One segment's copy. */
@@ -187,31 +186,6 @@ static void copy_close(const struct copy_file *file)
     file_unref(file->to);
 }
 
-/* The bytes in [*position, end), which moves along; an earlier end of the file is one too. */
-static enum status copy_bytes(const struct copy_file *file, uint64_t *position, uint64_t end)
-{
-    uint8_t *buffer = memory_alloc(COPY_BUFFER_SIZE);
-    enum status status = STATUS_OK;
-
-    while (status == STATUS_OK && *position < end) {
-        const size_t wanted = end - *position < COPY_BUFFER_SIZE ? (size_t)(end - *position) : COPY_BUFFER_SIZE;
-        size_t got = 0;
-
-        status = file_read(file->from, *position, buffer, wanted, &got);
-        if (status == STATUS_OK && got == 0) {
-            break;
-        }
-        if (status == STATUS_OK) {
-            const struct bytes part = {buffer, got};
-
-            status = file_write(file->to, *position, &part, 1);
-            *position += got;
-        }
-    }
-    memory_free(buffer);
-    return status;
-}
-
 /* A whole file, durably; nothing to do if it is not there. */
 static enum status copy_whole(const struct log_copy *copy, const char *name)
 {
@@ -222,7 +196,7 @@ static enum status copy_whole(const struct log_copy *copy, const char *name)
     if (status != STATUS_OK) {
         return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    status = copy_bytes(&file, &position, UINT64_MAX);
+    status = segment_copy_bytes(file.from, file.to, &position, UINT64_MAX);
     if (status == STATUS_OK) {
         status = file_truncate(file.to, position);
     }
@@ -256,7 +230,7 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
     if (status != STATUS_OK) {
         return status;
     }
-    status = copy_bytes(&file, &position, end);
+    status = segment_copy_bytes(file.from, file.to, &position, end);
     segment->copied = (uint32_t)position;
     if (status == STATUS_OK && position < end) {
         status = STATUS_TRUNCATED;

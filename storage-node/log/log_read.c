@@ -320,7 +320,10 @@ enum status partition_log_read(struct partition_log *log, int64_t offset, int64_
     const enum status status = log_read(log, offset, &limits, slice, &segment);
 
     if (segment != NULL) {
+        const uint32_t end = (uint32_t)(slice->position + slice->size);
+
         segment->sent = true;
+        segment->sent_end = end > segment->sent_end ? end : segment->sent_end;
     }
     return status;
 }

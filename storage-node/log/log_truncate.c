@@ -141,6 +141,27 @@ static enum status log_fill_gap(struct partition_log *log, int64_t offset)
     return log_failure_passes(status) ? STATUS_OK : status;
 }
 
+/* Keeps fetch responses in flight from seeing the batches that will replace those from `position` on. A response refers
+ * to a range of the file until it is sent, and sendfile leaves the pages themselves in the socket until the peer reads
+ * them. Truncating in place zeroes the rest of the page at `position`, and later appends would fill the range again.
+ *
+ * A follower verifies checksums, so zeros or a short file only make it fetch again: it is enough never to append to
+ * this file. A consumer may not verify anything, so its file stays untouched and the log continues in a copy. That is
+ * expensive, but consumers read only committed records, which only an unclean election truncates. An empty segment
+ * cannot be rolled, and is free to copy. */
+static void log_protect_responses(struct partition_log *log, struct segment *segment, uint32_t position)
+{
+    const bool consumed = segment->sent_end > position;
+
+    if (position >= segment->size || (!consumed && segment->lent == 0)) {
+        return;
+    }
+    if ((consumed || position == 0) && segment_replace_with_prefix(&log->files, segment, position) == STATUS_OK) {
+        return;
+    }
+    segment->retired = true; /* also if the copy failed: a full disk must not prevent the truncation */
+}
+
 static enum status log_cut(struct partition_log *log, int64_t offset)
 {
     struct segment *segment;
@@ -162,6 +183,7 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
         return status;
     }
     segment = log->segments[cut.segment];
+    log_protect_responses(log, segment, cut.position);
     status = segment_truncate(&log->files, segment, cut.position, cut.offset);
     if (status == STATUS_OK) {
         status = txn_index_truncate(&log->files, segment->base_offset, cut.offset);

@@ -212,7 +212,7 @@ MUST_USE enum status partition_log_delete_before(struct partition_log *log, int6
 /* Cuts everything at and behind `offset` (followers, recovery tools), in the middle of a batch that batch too. A gap
  * that compaction left in front of it is filled with an empty batch. Blocks and syncs. Where that ends below
  * log_start_offset it is partition_log_restart. While the recovery point on the disk is above the new end a file beside
- * the log says so: partition_log_checkpoint. */
+ * the log says so: partition_log_checkpoint. Slices that were handed out never show the batches appended later. */
 MUST_USE enum status partition_log_truncate(struct partition_log *log, int64_t offset);
 /* Deletes everything; the log is empty and begins at `offset`: for a follower whose leader has nothing that old.
  * OUT_OF_RANGE: behind LOG_OFFSET_MAX. */

@@ -7,6 +7,9 @@
 
 /* Bytes between the entries of an index that is made anew after a look-up found it wrong. */
 #define REINDEX_INTERVAL 4096
+/* Suffix of a copy that is to replace a .log. Recovery removes it; compaction uses RENEWED_ENDING alone. */
+#define PREFIX_ENDING ".prefix" RENEWED_ENDING
+#define COPY_BUFFER_SIZE (1U << 20)
 
 struct segment *segment_create(int64_t base_offset, int64_t now_ms)
 {
@@ -607,6 +610,77 @@ enum status segment_truncate(struct log_files *files, struct segment *segment, u
     status = segment_tail_start(files, segment, offset, &start);
     segment->end_offset = segment->base_offset;
     return status == STATUS_OK ? segment_walk_tail(files, segment, start) : status;
+}
+
+enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end)
+{
+    uint8_t *buffer = memory_alloc(COPY_BUFFER_SIZE);
+    enum status status = STATUS_OK;
+
+    while (status == STATUS_OK && *position < end) {
+        const size_t wanted = end - *position < COPY_BUFFER_SIZE ? (size_t)(end - *position) : COPY_BUFFER_SIZE;
+        size_t got = 0;
+
+        status = file_read(from, *position, buffer, wanted, &got);
+        if (status == STATUS_OK && got == 0) {
+            break;
+        }
+        if (status == STATUS_OK) {
+            const struct bytes part = {buffer, got};
+
+            status = file_write(to, *position, &part, 1);
+            *position += got;
+        }
+    }
+    memory_free(buffer);
+    return status;
+}
+
+static enum status segment_copy_prefix(struct log_files *files, struct segment *segment, uint32_t size,
+                                       const char *path)
+{
+    uint64_t position = 0;
+    struct file *from;
+    struct file *to;
+    enum status status = segment_open(files, segment, FILE_READ, &from);
+
+    if (status == STATUS_OK) {
+        status = disk_open(files->disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &to);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = segment_copy_bytes(from, to, &position, size);
+    if (status == STATUS_OK) {
+        status = position < size ? STATUS_TRUNCATED : file_sync(to);
+    }
+    file_unref(to);
+    return status;
+}
+
+enum status segment_replace_with_prefix(struct log_files *files, struct segment *segment, uint32_t size)
+{
+    UNINITIALIZED char copy[DISK_PATH_MAX];
+    UNINITIALIZED char path[DISK_PATH_MAX];
+    enum status status;
+
+    segment_path(files, segment->base_offset, SEGMENT_LOG, PREFIX_ENDING, copy);
+    segment_path(files, segment->base_offset, SEGMENT_LOG, "", path);
+    status = segment_copy_prefix(files, segment, size, copy);
+    if (status == STATUS_OK) {
+        status = disk_rename(files->disk, copy, path);
+    }
+    if (status != STATUS_OK) {
+        (void)!disk_remove(files->disk, copy); /* otherwise recovery removes it */
+        return status;
+    }
+    file_cache_drop(files->cache, &segment->slot);
+    file_unref(segment->pinned);
+    segment->pinned = NULL;
+    segment->sent_end = 0;
+    segment->lent = 0;
+    segment->retired = false;
+    return STATUS_OK;
 }
 
 /* The times first: offsets without them are not taken for whole. */

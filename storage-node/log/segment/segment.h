@@ -34,6 +34,8 @@ struct segment {
     enum txn_index_presence aborted; /* is there a .txnindex? */
     bool sent;                       /* somebody may have a slice: sockets hold pages of it for as long as they like */
     uint32_t lent;                   /* slices that are not taken back yet */
+    uint32_t sent_end;               /* position after the last byte handed to a consumer since the log was opened */
+    bool retired;                    /* truncated under a response in flight: the next batch starts a new segment */
     bool zeros;                      /* what lies between `size` and `file_end` is zeros, not old bytes */
     bool narrow;                     /* the disk had no room: the file grows with its batches only */
     bool reindexed;                  /* a look-up found the indexes wrong, and they were made anew if that could help */
@@ -115,6 +117,11 @@ MUST_USE enum status segment_find_from(struct log_files *files, struct segment *
  * largest timestamp of what is left. Not synced. */
 MUST_USE enum status segment_truncate(struct log_files *files, struct segment *segment, uint32_t position,
                                       int64_t offset);
+/* Copies [*position, end) to the same position of `to`, advancing *position; stops at the end of `from`. Blocking. */
+MUST_USE enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end);
+/* Replaces the .log with a synced copy of its first `size` bytes; descriptors that are open keep the old contents.
+ * Blocking. segment_truncate must follow, and the directory is not synced. On failure the .log is unchanged. */
+MUST_USE enum status segment_replace_with_prefix(struct log_files *files, struct segment *segment, uint32_t size);
 /* As if the segment were empty, the .log's bytes left as they are: its indexes will be made anew. */
 MUST_USE enum status segment_reset(struct log_files *files, struct segment *segment);
 /* The largest timestamp that the time index knows below `offset_end`, TIMESTAMP_NONE without any entry. CORRUPT if its

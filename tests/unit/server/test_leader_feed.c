@@ -373,6 +373,38 @@ static void what_the_leader_does_not_have_is_cut_by_a_worker(void **state)
     assert_int_equal(partition_log_epoch_of(follower()->log, 4), EPOCH + 2);
 }
 
+/* The fetch was sent in EPOCH. That the follower has learned of a later epoch since does not vouch for the response. */
+static void a_batch_above_the_epoch_of_the_fetch_is_refused(void **state)
+{
+    struct buffer records;
+
+    (void)state;
+    follow_under(LEADER_ID, EPOCH + 2);
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 3);
+    add_batch(&records, 3, EPOCH + 1, 2);
+    tell(&(struct told){.records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(partition_log_end_offset(follower()->log), 3);
+    world_sleep(&leader.fixture->world, 20 * NS_PER_MS);
+    assert_int_equal(last_fetch_offset(), 3);
+    assert_int_equal(named()->last_fetched_epoch, EPOCH);
+    assert_int_equal(named()->current_leader_epoch, EPOCH + 2);
+}
+
+static void a_batch_whose_epoch_goes_back_within_a_response_is_refused(void **state)
+{
+    struct buffer records;
+
+    (void)state;
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH, 3);
+    add_batch(&records, 3, EPOCH - 1, 2);
+    tell(&(struct told){.records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(partition_log_end_offset(follower()->log), 3);
+}
+
 static void a_log_that_is_too_old_begins_where_the_leaders_does(void **state)
 {
     struct buffer records;
@@ -704,6 +736,8 @@ int main(void)
         FOLLOWS(a_response_of_any_size_is_synced_and_acknowledged),
         FOLLOWS(the_copy_has_the_leaders_bytes),
         FOLLOWS(what_the_leader_does_not_have_is_cut_by_a_worker),
+        FOLLOWS(a_batch_above_the_epoch_of_the_fetch_is_refused),
+        FOLLOWS(a_batch_whose_epoch_goes_back_within_a_response_is_refused),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),

@@ -110,6 +110,92 @@ static void an_epoch_without_records_is_forgotten(void **state)
     assert_int_equal(partition_log_latest_epoch(world->log), 3);
 }
 
+/* Ten batches are handed to a reader, then those from `offset` on are replaced with longer ones. Returns how many bytes
+ * of the slice are still there, after checking that they are the original ones; `*size` is the size of the slice. */
+static size_t truncate_under_a_slice(struct world *world, bool consumer, int64_t offset, size_t *size)
+{
+    struct log_slice slice;
+    uint8_t before[4096];
+    uint8_t after[4096];
+    size_t got;
+
+    world_open(world, false);
+    world_fill(world, 10, 50);
+    assert_int_equal(consumer ? partition_log_read(world->log, 0, 10, sizeof(before), true, &slice)
+                              : partition_log_lend(world->log, 0, 10, sizeof(before), &slice),
+                     STATUS_OK);
+    assert_int_equal(slice.next_offset, 10);
+    assert_int_equal(file_read(slice.file, slice.position, before, slice.size, size), STATUS_OK);
+    assert_int_equal(partition_log_truncate(world->log, offset), STATUS_OK);
+    world_forget_from(world, offset);
+    world_fill(world, 10, 70);
+    assert_int_equal(file_read(slice.file, slice.position, after, slice.size, &got), STATUS_OK);
+    file_unref(slice.file);
+    assert_memory_equal(before, after, got);
+    world_check_contents(world);
+    assert_true(world_sync(world));
+    world_crash(world, MEMORY_CRASH_LOSES);
+    world_open(world, false);
+    assert_int_equal(partition_log_end_offset(world->log), offset + 10);
+    world_check_contents(world);
+    return got;
+}
+
+static void a_consumers_slice_survives_truncation_unchanged(void **state)
+{
+    size_t size;
+    const size_t left = truncate_under_a_slice(*state, true, 4, &size);
+
+    assert_int_equal(left, size);
+    assert_int_equal(world_count_files(*state, ".log"), 1);
+}
+
+static void a_followers_slice_ends_at_the_truncation(void **state)
+{
+    size_t size;
+    const size_t left = truncate_under_a_slice(*state, false, 4, &size);
+
+    assert_int_equal(left, size / 10 * 4);
+}
+
+static void a_followers_slice_of_an_emptied_segment_is_not_refilled(void **state)
+{
+    size_t size;
+    const size_t left = truncate_under_a_slice(*state, false, 0, &size);
+
+    assert_int_equal(left, size);
+}
+
+/* The operation that fails moves through the whole truncation, including the copy for the consumer. */
+static void a_power_cut_during_the_copy_keeps_the_records_before_the_truncation(void **state)
+{
+    enum status status = STATUS_IO;
+
+    (void)state;
+    for (uint64_t at = 1; status != STATUS_OK; at++) {
+        struct log_slice slice;
+        struct world *world;
+        void *own;
+
+        assert_int_equal(world_setup(&own), 0);
+        world = own;
+        world_open(world, false);
+        world_fill(world, 10, 50);
+        assert_true(world_sync(world));
+        assert_int_equal(partition_log_read(world->log, 0, 10, 4096, true, &slice), STATUS_OK);
+        file_unref(slice.file);
+        world->memory.fail_at = world->memory.operations + at;
+        status = partition_log_truncate(world->log, 4);
+        world_crash(world, MEMORY_CRASH_TEARS);
+        world_open(world, false);
+        assert_in_range(partition_log_end_offset(world->log), 4, status == STATUS_OK ? 4 : 10);
+        world_forget_from(world, partition_log_end_offset(world->log));
+        world_check_contents(world);
+        assert_int_equal(world_count_files(world, ".tmp"), 0);
+        world_teardown(&own);
+    }
+}
+
 int test_cut(void)
 {
 #define CUT(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -119,6 +205,10 @@ int test_cut(void)
         CUT(above_the_recovery_point_no_mark_is_left),
         CUT(a_worker_cuts_what_its_loop_has_let_go_of),
         CUT(an_epoch_without_records_is_forgotten),
+        CUT(a_consumers_slice_survives_truncation_unchanged),
+        CUT(a_followers_slice_ends_at_the_truncation),
+        CUT(a_followers_slice_of_an_emptied_segment_is_not_refilled),
+        cmocka_unit_test(a_power_cut_during_the_copy_keeps_the_records_before_the_truncation),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
