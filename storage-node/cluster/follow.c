@@ -239,10 +239,29 @@ static void follow_take(struct follow *follow, struct bytes records)
 
 /* --- answers --- */
 
+/* Handles the response to a probe for the leader's log start offset; its records are ignored. */
+static void follow_judge_head(struct follow *follow)
+{
+    struct partition_log *log = follow->partition->log;
+
+    if (follow->leader_start >= 0 && follow->leader_start < partition_log_start_offset(log)) {
+        follow_cut(follow, follow->leader_start, true);
+        return;
+    }
+    partition_log_trust_head(log);
+    follow_go_on(follow);
+}
+
 static void follow_failed(struct follow *follow, int16_t error, int64_t leader_start)
 {
     switch (error) {
     case ERROR_OFFSET_OUT_OF_RANGE:
+        if (leader_start >= 0 && partition_log_head_is_doubtful(follow->partition->log)) {
+            /* The fetch offset was a probe, not the end of this log, which may hold committed records. */
+            follow->leader_start = leader_start;
+            follow_judge_head(follow);
+            return;
+        }
         if (leader_start >= 0) {
             follow_cut(follow, leader_start, true);
             return;
@@ -273,19 +292,6 @@ static void follow_move_start(struct follow *follow)
         partition_log_delete_before(partition->log, follow->leader_start, partition->high_watermark) != STATUS_OK) {
         follow_complain(follow, "old segments cannot be deleted");
     }
-}
-
-/* What the answer brings is here already: it was asked for to learn where the leader's log begins. */
-static void follow_judge_head(struct follow *follow)
-{
-    struct partition_log *log = follow->partition->log;
-
-    if (follow->leader_start >= 0 && follow->leader_start < partition_log_start_offset(log)) {
-        follow_cut(follow, follow->leader_start, true);
-        return;
-    }
-    partition_log_trust_head(log);
-    follow_go_on(follow);
 }
 
 void follow_answered(struct follow *follow, const struct fetch_response_responses_partitions *answer)
@@ -339,12 +345,14 @@ int64_t follow_offset(struct follow *follow)
     const int64_t kept = partition_kept_end(partition);
 
     partition_log_drop_empty_epoch(log); /* of the time when this node led */
+    if (partition_log_head_is_doubtful(log)) {
+        /* A probe for the leader's log start offset. Any higher fetch offset would acknowledge the records that may be
+         * missing here, and let the leader commit them. */
+        return 0;
+    }
     if (partition_log_start_offset(log) == partition_log_end_offset(log)) {
         /* Nothing lies in front of the leader's start, and our log may begin with the batch that has it. */
         return kept > follow->leader_start ? kept : follow->leader_start;
-    }
-    if (partition_log_head_is_doubtful(log)) {
-        return partition_log_start_offset(log); /* it is not in sync before that is settled */
     }
     follow_move_start(follow);
     return kept;

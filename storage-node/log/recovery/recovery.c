@@ -54,6 +54,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         recovery->cutting = recovery->cutting || strcmp(name, CUT_FILE_NAME) == 0;
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
         recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
+        recovery->deleted = recovery->deleted || name_ends(name, ".log" SEGMENT_DELETED);
         if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
             name_ends(name, SEGMENT_JOINED) || strcmp(name, LOG_MOVED_NAME) == 0) {
             buffer_append(&recovery->leftovers, name, strlen(name) + 1);
@@ -447,6 +448,23 @@ static bool recovery_may_lack_tail(const struct recovery *recovery)
            recovery->log->config.durability != DURABILITY_FSYNC;
 }
 
+/* Whether a power cut may have taken the first segments of a log that starts later than its checkpoint says.
+ *
+ * With class fsync that is possible only before the first sync, which makes the first segment's name durable. A
+ * recovery point above the checkpointed start proves such a sync. So does a deleted segment: only synced records are
+ * committed, and only committed ones expire. The distinction matters because such a replica stays in the ISR over a
+ * power cut, and a follower discards a log that lacks its head. */
+static bool recovery_may_lack_head(const struct recovery *recovery, int64_t start)
+{
+    const struct partition_log_options *options = recovery->options;
+    const struct partition_log *log = recovery->log;
+
+    if (log->config.durability == DURABILITY_FSYNC && (options->recovery_point > start || recovery->deleted)) {
+        return false;
+    }
+    return !options->clean && !options->kept && log->log_start > start && log->log_start > options->recovery_point;
+}
+
 /* The log's start and end from segments and the checkpointed start. */
 static enum status recovery_set_bounds(struct recovery *recovery)
 {
@@ -473,8 +491,7 @@ static enum status recovery_set_bounds(struct recovery *recovery)
     }
     log_measure(log); /* files may have been longer than what was found in them */
     log->log_start = log->segments[0]->base_offset > start ? log->segments[0]->base_offset : start;
-    log->head_doubtful = !recovery->options->clean && !recovery->options->kept && log->log_start > start &&
-                         log->log_start > recovery->options->recovery_point;
+    log->head_doubtful = recovery_may_lack_head(recovery, start);
     log->log_end = log_active(log)->end_offset;
     log->written_end = log->log_end;
     log->durable_end = log->log_end;

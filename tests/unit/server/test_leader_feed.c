@@ -455,7 +455,7 @@ static void who_may_lack_the_first_records_is_not_in_sync_before_he_knows(void *
         world_run(&fixture->world);
         while (take()) {
         }
-        assert_int_equal(named()->fetch_offset, 102);
+        assert_int_equal(named()->fetch_offset, 0);
         tell(&(struct told){.high_watermark = end, .log_start = start, .records = buffer_bytes(&records)});
         while (take()) {
         }
@@ -463,6 +463,50 @@ static void who_may_lack_the_first_records_is_not_in_sync_before_he_knows(void *
         assert_false(partition_log_head_is_doubtful(follower()->log));
         buffer_deinit(&records);
     }
+}
+
+/* Leaves offsets 102 to 107 in the log, in the state that recovery after a power cut may leave, and takes the probe. */
+static void recover_with_a_doubtful_head(struct fixture *fixture)
+{
+    struct buffer records;
+
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 102});
+    assert_int_equal(last_fetch_offset(), 102);
+    buffer_init(&records);
+    add_batch(&records, 102, EPOCH, 3);
+    add_batch(&records, 105, EPOCH, 3);
+    fixture->world.hold_jobs = true;
+    tell(&(struct told){.high_watermark = 108, .log_start = 102, .records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    follower()->log->head_doubtful = true;
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_in_range(last_fetch_offset(), 0, 102);
+}
+
+static void a_probe_below_the_leaders_start_discards_no_records(void **state)
+{
+    recover_with_a_doubtful_head(*state);
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 105});
+    assert_int_equal(last_fetch_offset(), 108);
+    assert_int_equal(partition_log_start_offset(follower()->log), 105);
+    assert_int_equal(partition_log_end_offset(follower()->log), 108);
+}
+
+static void a_probe_that_finds_the_head_missing_restarts_the_log(void **state)
+{
+    recover_with_a_doubtful_head(*state);
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 90});
+    assert_int_equal(last_fetch_offset(), 90);
+}
+
+static void a_former_leader_does_not_doubt_its_head(void **state)
+{
+    recover_with_a_doubtful_head(*state);
+    follow_under(OWN_ID, EPOCH + 1);
+    follow_under(LEADER_ID, EPOCH + 2);
+    greet();
+    assert_int_equal(named()->fetch_offset, 108);
 }
 
 /* The test's limit is 10,000 bytes an answer. */
@@ -740,6 +784,9 @@ int main(void)
         FOLLOWS(a_batch_whose_epoch_goes_back_within_a_response_is_refused),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),
+        FOLLOWS(a_probe_below_the_leaders_start_discards_no_records),
+        FOLLOWS(a_probe_that_finds_the_head_missing_restarts_the_log),
+        FOLLOWS(a_former_leader_does_not_doubt_its_head),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),
         FOLLOWS(a_disk_that_is_behind_does_not_stop_the_fetches_of_another),
         FOLLOWS(a_bad_batch_is_not_stored_and_asked_for_less_and_less_often),

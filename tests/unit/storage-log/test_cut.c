@@ -196,6 +196,29 @@ static void a_power_cut_during_the_copy_keeps_the_records_before_the_truncation(
     }
 }
 
+/* The checkpoints know nothing of the deletion. A follower that doubted its head could discard committed records. */
+static void deleted_segments_are_not_taken_for_a_lost_head(void **state)
+{
+    struct world *world = *state;
+
+    world->config = world_config(400);
+    world->config.durability = DURABILITY_FSYNC;
+    world_open(world, false);
+    world_fill(world, 20, 50);
+    assert_true(world_sync(world));
+    assert_int_equal(partition_log_delete_before(world->log, 12, 20), STATUS_OK);
+    world_work(world);
+    /* The first recovery finds the files of the deleted segments and removes them; the second has a recovery point. */
+    for (int64_t recovery_point = 0; recovery_point < 2; recovery_point++) {
+        world_close(world);
+        world->log_start = 0;
+        world->recovery_point = recovery_point;
+        world_open(world, false);
+        assert_true(partition_log_start_offset(world->log) > 1);
+        assert_false(partition_log_head_is_doubtful(world->log));
+    }
+}
+
 int test_cut(void)
 {
 #define CUT(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -205,6 +228,7 @@ int test_cut(void)
         CUT(above_the_recovery_point_no_mark_is_left),
         CUT(a_worker_cuts_what_its_loop_has_let_go_of),
         CUT(an_epoch_without_records_is_forgotten),
+        CUT(deleted_segments_are_not_taken_for_a_lost_head),
         CUT(a_consumers_slice_survives_truncation_unchanged),
         CUT(a_followers_slice_ends_at_the_truncation),
         CUT(a_followers_slice_of_an_emptied_segment_is_not_refilled),
