@@ -75,8 +75,7 @@ static bool follow_wait_for_throttle(struct follow *follow)
 
     if (wait_ns > 0) {
         follow->state = FOLLOW_PAUSED;
-        /* A new rate holds soon. */
-        env_timer_start(env, &follow->timer, wait_ns < NS_PER_SECOND ? wait_ns : NS_PER_SECOND);
+        env_timer_start(env, &follow->timer, wait_ns);
     }
     return wait_ns > 0;
 }
@@ -208,6 +207,8 @@ static void follow_keep(struct follow *follow, size_t size)
     follow->wait = (struct append_wait){.kept = true, .done = follow_kept};
     list_init(&follow->wait.link);
     partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->wait);
+    /* Schedules the sync also for batches that no append of this loop wrote, such as one that a truncation added. */
+    replica_set_mark_dirty(follow->partition->set, follow->partition, false);
 }
 
 static void follow_take(struct follow *follow, struct bytes records)
@@ -287,11 +288,14 @@ static void follow_move_start(struct follow *follow)
 {
     struct partition *partition = follow->partition;
 
-    if (follow->leader_start > partition_log_start_offset(partition->log) &&
-        follow->leader_start <= partition->high_watermark &&
-        partition_log_delete_before(partition->log, follow->leader_start, partition->high_watermark) != STATUS_OK) {
+    if (follow->leader_start <= partition_log_start_offset(partition->log) ||
+        follow->leader_start > partition->high_watermark) {
+        return;
+    }
+    if (partition_log_delete_before(partition->log, follow->leader_start, partition->high_watermark) != STATUS_OK) {
         follow_complain(follow, "old segments cannot be deleted");
     }
+    replica_set_activate(partition->set, partition); /* maintenance removes the files */
 }
 
 void follow_answered(struct follow *follow, const struct fetch_response_responses_partitions *answer)

@@ -94,6 +94,9 @@ bool followers_heard(struct followers *followers, const struct follower_state *s
 /* The session has ended, or does not follow the partition any more, because its disk has failed: nobody asks for it to
  * be in sync before it is heard again. False: it follows in another one. */
 bool followers_gone(struct followers *followers, int32_t id, const void *source, uint64_t now_ns);
+/* Whether the high watermark or the ISR may change within milliseconds without any fetch: the wait for a follower that
+ * is about to join runs out, or that for one in the ISR whose connection has closed. */
+bool followers_have_deadline(const struct followers *followers, uint64_t now_ns);
 /* Whether somebody in sync is gone. */
 bool followers_miss(const struct followers *followers);
 

@@ -29,6 +29,7 @@ struct replica_move {
     uint16_t directory;
     int tries; /* to take the log */
     bool working;
+    bool throttled;  /* the next step waits for the throttle */
     bool finishing;  /* a worker has the log */
     uint64_t copied; /* by the last job */
     uint64_t size;   /* ... as of when the loop looked last, */
@@ -80,6 +81,10 @@ void replica_move_end(struct partition *partition)
     if (move == NULL || move->finishing) {
         return; /* replica_move_finished comes in any case */
     }
+    if (partition->held && partition->loads != NULL) {
+        /* Batches wait for the log. They resume in a later iteration: the caller may be about to take the log away. */
+        env_step_later(move->set->env, &partition->loads->step);
+    }
     partition->move = NULL;
     partition->held = false;
     move->partition = NULL;
@@ -110,8 +115,6 @@ static void move_worked(struct env_job *job)
 {
     struct replica_move *move = CONTAINER_OF(job, struct replica_move, job);
     struct partition *partition = move->partition;
-    const uint64_t now_ns = env_now_ns(move->set->env);
-    uint64_t wait_ns = 0;
 
     move->set->moving--;
     move->working = false;
@@ -122,12 +125,14 @@ static void move_worked(struct env_job *job)
     if (move->status != STATUS_OK) {
         trace_warn("replica_move_waits", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_STATUS("why", move->status));
-        wait_ns = MOVE_RETRY_NS;
-    } else if (move->set->options.move_throttle != NULL) {
-        throttle_take(move->set->options.move_throttle, move->copied, now_ns);
-        wait_ns = throttle_wait(move->set->options.move_throttle, now_ns);
+        move_later(move, MOVE_RETRY_NS);
+        return;
     }
-    move_later(move, wait_ns);
+    if (move->set->options.move_throttle != NULL) {
+        throttle_take(move->set->options.move_throttle, move->copied, env_now_ns(move->set->env));
+        move->throttled = true;
+    }
+    move_later(move, 0);
 }
 
 static void move_copy(struct replica_move *move)
@@ -163,7 +168,14 @@ static void move_go_on(void *context)
 {
     struct replica_move *move = context;
     struct partition *partition = move->partition;
+    const uint64_t wait_ns =
+        move->throttled ? throttle_wait(move->set->options.move_throttle, env_now_ns(move->set->env)) : 0;
 
+    move->throttled = wait_ns > 0;
+    if (move->throttled) {
+        move_later(move, wait_ns);
+        return;
+    }
     if (partition->state != PARTITION_ONLINE || !log_copy_note(move->copy, partition->log)) {
         partition_let_go(partition);
         move_later(move, MOVE_RETRY_NS / 10);
@@ -172,6 +184,7 @@ static void move_go_on(void *context)
     move->size = log_copy_size(move->copy);
     move->lag = log_copy_lag(move->copy);
     if (log_copy_left(move->copy) > MOVE_LAST) {
+        partition_let_go(partition);
         move_copy(move);
     } else {
         move_take_log(move);

@@ -82,8 +82,8 @@ struct replica_set {
     uint32_t unsynced_count;
     uint32_t bulk_syncs;  /* of such that are under way */
     struct env_step care_step;
-    struct list missing;             /* partitions that may have to do without a follower, ... */
-    struct env_timer missing_timer;  /* ... if it is not back by then */
+    struct list missing;             /* partitions that wait a moment for a follower, ... */
+    struct env_timer missing_timer;  /* ... and go on without it after that */
     struct list resigned;            /* partitions whose next leader has to tell of our last appends, ... */
     struct env_timer resigned_timer; /* ... until then */
     struct env_timer care_timer;  /* soon: partitions with recent appends */

@@ -19,7 +19,10 @@ uint64_t throttle_wait(const struct throttle *throttle, uint64_t now_ns)
 {
     const uint64_t free_ns = __atomic_load_n(&throttle->free_ns, __ATOMIC_RELAXED);
 
-    return throttle_is_set(throttle) && free_ns > now_ns ? free_ns - now_ns : 0;
+    if (!throttle_is_set(throttle) || free_ns <= now_ns) {
+        return 0;
+    }
+    return free_ns - now_ns < NS_PER_SECOND ? free_ns - now_ns : NS_PER_SECOND;
 }
 
 void throttle_take(struct throttle *throttle, size_t bytes, uint64_t now_ns)

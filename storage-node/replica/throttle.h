@@ -17,7 +17,8 @@ static inline bool throttle_is_set(const struct throttle *throttle)
 {
     return __atomic_load_n(&throttle->rate, __ATOMIC_RELAXED) > 0;
 }
-/* Nanoseconds from `now_ns` until more may be taken; 0: now. */
+/* Nanoseconds from `now_ns` until the caller is to ask again; 0: more may be taken now. At most a second, so that a
+ * rate that is raised or removed takes effect for those that already wait. */
 uint64_t throttle_wait(const struct throttle *throttle, uint64_t now_ns);
 void throttle_take(struct throttle *throttle, size_t bytes, uint64_t now_ns);
 

@@ -308,6 +308,10 @@ static void feed_take_wish(struct partition_feed *feed, const struct feed_wish *
         map_insert(&feed->partitions, followed_hash(wish->topic_id, wish->partition), followed);
     }
     followed_take_back(followed, wish);
+    if (wish->offset <= followed->wish.offset) {
+        /* The follower may have dropped the last response, for example while a worker had its log. */
+        followed->told_watermark = -1;
+    }
     followed->wish = *wish;
     followed->named = true;
     followed->heard = false;
@@ -426,8 +430,7 @@ static bool followed_wait_for_throttle(struct followed *followed)
     }
     feed_move(followed, &feed->throttled);
     if (!env_timer_active(&feed->throttle_timer)) {
-        /* A new rate holds soon. */
-        env_timer_start(feed_env(feed), &feed->throttle_timer, wait_ns < NS_PER_SECOND ? wait_ns : NS_PER_SECOND);
+        env_timer_start(feed_env(feed), &feed->throttle_timer, wait_ns);
     }
     return true;
 }
@@ -542,7 +545,6 @@ static void feed_reported(struct env_message *message)
 static void feed_send_report(struct partition_feed *feed, struct feed_report *report)
 {
     feed->asked = false;
-    feed->late_due = false;
     if (feed_env(feed) == feed->options.home) {
         feed_reported(&report->message);
         return;
@@ -694,10 +696,11 @@ static void feed_report_news(void *context)
     if (report->count > 0 || feed->late_due) {
         feed_add_late(feed, report, room);
     }
+    /* High watermarks that did not fit go into the next report, unless the timer will make them due. */
+    feed->late_due = !list_empty(&feed->late) && (feed->late_due || !env_timer_active(&feed->late_timer));
     if (report->count > 0) {
         feed_send_report(feed, report);
     } else {
-        feed->late_due = false;
         memory_free(report);
     }
     if (!list_empty(&feed->news) && feed->asked) {

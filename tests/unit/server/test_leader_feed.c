@@ -373,6 +373,22 @@ static void what_the_leader_does_not_have_is_cut_by_a_worker(void **state)
     assert_int_equal(partition_log_epoch_of(follower()->log, 4), EPOCH + 2);
 }
 
+/* Compaction has left a gap at offsets 3 to 9. The truncation fills it with an empty batch, which has to be synced. */
+static void a_follower_fetches_again_after_truncating_to_a_gap(void **state)
+{
+    struct buffer records;
+
+    (void)state;
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH - 1, 3);
+    add_batch(&records, 10, EPOCH - 1, 2);
+    tell(&(struct told){.records = buffer_bytes(&records)});
+    buffer_deinit(&records);
+    assert_int_equal(last_fetch_offset(), 12);
+    tell(&(struct told){.diverging_epoch = EPOCH - 1, .diverging_end = 10});
+    assert_int_equal(last_fetch_offset(), 10);
+}
+
 /* The fetch was sent in EPOCH. That the follower has learned of a later epoch since does not vouch for the response. */
 static void a_batch_above_the_epoch_of_the_fetch_is_refused(void **state)
 {
@@ -780,6 +796,7 @@ int main(void)
         FOLLOWS(a_response_of_any_size_is_synced_and_acknowledged),
         FOLLOWS(the_copy_has_the_leaders_bytes),
         FOLLOWS(what_the_leader_does_not_have_is_cut_by_a_worker),
+        FOLLOWS(a_follower_fetches_again_after_truncating_to_a_gap),
         FOLLOWS(a_batch_above_the_epoch_of_the_fetch_is_refused),
         FOLLOWS(a_batch_whose_epoch_goes_back_within_a_response_is_refused),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),

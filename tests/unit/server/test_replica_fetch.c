@@ -31,6 +31,7 @@ struct fixture {
     int32_t session_epoch;
     struct fetch_request_topics_partitions rows[PARTITIONS];
     int32_t row_count;
+    uint8_t topic; /* that the follower fetches */
     struct fetch_response answer;
     struct produce_response produced;
 };
@@ -78,6 +79,7 @@ static int setup(void **state)
     maker_add_broker(&fixture->box.maker, 2, "two", false);
     maker_add_topic(&fixture->box.maker, "events", 1, PARTITIONS, 1);
     box_apply(&fixture->box);
+    fixture->topic = 1;
     fixture->broker_epoch = image_broker(fixture->box.maker.image, 2)->epoch;
     fixture->follower = box_connect(&fixture->box, 0);
     fixture->producer = box_connect(&fixture->box, 0);
@@ -181,7 +183,7 @@ static void send_fetch(struct fixture *fixture)
     request.session_epoch = fixture->session_epoch++;
     request.topics = &topic;
     request.topics_count = fixture->row_count > 0 ? 1 : 0;
-    topic.topic_id = maker_topic_id(1);
+    topic.topic_id = maker_topic_id(fixture->topic);
     topic.partitions = fixture->rows;
     topic.partitions_count = fixture->row_count;
     fixture->row_count = 0;
@@ -393,6 +395,77 @@ static void a_follower_that_knows_of_a_newer_epoch_waits_for_ours(void **state)
     lead(fixture, 0, 2, 2);
     assert_true(answered(fixture));
     assert_int_not_equal(records_of(fixture, 0), 0);
+}
+
+/* The leader epoch stays the same, and nothing is produced after the reassignment. */
+static void a_new_replica_that_fetches_before_the_leader_knows_it_is_served(void **state)
+{
+    static const int32_t BEFORE[] = {1, 3};
+    static const int32_t AFTER[] = {1, 3, 2};
+    struct fixture *fixture = *state;
+    struct partition *partition = events(fixture, 0);
+    struct partition_role role = partition->role;
+
+    role.replicas = role.isr = BEFORE;
+    role.partition_epoch++;
+    partition_set_role(partition, &role);
+    (void)name(fixture, 0, 0);
+    send_fetch(fixture);
+    role.replicas = AFTER;
+    role.replica_count = 3;
+    role.adding_count = 1;
+    role.partition_epoch++;
+    partition_set_role(partition, &role);
+    world_run(&fixture->box.world);
+    assert_int_equal(partition->followers->list[1].id, 2);
+    assert_int_equal(partition->followers->list[1].kept_end, 0);
+}
+
+static void a_follower_that_repeats_its_offset_is_sent_the_high_watermark_again(void **state)
+{
+    struct fixture *fixture = *state;
+
+    store(fixture, 1);
+    for (int i = 0; i < 2; i++) {
+        (void)name(fixture, 1, 1);
+        send_fetch(fixture);
+        world_sleep(&fixture->box.world, 100 * NS_PER_MS);
+        assert_true(answered(fixture));
+        assert_int_equal(told(fixture, 1)->high_watermark, 1);
+    }
+}
+
+/* Each loop has more of them than fit into one report. */
+static void the_high_watermarks_of_many_idle_partitions_all_arrive(void **state)
+{
+    enum { MANY = 1200 };
+    struct fixture *fixture = *state;
+    const struct partition_role role = {.leader = true, .leader_id = 1, .leader_epoch = 1, .partition_epoch = 1,
+                                        .replica_count = 2, .isr_count = 2, .replicas = REPLICAS, .isr = REPLICAS};
+    int32_t received = 0;
+
+    maker_add_topic(&fixture->box.maker, "many", 2, MANY, 1);
+    box_apply(&fixture->box);
+    fixture->topic = 2;
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture)); /* with the session id */
+    for (int32_t i = 0; i < MANY; i++) {
+        partition_set_role(box_partition(&fixture->box, 2, i), &role);
+        (void)name(fixture, i, 0);
+        send_fetch(fixture);
+        (void)answered(fixture); /* an earlier fetch, ended without content */
+    }
+    for (int i = 0; i < 20; i++) {
+        world_sleep(&fixture->box.world, 100 * NS_PER_MS);
+        while (answered(fixture)) {
+            for (int32_t k = 0; k < fixture->answer.responses_count; k++) {
+                received += fixture->answer.responses[k].partitions_count;
+            }
+        }
+        send_fetch(fixture);
+    }
+    assert_int_equal(received, MANY);
 }
 
 static void consumers_see_what_is_committed(void **state)
@@ -739,6 +812,11 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_a_throttled_replica_gets_is_paid_for_first, setup, teardown),
         cmocka_unit_test_setup_teardown(epochs_are_checked_before_offsets, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_that_knows_of_a_newer_epoch_waits_for_ours, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_new_replica_that_fetches_before_the_leader_knows_it_is_served, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_follower_that_repeats_its_offset_is_sent_the_high_watermark_again, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_high_watermarks_of_many_idle_partitions_all_arrive, setup, teardown),
         cmocka_unit_test_setup_teardown(consumers_see_what_is_committed, setup, teardown),
         cmocka_unit_test_setup_teardown(who_has_led_names_the_next_leader, setup, teardown),
         cmocka_unit_test_setup_teardown(who_may_be_about_to_lead_lets_producers_wait, setup, teardown),

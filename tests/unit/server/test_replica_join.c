@@ -65,9 +65,27 @@ static void who_goes_while_a_worker_has_the_log_is_looked_at_later(void **state)
     assert_int_equal(partition->state, PARTITION_ONLINE);
 }
 
+/* The high watermark waits for a follower that has nearly caught up, and that follower never fetches again. */
+static void the_wait_for_a_joining_follower_ends_by_itself(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = lead(fixture);
+    struct wait waits[2];
+
+    append(fixture, partition, &waits[0], 0, true, NULL);
+    world_run(&fixture->world);
+    assert_true(partition_heard(partition, &(struct follower_state){.id = 1, .source = "a session"}));
+    append(fixture, partition, &waits[1], 1, true, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->wait_count, 1);
+    world_sleep(&fixture->world, 30 * NS_PER_MS);
+    assert_int_equal(fixture->wait_count, 2);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_wait_for_a_joining_follower_ends_by_itself, setup, teardown),
         cmocka_unit_test_setup_teardown(who_was_refused_asks_again_also_after_it_was_gone, setup, teardown),
         cmocka_unit_test_setup_teardown(who_goes_while_a_worker_has_the_log_is_looked_at_later, setup, teardown),
     };

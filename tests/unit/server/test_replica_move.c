@@ -3,6 +3,7 @@
 
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/replica/throttle.h"
 
 #define OLD "/data/events-3"
 #define NEW "/other/events-3"
@@ -96,6 +97,79 @@ static void batches_that_come_meanwhile_wait(void **state)
     assert_int_equal(partition->directory, 1);
     assert_int_equal(fixture->waits_status[3], STATUS_OK);
     assert_readable(partition, 8);
+}
+
+static void a_move_resumes_when_its_throttle_is_removed(void **state)
+{
+    static struct throttle throttle;
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    struct wait wait;
+
+    for (size_t i = 0; i < 4; i++) {
+        append(fixture, partition, &wait, i, true, &(struct batch_recipe){.records = 1, .value_size = 900000});
+        world_run(&fixture->world);
+    }
+    throttle_set(&throttle, 1000);
+    fixture->set.options.move_throttle = &throttle;
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    run_for(fixture, 10 * NS_PER_SECOND);
+    assert_int_equal(partition->directory, 0);
+    throttle_set(&throttle, INT64_MAX);
+    run_for(fixture, 2 * NS_PER_SECOND);
+    assert_int_equal(partition->directory, 1);
+}
+
+static void count_resumed(struct load_watch *watch)
+{
+    watch->size++;
+}
+
+static void batches_that_wait_for_a_cancelled_move_resume(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    struct load_watch batch = {.loaded = count_resumed};
+    struct wait wait;
+
+    fixture->world.hold_jobs = true;
+    append(fixture, partition, &wait, 0, true, NULL);
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    run_for(fixture, 5 * NS_PER_MS);
+    assert_true(partition->held);
+    list_init(&batch.link);
+    partition_watch_load(partition, &batch);
+    assert_true(replica_set_move(&fixture->set, partition, 0, "/data"));
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_int_equal(batch.size, 1);
+    assert_false(partition_is_awaited(partition));
+}
+
+/* The other replica is removed from the partition while a worker has the log. */
+static void an_append_that_is_committed_during_a_move_is_acknowledged(void **state)
+{
+    static const int32_t NODES[] = {0, 1};
+    struct partition_role role = {
+        .leader = true, .leader_epoch = 6, .replica_count = 2, .isr_count = 2, .replicas = NODES, .isr = NODES};
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    struct wait wait;
+
+    partition_set_role(partition, &role);
+    append(fixture, partition, &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    fixture->world.hold_jobs = true;
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    run_for(fixture, 2 * NS_PER_SECOND);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    role.leader_epoch++;
+    role.replica_count = role.isr_count = 1;
+    partition_set_role(partition, &role);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_int_equal(fixture->wait_count, 1);
+    assert_int_equal(fixture->waits_status[0], STATUS_OK);
 }
 
 static void what_nobody_wrote_to_moves_too(void **state)
@@ -213,6 +287,9 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(a_partition_moves_with_all_it_has),
         TEST(batches_that_come_meanwhile_wait),
+        TEST(a_move_resumes_when_its_throttle_is_removed),
+        TEST(batches_that_wait_for_a_cancelled_move_resume),
+        TEST(an_append_that_is_committed_during_a_move_is_acknowledged),
         TEST(what_nobody_wrote_to_moves_too),
         TEST(whoever_changes_his_mind_leaves_nothing),
         TEST(a_stop_does_not_forget_a_move),
