@@ -2,6 +2,9 @@
  *
  *     connecting --opened--> greeting --ApiVersions answered--> open --close or error--> closed
  *
+ * When a SASL session is due for renewal (KIP-368), new requests are held back until the outstanding responses have
+ * arrived and the stream has authenticated again. An idle connection is renewed by its next call.
+ *
  * An answer is received into memory of its own, which the call then owns: views in the decoded response stay valid for
  * as long as the call does. */
 #include "common/rpc/client.h"
@@ -41,6 +44,9 @@ struct rpc_client {
     int32_t next_correlation_id;
     struct list pending;  /* of struct rpc_call, in the order sent */
     struct list decoding; /* of those that have their answer, and have not ended */
+    struct list held;     /* of struct rpc_client_send, by `send.link`: they wait for the session's renewal */
+    uint32_t outstanding; /* responses to requests that were given to the stream */
+    bool renewing;
     struct env_timer connect_timer;
     struct rpc_call greeting;
     uint8_t size_bytes[4];
@@ -103,6 +109,7 @@ struct rpc_client *rpc_client_open(struct env *env, const struct rpc_client_opti
     client->response_size_max = options->response_size_max;
     list_init(&client->pending);
     list_init(&client->decoding);
+    list_init(&client->held);
     env_timer_init(&client->connect_timer, rpc_client_connect_timeout, client);
     env_timer_start(env, &client->connect_timer, options->connect_timeout_ms * NS_PER_MS);
     client->stream = rpc_connect(env, options->host, options->port, options->tls, options->identity,
@@ -222,6 +229,32 @@ static void rpc_client_sent(struct send *send, enum status status)
     }
 }
 
+static void rpc_client_give(struct rpc_client *client, struct rpc_client_send *out)
+{
+    client->outstanding += out->call == NULL ? 1 : 0;
+    stream_send(client->stream, &out->send);
+}
+
+/* Starts the renewal that held requests wait for, once the stream is free for it. */
+static void rpc_client_renew(struct rpc_client *client)
+{
+    if (!list_empty(&client->held) && client->outstanding == 0 && !client->renewing &&
+        client->state != RPC_CLIENT_CLOSING) {
+        client->renewing = true;
+        rpc_reauthenticate(client->stream);
+    }
+}
+
+static void rpc_client_renewed(struct rpc_client *client)
+{
+    struct list *link;
+
+    client->renewing = false;
+    while (client->state != RPC_CLIENT_CLOSING && (link = list_take_first(&client->held)) != NULL) {
+        rpc_client_give(client, LIST_ENTRY(link, struct rpc_client_send, send.link));
+    }
+}
+
 static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call, const void *request)
 {
     struct rpc_client_send *out = memory_alloc_zero(1, sizeof(*out));
@@ -268,7 +301,12 @@ static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call
     out->send.part_count = count;
     out->send.sent = rpc_client_sent;
     out->call = call->unanswered ? call : NULL;
-    stream_send(client->stream, &out->send);
+    if (list_empty(&client->held) && !rpc_session_is_due(client->stream)) {
+        rpc_client_give(client, out);
+    } else {
+        list_append(&client->held, &out->send.link);
+        rpc_client_renew(client);
+    }
 }
 
 static void rpc_client_start(struct rpc_client *client, struct rpc_call *call, int16_t key, int16_t version,
@@ -359,6 +397,9 @@ static void rpc_client_stream_opened(void *context)
 {
     struct rpc_client *client = context;
 
+    if (client->renewing) {
+        rpc_client_renewed(client);
+    }
     if (client->state != RPC_CLIENT_CONNECTING) {
         return;
     }
@@ -433,11 +474,13 @@ static void rpc_client_answer(struct rpc_client *client)
 
     client->frame = NULL;
     client->size_got = 0;
-    if (list_empty(&client->pending)) {
+    if (list_empty(&client->pending) || client->outstanding == 0) {
         memory_free(frame);
         rpc_client_fail(client, STATUS_CORRUPT);
         return;
     }
+    client->outstanding--;
+    rpc_client_renew(client);
     call = LIST_ENTRY(client->pending.next, struct rpc_call, link);
     env_timer_stop(client->env, &call->timer);
     list_remove(&call->link);
@@ -488,6 +531,9 @@ static void rpc_client_stream_closed(void *context, enum status why)
 
     client->state = RPC_CLIENT_CLOSING;
     env_timer_stop(client->env, &client->connect_timer);
+    while ((link = list_take_first(&client->held)) != NULL) {
+        rpc_client_sent(LIST_ENTRY(link, struct send, link), cause == STATUS_OK ? STATUS_CLOSED : cause);
+    }
     while (!list_empty(&client->pending)) {
         struct rpc_call *call = LIST_ENTRY(client->pending.next, struct rpc_call, link);
 

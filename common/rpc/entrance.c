@@ -16,6 +16,8 @@
 /* The answers of a server that has not proved anything yet. */
 #define ANSWER_MAX 65536
 #define ANSWER_ARENA ((size_t)1024 * 1024)
+/* Servers refuse to re-authenticate a connection sooner than this. */
+#define RENEWAL_MIN_NS NS_PER_SECOND
 
 struct entrance {
     struct stream base; /* what the user has */
@@ -31,6 +33,7 @@ struct entrance {
     bool dismissed;  /* the user has closed it */
     bool gone;       /* the stream, while a worker had it */
     enum status why; /* we closed it for that */
+    uint64_t renewal_ns; /* when the session is due for renewal, on env_clock_ns; 0: never */
     int32_t correlation_id;
     uint8_t size_bytes[4];
     size_t got;
@@ -93,6 +96,13 @@ static void say(struct entrance *entrance, int16_t key, int16_t version, const v
     out->send.part_count = 1;
     out->send.sent = sent;
     stream_send(entrance->stream, &out->send);
+}
+
+static void begin_exchange(struct entrance *entrance)
+{
+    struct env *env = entrance->env;
+
+    sasl_client_init(&entrance->exchange, entrance->identity, (uint64_t[2]){env_random(env), env_now_ns(env)});
 }
 
 static void opened(void *context)
@@ -188,6 +198,17 @@ static void handshake_answered(struct entrance *entrance, struct reader *reader)
     go_on(entrance, bytes_of("", 0));
 }
 
+/* Renews at half of the lifetime: the server checks for expiry when it reads a request, which can be long after the
+ * request was sent if it waits behind others. */
+static void plan_renewal(struct entrance *entrance, int64_t lifetime_ms)
+{
+    const bool expires = lifetime_ms > 0 && lifetime_ms < INT64_MAX / (int64_t)NS_PER_MS;
+    const uint64_t half_ns = expires ? (uint64_t)lifetime_ms * NS_PER_MS / 2 : 0;
+
+    entrance->renewal_ns =
+        expires ? env_clock_ns(entrance->env) + (half_ns > RENEWAL_MIN_NS ? half_ns : RENEWAL_MIN_NS) : 0;
+}
+
 static void authenticate_answered(struct entrance *entrance, struct reader *reader)
 {
     struct sasl_authenticate_response response;
@@ -202,6 +223,7 @@ static void authenticate_answered(struct entrance *entrance, struct reader *read
         give_up(entrance, STATUS_LOGIN_REFUSED, response.error_message);
         return;
     }
+    plan_renewal(entrance, response.session_lifetime_ms);
     go_on(entrance, response.auth_bytes);
 }
 
@@ -334,7 +356,26 @@ struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, str
                                   .context = context,
                                   .identity = identity};
     arena_init(&entrance->arena, ANSWER_ARENA);
-    sasl_client_init(&entrance->exchange, identity, (uint64_t[2]){env_random(env), env_now_ns(env)});
+    begin_exchange(entrance);
     entrance->stream = net_connect_secured(env->net, host, port, tls, &HANDLER, entrance);
     return &entrance->base;
+}
+
+bool rpc_session_is_due(const struct stream *stream)
+{
+    const struct entrance *entrance = stream->net == &USER_NET ? entrance_of(stream) : NULL;
+
+    /* Not the turn's clock: a command that was blocked on its output calls with a time that is long past. */
+    return entrance != NULL && entrance->renewal_ns != 0 && env_clock_ns(entrance->env) >= entrance->renewal_ns;
+}
+
+void rpc_reauthenticate(struct stream *stream)
+{
+    struct entrance *entrance = entrance_of(stream);
+
+    entrance->in = false;
+    entrance->shaken = false;
+    sasl_client_deinit(&entrance->exchange);
+    begin_exchange(entrance);
+    opened(entrance);
 }

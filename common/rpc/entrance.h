@@ -13,4 +13,11 @@
 struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, struct tls *tls,
                            const struct sasl_identity *identity, const struct stream_handler *handler, void *context);
 
+/* KIP-368: whether the session of a stream from rpc_connect is so old that it must be renewed before anything more is
+ * sent. Always false without an identity, or if the server named no lifetime. */
+bool rpc_session_is_due(const struct stream *stream);
+/* Authenticates again on such a stream; `opened` comes once more when that is done, or `closed`. No response may be
+ * outstanding, and the user sends nothing meanwhile. Servers accept this after the session has expired, too. */
+void rpc_reauthenticate(struct stream *stream);
+
 #endif

@@ -40,6 +40,10 @@ struct fixture {
     enum status why;
     struct rpc_call call;
     char principal[64]; /* of the last request */
+    bool holds_next;    /* the next request is not completed, but kept in `held` */
+    struct rpc_request *held;
+    int answered;
+    int failed;
     struct buffer upgraded;
     bool gone; /* the server has closed the last connection */
     bool stopped;
@@ -55,6 +59,11 @@ static void handle_number(struct rpc_request *request)
     struct fixture *fixture = request->service;
 
     snprintf(fixture->principal, sizeof(fixture->principal), "%.*s", STRING_ARGS(request->principal));
+    if (fixture->holds_next) {
+        fixture->holds_next = false;
+        fixture->held = request;
+        return;
+    }
     rpc_request_complete(request);
 }
 
@@ -259,6 +268,79 @@ static void a_client_may_go_while_it_signs_in(void **state)
     assert_false(fixture->opened);
 }
 
+static void on_counted(struct rpc_call *call)
+{
+    struct fixture *fixture = call->context;
+
+    fixture->answered += call->status == STATUS_OK ? 1 : 0;
+    fixture->failed += call->status == STATUS_OK ? 0 : 1;
+    rpc_call_deinit(call);
+}
+
+static void call_counted(struct fixture *fixture, struct rpc_call *call)
+{
+    struct init_producer_id_request request;
+
+    init_producer_id_request_init(&request);
+    rpc_call_init(call, on_counted, fixture);
+    rpc_client_call(fixture->client, call, API_INIT_PRODUCER_ID, 0, &request, 1000000);
+}
+
+/* KIP-368, on a busy connection and on one that was idle for longer than its session. */
+static void the_client_reauthenticates_before_its_session_expires(void **state)
+{
+    struct fixture *fixture = *state;
+    struct rpc_call calls[2];
+
+    fixture->rules.session_ns = SESSION_NS;
+    assert_int_equal(sign_in(fixture, SASL_PLAIN, "carol", "listed"), STATUS_OK);
+    for (int i = 0; i < 10; i++) {
+        call_counted(fixture, &calls[0]);
+        call_counted(fixture, &calls[1]);
+        world_sleep(&fixture->world, i == 8 ? 3 * SESSION_NS : SESSION_NS / 3);
+    }
+    assert_int_equal(fixture->answered, 20);
+    assert_non_null(fixture->client);
+}
+
+static void reauthentication_waits_for_outstanding_responses(void **state)
+{
+    struct fixture *fixture = *state;
+    struct rpc_call calls[2];
+
+    fixture->rules.session_ns = SESSION_NS;
+    assert_int_equal(sign_in(fixture, SASL_PLAIN, "carol", "listed"), STATUS_OK);
+    fixture->holds_next = true;
+    call_counted(fixture, &calls[0]);
+    world_sleep(&fixture->world, 2 * SESSION_NS);
+    call_counted(fixture, &calls[1]);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->answered, 0);
+    rpc_request_complete(fixture->held);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->answered, 2);
+}
+
+static void a_failed_reauthentication_fails_the_held_calls(void **state)
+{
+    struct fixture *fixture = *state;
+    struct init_producer_id_request request;
+    struct rpc_call calls[2];
+
+    fixture->rules.session_ns = SESSION_NS;
+    assert_int_equal(sign_in(fixture, SASL_PLAIN, "carol", "listed"), STATUS_OK);
+    fixture->user.password = STRING("changed");
+    world_sleep(&fixture->world, SESSION_NS);
+    call_counted(fixture, &calls[0]);
+    init_producer_id_request_init(&request);
+    rpc_call_init(&calls[1], on_counted, fixture);
+    calls[1].unanswered = true;
+    rpc_client_call(fixture->client, &calls[1], API_INIT_PRODUCER_ID, 0, &request, 1000);
+    world_sleep(&fixture->world, DELAY_NS);
+    assert_int_equal(fixture->failed, 2);
+    assert_null(fixture->client);
+}
+
 /* --- by hand --- */
 
 static void push(struct fixture *fixture, struct fake_stream *stream, int16_t key, int16_t version, const void *body)
@@ -447,6 +529,9 @@ int main(void)
         TEST(failures_are_answered_late_and_end_the_connection),
         TEST(messages_may_come_without_headers),
         TEST(sessions_end_unless_somebody_signs_in_again),
+        TEST(the_client_reauthenticates_before_its_session_expires),
+        TEST(reauthentication_waits_for_outstanding_responses),
+        TEST(a_failed_reauthentication_fails_the_held_calls),
         TEST(members_may_go_on_in_the_other_protocol),
     };
 
