@@ -26,9 +26,14 @@ void transaction_fates_deinit(struct transaction_fates *fates)
 bool transaction_fates_add(struct transaction_fates *fates, const struct txn_index_entry *entries, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (fates->count == TRANSACTION_FATES_MAX) {
-            fates->known_end = i > 0 ? entries[i - 1].last_stable_offset : fates->known_end;
-            return false;
+        if (fates->count == TRANSACTION_FATES_MAX && fates->known_end == INT64_MAX) {
+            fates->known_end = fates->aborted[fates->count - 1].last_offset + 1;
+        }
+        if (entries[i].first_offset >= fates->known_end) {
+            if (entries[i].last_stable_offset >= fates->known_end) {
+                return false; /* every transaction that began below known_end has ended */
+            }
+            continue;
         }
         if (fates->count == fates->capacity) {
             fates->capacity = fates->capacity > 0 ? fates->capacity * 2 : 16;

@@ -9,7 +9,7 @@
 #include "common/base/map.h"
 #include "storage-node/log/segment/txn_index.h"
 
-/* Aborted transactions that are remembered at most, 24 bytes each. */
+/* Aborted transactions that are remembered, 24 bytes each; plus those that were open when the last of them ended. */
 #define TRANSACTION_FATES_MAX ((size_t)1 << 20)
 
 struct aborted_records {
@@ -31,8 +31,8 @@ struct transaction_fates {
 void transaction_fates_init(struct transaction_fates *fates);
 void transaction_fates_deinit(struct transaction_fates *fates);
 
-/* Adds what a segment's index says, segment by segment. False if that is more than is remembered: later transactions
- * are unknown then, and nothing more is added. */
+/* Adds a segment's index, segment by segment. Beyond the limit, known_end is set and later records are unknown. False:
+ * no later entry can concern a record below known_end, so the caller stops. */
 bool transaction_fates_add(struct transaction_fates *fates, const struct txn_index_entry *entries, size_t count);
 /* After the last of them; before anything is asked. */
 void transaction_fates_sort(struct transaction_fates *fates);
