@@ -298,6 +298,19 @@ static void follow_move_start(struct follow *follow)
     replica_set_activate(partition->set, partition); /* maintenance removes the files */
 }
 
+/* Restarts the log at the leader's start, because the leader has purged tombstones or markers beyond our end. */
+static void follow_recopy(struct follow *follow, int64_t purged_end)
+{
+    follow->cut = (struct replica_cut){.offset = follow->leader_start,
+                                       .restart = true,
+                                       .purged_end = purged_end,
+                                       .purged_epoch = follow->partition->role.leader_epoch};
+    follow->state = FOLLOW_CUTTING;
+    follow->pause_ms = follow->pause_ms > 0 ? follow->feeds->options.backoff_ms : FOLLOW_PAUSE_MIN_MS;
+    /* Delayed, so that a full disk, on which the restart has to be repeated, does not cause a busy loop. */
+    env_timer_start(follow->feeds->options.env, &follow->timer, follow->pause_ms * NS_PER_MS);
+}
+
 void follow_answered(struct follow *follow, const struct fetch_response_responses_partitions *answer)
 {
     struct partition *partition = follow->partition;
@@ -320,6 +333,11 @@ void follow_answered(struct follow *follow, const struct fetch_response_response
     follow->leader_start = answer->log_start_offset;
     if (partition_log_head_is_doubtful(partition->log)) {
         follow_judge_head(follow);
+        return;
+    }
+    partition->replicated_end = answer->replicated_end;
+    if (follow->leader_start >= 0 && partition_must_recopy(partition, answer->purged_end, &follow->baseline)) {
+        follow_recopy(follow, answer->purged_end);
         return;
     }
     if (answer->records.size > 0) {

@@ -6,6 +6,7 @@
 #define CLUSTER_LEADER_FEED_STATE_H
 
 #include "storage-node/cluster/leader_feed.h"
+#include "storage-node/replica/replica_purge.h"
 
 struct fetch_response_responses_partitions;
 struct rpc_client;
@@ -30,6 +31,7 @@ struct follow {
     struct load_watch load;
     struct env_timer timer;   /* the pause, or until the next try to cut */
     struct replica_cut cut;
+    struct purge_baseline baseline;
     int64_t leader_start;     /* the leader's log start as told last; -1: not yet */
     int64_t said_start;       /* where ours begins, as the last fetch that named it said */
     size_t keeping;           /* bytes that are being written and synced, ... */

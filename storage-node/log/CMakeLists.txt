@@ -6,10 +6,10 @@ millrace_library(partition_log
         segment/segment.c segment/segment_name.c segment/time_index.c segment/txn_index.c
         producers/producer_snapshot.c producers/producer_state.c
         directory/checkpoint.c directory/epoch_cache.c directory/join_file.c directory/log_directory.c
-        directory/log_journal.c directory/offset_file.c
+        directory/compaction_file.c directory/log_journal.c directory/offset_file.c
         directory/partition_directory.c directory/partition_metadata.c
         log_append.c log_copy.c log_make.c log_read.c log_shutdown.c log_snapshot.c log_sync.c log_truncate.c log_writer.c partition_log.c
-        recycle.c retention.c room.c transactions.c
+        log_purge.c log_read_records.c recycle.c retention.c room.c transactions.c
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
         compaction/transaction_fates.c
         recovery/offset_list.c recovery/recovery.c recovery/recovery_identity.c recovery/recovery_join.c

@@ -113,7 +113,6 @@ static enum status log_set_end(struct partition_log *log, int64_t offset)
     log_forget_places(log);
     log_transactions_cut(log, offset);
     log->changed = true;
-    log->compacted_end = log->compacted_end < offset ? log->compacted_end : offset;
     return log_load_producers(log, offset);
 }
 
@@ -171,6 +170,9 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
     if (status == STATUS_OK && cut.offset < log->log_start) {
         /* The batch holds the log's start too, so nothing stays. */
         return partition_log_restart(log, cut.offset);
+    }
+    if (status == STATUS_OK) {
+        status = log_uncompact_from(log, cut.offset);
     }
     if (status == STATUS_OK && cut.segment + 1 < log->segment_count) {
         status = log_delete_segments(log, cut.segment + 1, log->segment_count - cut.segment - 1, log_now(log));
@@ -254,7 +256,10 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
         return status;
     }
     log_spare_drop(log, log_now(log));
-    status = log_delete_segments(log, 0, log->segment_count, log_now(log));
+    status = log_uncompact_from(log, offset);
+    if (status == STATUS_OK) {
+        status = log_delete_segments(log, 0, log->segment_count, log_now(log));
+    }
     if (status == STATUS_OK) {
         status = log_remove_snapshots(log, -1);
     }

@@ -160,6 +160,10 @@ void partition_log_avoid_disk(struct partition_log *log, struct log_slice *cold)
  * STATUS_OUT_OF_RANGE: offset < log_start_offset or > log_end_offset. */
 MUST_USE enum status partition_log_read(struct partition_log *log, int64_t offset, int64_t offset_max, size_t size_max,
                                         bool first_whole, struct log_slice *slice);
+/* partition_log_read for consumers, with the first batch whole: the slice never has two empty batches in a row, and
+ * starts with one only if that is all it holds, so that the consumer still advances. */
+MUST_USE enum status partition_log_read_records(struct partition_log *log, int64_t offset, int64_t offset_max,
+                                                size_t size_max, struct log_slice *slice);
 /* The same with `first_whole` for a reader who tells when he has all of it. A segment that was read otherwise, or is
  * lent, is not written over. */
 MUST_USE enum status partition_log_lend(struct partition_log *log, int64_t offset, int64_t offset_max, size_t size_max,
@@ -288,5 +292,16 @@ size_t partition_log_producer_count(const struct partition_log *log);
  * that come or go between two calls may be told twice or not at all. */
 bool partition_log_producers(const struct partition_log *log, size_t *at, size_t count,
                              void (*each)(void *context, const struct producer_view *producer), void *context);
+
+/* --- purging tombstones and transaction markers: log_purge.c --- */
+
+/* Every tombstone and marker that was purged from this log, or from a log that it was copied from, lies below this
+ * offset. 0: none was. */
+int64_t partition_log_purged_end(const struct partition_log *log);
+/* Records durably that this log, which is blank, is about to be copied from the leader of `leader_epoch`, which has
+ * purged up to `purged_end`. Blocks. A full disk is no error: partition_log_purged_end then stays as it was. */
+MUST_USE enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch);
+/* Whether the log has neither records nor an open transaction, so that it depends on no tombstone or marker. */
+bool partition_log_is_blank(const struct partition_log *log);
 
 #endif

@@ -102,6 +102,7 @@ struct partition {
     struct list missing_link;  /* in the set's list of those whose followers may be gone */
     struct list resigned_link; /* in the set's list of those that do not lead any more, and have `lasting` appends */
     struct list active_link;   /* in one of the set's lists of logs that maintenance should look at soon */
+    struct list compaction_link; /* in the set's queue of logs to compact */
     struct list appends;       /* of struct append_wait, by offset */
     struct list watches;       /* of struct fetch_watch */
     struct list readers;       /* of struct partition_reader */
@@ -115,6 +116,8 @@ struct partition {
     uint64_t watched_least;  /* with fewer bytes appended none of `watches` that was `seen` is due */
     int64_t high_watermark;
     int64_t leader_watermark; /* as the leader told it: a follower's own is that as far as its log reaches */
+    int64_t replicated_end;   /* compacted topics: every assigned replica has all below (replica_purge.h) */
+    uint64_t settled_ns;      /* leading: when replicated_end may rise again; 0: a follower is not fetching */
     int64_t told_end;         /* the log was written so far when readers were told last, ... */
     int64_t told_start;       /* ... and began here */
     int64_t recovery_point;   /* as the checkpoints had it: what the next checkpoint says while the log is not open */

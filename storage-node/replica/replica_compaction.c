@@ -1,4 +1,5 @@
-/* One of the loop's logs is compacted at a time; others that are due wait for their next care. */
+/* One of the loop's logs is compacted at a time. Logs that are due wait in a queue, first come, first served, and the
+ * end of one compaction starts the next. */
 #include "common/trace/trace.h"
 #include "storage-node/replica/replica_set.h"
 
@@ -29,9 +30,49 @@ static uint64_t replica_set_rest_ns(struct compaction_place *place, uint64_t mov
     return wait_ns < REST_MAX_NS ? wait_ns : REST_MAX_NS;
 }
 
+static enum compaction_need partition_compaction_need(struct partition *partition, int64_t now_ms)
+{
+    if (partition->state != PARTITION_ONLINE || partition->move != NULL) {
+        return COMPACTION_NONE;
+    }
+    partition_log_set_replicated_end(partition->log,
+                                     partition->role.replica_count > 1 ? partition->replicated_end : INT64_MAX);
+    return partition_log_compaction_need(partition->log, now_ms, partition->high_watermark);
+}
+
+/* Starts the first log of the queue that is still due. If the throttle forbids that, the next maintenance round tries
+ * again: queued partitions stay active. */
+static void replica_set_compact_next(struct replica_set *set)
+{
+    struct compaction_limits *limits = set->options.compaction;
+    const int64_t now_ms = env_wall_ms(set->env);
+
+    while (!set->compaction.taken && !set->stopping && !list_empty(&set->compaction_queue) &&
+           throttle_wait(&limits->throttle, env_now_ns(set->env)) == 0) {
+        struct partition *partition =
+            LIST_ENTRY(list_take_first(&set->compaction_queue), struct partition, compaction_link);
+
+        if (partition_compaction_need(partition, now_ms) == COMPACTION_NOW) {
+            set->compaction.map_size = __atomic_load_n(&limits->map_size, __ATOMIC_RELAXED);
+            set->compaction.pause_ms = __atomic_load_n(&limits->pause_ms, __ATOMIC_RELAXED);
+            partition_log_compact(partition->log, now_ms, partition->high_watermark, &set->compaction);
+        }
+    }
+}
+
+static void replica_set_compaction_released(struct compaction_place *place, uint64_t moved)
+{
+    struct replica_set *set = CONTAINER_OF(place, struct replica_set, compaction);
+
+    throttle_take(&set->options.compaction->throttle, moved, env_now_ns(set->env));
+    replica_set_compact_next(set);
+}
+
 void replica_set_init_compaction(struct replica_set *set)
 {
-    set->compaction = (struct compaction_place){.rest_ns = replica_set_rest_ns, .ended = replica_set_compacted};
+    list_init(&set->compaction_queue);
+    set->compaction = (struct compaction_place){
+        .rest_ns = replica_set_rest_ns, .ended = replica_set_compacted, .released = replica_set_compaction_released};
 }
 
 void compaction_limits_set(struct compaction_limits *limits, const struct topic_config_sources *sources,
@@ -46,15 +87,16 @@ void compaction_limits_set(struct compaction_limits *limits, const struct topic_
 
 bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms)
 {
-    enum compaction_need need = COMPACTION_NONE;
+    const enum compaction_need need = partition_compaction_need(partition, now_ms);
+    /* The check of all partitions finds later deadlines in time. Twice its interval, because a check takes time too. */
+    const int64_t until_ms = time_ms_after(now_ms, 2 * (int64_t)(set->options.check_interval_ns / NS_PER_MS));
 
-    if (partition->state == PARTITION_ONLINE && partition->move == NULL) {
-        need = partition_log_compaction_need(partition->log, now_ms, partition->high_watermark);
+    if (need == COMPACTION_NOW) {
+        if (list_empty(&partition->compaction_link)) {
+            list_append(&set->compaction_queue, &partition->compaction_link);
+        }
+        replica_set_compact_next(set);
     }
-    if (need == COMPACTION_NOW && !set->compaction.taken) {
-        set->compaction.map_size = __atomic_load_n(&set->options.compaction->map_size, __ATOMIC_RELAXED);
-        set->compaction.pause_ms = __atomic_load_n(&set->options.compaction->pause_ms, __ATOMIC_RELAXED);
-        partition_log_compact(partition->log, now_ms, partition->high_watermark, &set->compaction);
-    }
-    return need != COMPACTION_NONE;
+    return need != COMPACTION_NONE ||
+           (partition->state == PARTITION_ONLINE && partition_log_compaction_expected(partition->log, until_ms));
 }

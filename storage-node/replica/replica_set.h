@@ -64,6 +64,7 @@ struct replica_set {
     struct file_cache *files;
     struct producer_room producers;
     struct compaction_place compaction;
+    struct list compaction_queue; /* partitions that are due for compaction, longest waiting first */
     struct refusals refusals;
     int64_t producers_swept_ms; /* wall clock: when the idle ones were last told to make room */
     struct map partitions; /* by topic id and index */
@@ -157,6 +158,8 @@ void replica_set_look_at_gap(struct partition *partition);
 struct replica_cut {
     int64_t offset;
     bool restart;
+    int64_t purged_end; /* with `restart`: inherited from the leader of `purged_epoch` (replica_purge.h); 0: none */
+    int32_t purged_epoch;
     bool renew; /* nothing is cut: the log is closed and opened anew, a leader's too */
     struct log_copy *copy; /* not NULL: nothing is cut, the log goes to where this was made; a leader's too */
 };
@@ -231,8 +234,8 @@ void replica_set_review_resigned(void *context);
 /* replica_care.c. Something is to be done for the partition soon, though not at the end of this turn. */
 void replica_set_activate(struct replica_set *set, struct partition *partition);
 void replica_set_init_care(struct replica_set *set);
-/* replica_compaction.c. The second compacts the partition's log if that is due and no other one is being
- * compacted; true: look again soon. */
+/* replica_compaction.c. replica_set_compact queues the partition's log for compaction if that is due; true: look again
+ * soon. */
 void replica_set_init_compaction(struct replica_set *set);
 void compaction_limits_set(struct compaction_limits *limits, const struct topic_config_sources *sources,
                            uint32_t loops);

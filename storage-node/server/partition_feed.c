@@ -25,6 +25,7 @@ struct followed {
     struct feed_wish wish;
     struct warming *warming;  /* what is read for it from the disk */
     int64_t told_watermark;
+    int64_t told_replicated;
     int64_t told_start; /* of our log */
     int64_t lent;       /* where the slice begins that a follower was sent last; -1: it has all */
     int32_t lent_epoch; /* in which we led then */
@@ -456,7 +457,7 @@ static enum status followed_slice(struct followed *followed, size_t size_max, st
     enum status status;
 
     if (!feed_is_follower(followed->feed)) {
-        return partition_log_read(log, followed->wish.offset, followed_end(followed), size_max, true, slice);
+        return partition_log_read_records(log, followed->wish.offset, followed_end(followed), size_max, slice);
     }
     status = partition_log_lend(log, followed->wish.offset, followed_end(followed), size_max, slice);
     if (status == STATUS_OK && slice->size > 0) {
@@ -532,6 +533,8 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
         item->high_watermark = followed->partition->high_watermark;
     }
     item->log_start_offset = partition_log_start_offset(followed->partition->log);
+    item->replicated_end = followed->partition->replicated_end;
+    item->purged_end = partition_log_purged_end(followed->partition->log);
     return item->error != ERROR_NONE || item->slice.size > 0;
 }
 
@@ -570,7 +573,8 @@ static void feed_put_off(struct partition_feed *feed, struct followed *followed)
         return;
     }
     start = partition_log_start_offset(followed->partition->log);
-    if (followed->partition->high_watermark > followed->told_watermark || start > followed->wish.log_start) {
+    if (followed->partition->high_watermark > followed->told_watermark || start > followed->wish.log_start ||
+        followed->partition->replicated_end != followed->told_replicated) {
         feed_move(followed, &feed->late);
         /* Who has deleted records waits until all have, and who has led for what the next leader commits. */
         feed->late_due = feed->late_due || start > followed->told_start ||
@@ -600,6 +604,7 @@ static void feed_add_news(struct partition_feed *feed, struct feed_report *repor
         }
         followed->named = false;
         followed->told_watermark = item->high_watermark;
+        followed->told_replicated = item->replicated_end;
         followed->told_start = item->log_start_offset;
         report->bytes += (int64_t)item->slice.size;
         report->count++;
@@ -621,10 +626,12 @@ static void feed_add_late(struct partition_feed *feed, struct feed_report *repor
             (struct feed_item){.topic_id = followed->wish.topic_id,
                                .partition = followed->wish.partition,
                                .high_watermark = followed->partition->high_watermark,
+                               .replicated_end = followed->partition->replicated_end,
                                .log_start_offset = partition_log_start_offset(followed->partition->log),
                                .diverging_epoch = -1,
                                .diverging_end = -1};
         followed->told_watermark = followed->partition->high_watermark;
+        followed->told_replicated = followed->partition->replicated_end;
         followed->told_start = partition_log_start_offset(followed->partition->log);
         /* It names the partition again when it has deleted what we have. */
         followed->named = followed->told_start <= followed->wish.log_start;

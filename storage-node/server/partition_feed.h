@@ -53,6 +53,8 @@ struct feed_item {
     int16_t error;
     int64_t high_watermark;
     int64_t log_start_offset;
+    int64_t replicated_end; /* for followers: replica_purge.h */
+    int64_t purged_end;
     int32_t diverging_epoch; /* -1: the logs agree */
     int64_t diverging_end;
     struct log_slice slice; /* whoever has the report releases the file */

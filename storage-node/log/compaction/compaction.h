@@ -38,6 +38,9 @@ struct compaction_place {
     uint64_t (*rest_ns)(struct compaction_place *place, uint64_t moved);
     /* On the loop; not called if the log has left it meanwhile. */
     void (*ended)(struct compaction_place *place, const struct compaction_result *result);
+    /* On the loop, last of all, however the compaction ended: the next one may start. `moved`: bytes of the last slice,
+     * which rest_ns was not told of. May be NULL. */
+    void (*released)(struct compaction_place *place, uint64_t moved);
 };
 
 enum compaction_need {
@@ -46,9 +49,19 @@ enum compaction_need {
     COMPACTION_NOW
 };
 
-/* Whether enough of the log is new, below `committed_end`, that it should be compacted. */
+/* Tombstones and transaction markers at or after `offset` are kept, because a replica may lack them. Applies to
+ * compactions that start later. Until the first call the log counts as the only replica. */
+void partition_log_set_replicated_end(struct partition_log *log, int64_t offset);
+/* Whether the log should be compacted below `committed_end`: enough of it is new, something new is older than
+ * max.compaction.lag.ms, or a tombstone or marker can be purged. */
 enum compaction_need partition_log_compaction_need(const struct partition_log *log, int64_t now_ms,
                                                    int64_t committed_end);
+/* Whether a compaction may become necessary by `until_ms` (wall clock) without another append: because time passes, the
+ * high watermark advances or a replica catches up. */
+bool partition_log_compaction_expected(const struct partition_log *log, int64_t until_ms);
+/* Before a truncation to `offset`: cancels a compaction that reaches beyond it. True while that compaction has not
+ * ended; its worker could overwrite what the truncation records in .millrace_compacted. */
+bool partition_log_cancel_compaction(struct partition_log *log, int64_t offset);
 /* Starts one that is needed now; the place must be free, and is taken until the last job has ended. */
 void partition_log_compact(struct partition_log *log, int64_t now_ms, int64_t committed_end,
                            struct compaction_place *place);

@@ -5,7 +5,6 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/join_file.h"
-#include "storage-node/log/directory/offset_file.h"
 #include "storage-node/log/log_state.h"
 
 #include <stdlib.h>
@@ -41,6 +40,8 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
 {
     struct compaction_job *job = memory_alloc_zero(1, sizeof(*job));
     const int64_t first = log->segments[0]->base_offset;
+    const int64_t compacted_end = log->cleaned.compacted_end > first ? log->cleaned.compacted_end : first;
+    const int32_t epoch = epoch_cache_latest(&log->epochs);
 
     job->log = log;
     job->place = place;
@@ -49,8 +50,14 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     job->index_interval = log->config.index_interval_bytes;
     job->size_max = log_segment_size_max(log);
     job->joined = log->joined;
-    job->learn_from = log->compacted_end > first ? log->compacted_end : first;
-    job->rules = (struct compact_rules){.now_ms = now_ms, .delete_retention_ms = log->config.delete_retention_ms};
+    job->state = log->cleaned;
+    job->state.purged_end = partition_log_purged_end(log);
+    job->state.purged_epoch = epoch > log->cleaned.purged_epoch ? epoch : log->cleaned.purged_epoch;
+    job->reach_end = log->segments[count - 1]->end_offset;
+    job->rules = (struct compact_rules){.compacted_end = compacted_end,
+                                        .replicated_end = log->replicated_end,
+                                        .now_ms = now_ms,
+                                        .delete_retention_ms = log->config.delete_retention_ms};
     job->learning = true;
     job->sources = memory_alloc_zero(count, sizeof(*job->sources));
     job->source_count = count;
@@ -60,7 +67,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
                                                      .size = log->segments[i]->size,
                                                      .aborted = log->segments[i]->aborted != TXN_INDEX_MISSING};
     }
-    while (job->at + 1 < count && job->sources[job->at].end_offset <= job->learn_from) {
+    while (job->at + 1 < count && job->sources[job->at].end_offset <= compacted_end) {
         job->at++;
     }
     job->first = job->at;
@@ -86,8 +93,8 @@ static enum status job_begin(struct compaction_job *job)
 {
     if (job->rules.keys == NULL) {
         job->files.cache = file_cache_create(job->files.disk, OPEN_MAX);
-        job->rules.keys = key_map_create(job->place->map_size, job->learn_from);
-        job->rules.keys_end = job->learn_from;
+        job->rules.keys = key_map_create(job->place->map_size, job->rules.compacted_end);
+        job->rules.keys_end = job->rules.compacted_end;
         job->rules.producers = job->producers;
         qsort(job->producers, job->rules.producer_count, sizeof(*job->producers), producer_window_compare);
         job->replaced = memory_alloc_zero(JOINED_MAX, sizeof(struct file *));
@@ -212,6 +219,35 @@ static enum status job_end_join(struct compaction_job *job)
     return status;
 }
 
+/* Followers rely on purged_end, so it is durable before a segment without the purged records replaces the old one. */
+static enum status job_record_purge(struct compaction_job *job)
+{
+    struct compaction_state state = job->state;
+    enum status status;
+
+    if (job->compactor.purged_end <= state.purged_end) {
+        return STATUS_OK;
+    }
+    state.purged_end = job->compactor.purged_end;
+    status = compaction_file_write(&job->files, &state);
+    if (status == STATUS_OK) {
+        job->state = state;
+    }
+    return status;
+}
+
+/* The swaps become durable before the file says that the range is compacted: a replaced value that a power cut brought
+ * back below compacted_end would outlive its tombstone. If the write fails, the next start compacts the range again. */
+static void job_record_end(struct compaction_job *job)
+{
+    job->state.compacted_end = job->rules.keys_end;
+    job->state.purge_due_ms = job->compactor.purge_due_ms;
+    job->state.held_end = job->compactor.held_end;
+    if (disk_sync_directory(job->files.disk, job->files.directory) == STATUS_OK) {
+        (void)!compaction_file_write(&job->files, &job->state);
+    }
+}
+
 /* The new segment is complete and durable, and belongs to the loop from now on. */
 static enum status target_finish(struct compaction_job *job)
 {
@@ -222,6 +258,9 @@ static enum status target_finish(struct compaction_job *job)
     }
     if (status == STATUS_OK) {
         status = segment_sync(&job->files, job->target);
+    }
+    if (status == STATUS_OK) {
+        status = job_record_purge(job);
     }
     if (status == STATUS_OK) {
         status = target_announce(job);
@@ -309,8 +348,7 @@ static bool source_has(const struct compaction_job *job, const struct batch_head
     const struct compaction_source *source = &job->sources[job->at];
     const int64_t last = batch_last_offset(header);
 
-    return header->base_offset >= source->base_offset && header->last_offset_delta >= 0 && last < source->end_offset &&
-           (!job->learning || header->base_offset >= job->learn_from || last < job->learn_from);
+    return header->base_offset >= source->base_offset && header->last_offset_delta >= 0 && last < source->end_offset;
 }
 
 /* From the keys to the segments that they concern: all from the first on, up to where the map knows. */
@@ -325,19 +363,18 @@ static void job_end_learning(struct compaction_job *job)
     job->at = 0;
 }
 
-/* END: the map is full. */
+/* END: the map is full, or the outcome of transactions is unknown from here on. The next compaction continues there:
+ * a record that was skipped would never be compared with later ones, and could outlive its tombstone. */
 static enum status job_learn(struct compaction_job *job, struct bytes batch, const struct batch_header *header)
 {
-    if (batch_last_offset(header) < job->learn_from) {
+    if (batch_last_offset(header) < job->rules.compacted_end) {
         return STATUS_OK;
     }
-    /* One that has more records than an empty map takes keeps all of them, and so do those in front of it. */
-    if (!compact_batch_learn(&job->compactor, batch, header, &job->rules) &&
-        job->rules.keys_end > job->learn_from) {
+    if (header->base_offset >= job->fates.known_end) {
         return STATUS_END;
     }
-    job->rules.keys_end = batch_last_offset(header) + 1;
-    return STATUS_OK;
+    job->rules.keys_end = compact_batch_learn(&job->compactor, batch, header, &job->rules);
+    return job->rules.keys_end > batch_last_offset(header) ? STATUS_OK : STATUS_END;
 }
 
 static enum status job_rewrite(struct compaction_job *job, struct bytes batch, const struct batch_header *header)
@@ -495,8 +532,7 @@ void compaction_work(struct env_job *base)
         target_drop(job);
     }
     if (status == STATUS_END) {
-        /* Without it the next start compacts the log once more. */
-        (void)!offset_file_write(&job->files, COMPACTED_FILE_NAME, job->rules.keys_end);
+        job_record_end(job);
     }
     job->status = status;
 }

@@ -5,6 +5,7 @@
 #include "common/env/env.h"
 #include "storage-node/log/compaction/compact_batch.h"
 #include "storage-node/log/compaction/compaction.h"
+#include "storage-node/log/directory/compaction_file.h"
 #include "storage-node/log/segment/segment.h"
 
 /* Behind the name of a .log that was written anew and waits to take the old one's place. */
@@ -32,7 +33,8 @@ struct compaction_job {
     size_t noted;     /* source up to which it is known whether it has one */
     struct batch_compactor compactor;
     uint32_t index_interval;
-    int64_t learn_from;  /* in front of it everything is compacted */
+    struct compaction_state state; /* the log's, as the job has written it to the file */
+    int64_t reach_end;             /* the loop's: no source extends beyond this offset */
     struct compaction_source *sources;
     size_t source_count;
     size_t at;           /* the present one */

@@ -25,7 +25,6 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "storage-node/log/log_copy.h"
-#include "storage-node/log/directory/offset_file.h"
 #include "storage-node/log/recovery/recovery.h"
 
 #define RECOVERY_BUFFER_SIZE (256U << 10)
@@ -500,10 +499,8 @@ static enum status recovery_set_bounds(struct recovery *recovery)
     if (recovery->resumed) {
         recovery_resume_bounds(recovery);
     }
-    if (recovery->compacted) {
-        const int64_t end = offset_file_read(&log->files, COMPACTED_FILE_NAME);
-
-        log->compacted_end = end <= log->log_end ? end : 0; /* it may be of records that were cut off */
+    if (recovery->compacted || log->config.compact) {
+        log->empty_batches_end = log->log_end;
     }
     /* The process may have ended between an entry and its marker. */
     log->aborted_ahead = recovery->last_aborted == log_active(log)->base_offset;
@@ -640,6 +637,9 @@ static enum status recovery_run(struct recovery *recovery)
     if (status == STATUS_OK) {
         status = recovery_fit_epochs(recovery);
     }
+    if (status == STATUS_OK && recovery->compacted) {
+        status = log_load_compaction(log, recovery->options->now_ms);
+    }
     if (status == STATUS_OK) {
         status = recovery_producers(recovery);
     }
@@ -669,6 +669,7 @@ static struct partition_log *log_create(struct disk *disk, const struct partitio
     log->directory_made = !options->fresh;
     log->snapshot_offset = OFFSET_NONE;
     log->saved_offset = OFFSET_NONE;
+    log->replicated_end = INT64_MAX;
     list_init(&log->waiters);
     list_init(&log->finished);
     env_hook_init(&log->hook, log_hook_run, log);

@@ -30,7 +30,7 @@ enum segment_part {
 #define JOINED_FILE_NAME ".millrace_joined"
 /* There while the end of the log is being cut off. */
 #define CUT_FILE_NAME ".millrace_cut"
-/* Up to where the log is compacted, so that a start does not do it again. */
+/* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
 
 /* Where a partition's files are and who opens them; embedded in the log, borrowed by its parts. */

@@ -144,6 +144,8 @@ struct told {
     int32_t diverging_epoch;
     int64_t diverging_end; /* 0: the logs agree */
     struct bytes records;
+    int64_t replicated_end;
+    int64_t purged_end;
 };
 
 /* Answers the last fetch about the partition. */
@@ -166,6 +168,8 @@ static void tell(const struct told *told)
     partition.error_code = told->error;
     partition.high_watermark = told->high_watermark;
     partition.log_start_offset = told->log_start;
+    partition.replicated_end = told->replicated_end;
+    partition.purged_end = told->purged_end;
     partition.aborted_transactions_count = -1;
     partition.diverging_epoch.epoch = told->diverging_end > 0 ? told->diverging_epoch : -1;
     partition.diverging_epoch.end_offset = told->diverging_end > 0 ? told->diverging_end : -1;
@@ -776,6 +780,32 @@ static void a_throttle_names_replicas(void **state)
     assert_false(throttle_names(STRING_NULL, 3, 1));
 }
 
+static void a_follower_below_the_leaders_purged_end_copies_from_scratch(void **state)
+{
+    struct fixture *fixture = *state;
+    struct buffer records;
+
+    tell_five();
+    while (take()) {
+    }
+    buffer_init(&records);
+    add_batch(&records, 7, EPOCH, 1);
+    tell(&(struct told){.high_watermark = 9, .purged_end = 6, .records = buffer_bytes(&records)});
+    world_sleep(&fixture->world, 20 * NS_PER_MS);
+    assert_int_equal(partition_log_purged_end(follower()->log), 6);
+    for (int64_t offset = 0; offset < 2; offset++) {
+        while (take()) {
+        }
+        assert_int_equal(named()->fetch_offset, offset);
+        buffer_clear(&records);
+        add_batch(&records, offset, EPOCH, 1);
+        tell(&(struct told){.replicated_end = offset, .purged_end = 6, .records = buffer_bytes(&records)});
+        assert_int_equal(follower()->replicated_end, offset);
+    }
+    assert_int_equal(partition_log_end_offset(follower()->log), 2);
+    buffer_deinit(&records);
+}
+
 static void a_deleted_partition_is_not_followed(void **state)
 {
     struct fixture *fixture = *state;
@@ -816,6 +846,7 @@ int main(void)
         FOLLOWS(a_throttled_replica_fetches_what_is_paid_for),
         FOLLOWS(who_is_in_sync_is_not_throttled),
         FOLLOWS(a_throttle_names_replicas),
+        FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
         FOLLOWS(a_deleted_partition_is_not_followed),
     };
 

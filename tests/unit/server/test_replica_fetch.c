@@ -9,6 +9,7 @@
 
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/replica/replica_purge.h"
 #include "tests/unit/server/batches.h"
 #include "tests/unit/server/box.h"
 #include "tests/unit/server/peer.h"
@@ -273,6 +274,30 @@ static void a_fetch_waits_for_news_of_any_partition(void **state)
     send_fetch(fixture);
     assert_true(answered(fixture));
     assert_int_not_equal(records_of(fixture, 3), 0);
+}
+
+/* The follower is not in sync, so its progress does not move the high watermark. */
+static void a_follower_learns_how_far_all_replicas_are_and_what_is_purged(void **state)
+{
+    struct fixture *fixture = *state;
+
+    events(fixture, 1)->topic->log.compact = true;
+    lead(fixture, 1, 1, 1);
+    store(fixture, 1);
+    assert_int_equal(partition_log_inherit_purge(events(fixture, 1)->log, 1, 1), STATUS_OK);
+    (void)name(fixture, 1, 0);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(told(fixture, 1)->high_watermark, 1);
+    assert_int_equal(told(fixture, 1)->replicated_end, 0);
+    assert_int_equal(told(fixture, 1)->purged_end, 1);
+    (void)name(fixture, 1, 1);
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, REPLICAS_SETTLE_NS + 2 * NS_PER_SECOND);
+    assert_true(answered(fixture)); /* its wait has expired */
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(told(fixture, 1)->replicated_end, 1);
 }
 
 static void a_newer_fetch_ends_the_one_that_waits(void **state)
@@ -807,6 +832,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_the_follower_has_kept_is_committed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_fetch_waits_for_news_of_any_partition, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_follower_learns_how_far_all_replicas_are_and_what_is_purged, setup, teardown),
         cmocka_unit_test_setup_teardown(a_newer_fetch_ends_the_one_that_waits, setup, teardown),
         cmocka_unit_test_setup_teardown(a_moved_high_watermark_is_told_a_little_later, setup, teardown),
         cmocka_unit_test_setup_teardown(what_a_throttled_replica_gets_is_paid_for_first, setup, teardown),

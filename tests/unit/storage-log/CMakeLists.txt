@@ -5,3 +5,6 @@ millrace_test(test_storage_log
         ../../support/fault_disk.c
         ../../support/memory_disk.c ../../support/memory_points.c
     LINK partition_log)
+millrace_test(test_log_purge
+    SOURCES test_purge.c world.c ../../support/fault_disk.c ../../support/memory_disk.c ../../support/memory_points.c
+    LINK partition_log)

@@ -1,0 +1,72 @@
+/* One line: the five numbers of struct compaction_state, then the CRC-32C of the text before it. The checksum matters
+ * because a damaged purged_end would make followers discard their logs. */
+#include "storage-node/log/directory/compaction_file.h"
+
+#include "common/base/crc32c.h"
+#include "common/base/memory.h"
+#include "common/env/disk.h"
+#include "storage-node/log/directory/text_fields.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#define TEXT_SIZE_MAX 128
+
+enum status compaction_file_write(const struct log_files *files, const struct compaction_state *state)
+{
+    char path[DISK_PATH_MAX];
+    char text[TEXT_SIZE_MAX];
+    size_t size = (size_t)snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " %" PRId64 " ",
+                                   state->compacted_end, state->purged_end, state->purged_epoch, state->purge_due_ms,
+                                   state->held_end);
+
+    size += (size_t)snprintf(text + size, sizeof(text) - size, "%" PRIu32 "\n", crc32c(text, size));
+    log_file_path(files, COMPACTED_FILE_NAME, path);
+    return disk_replace_file(files->disk, path, bytes_of(text, size));
+}
+
+static bool parse_full(struct string text, struct compaction_state *state)
+{
+    struct string rest = text;
+    int64_t checksum;
+    uint32_t expected;
+
+    if (!text_take_number(&rest, ' ', INT64_MAX, &state->compacted_end) ||
+        !text_take_number(&rest, ' ', INT64_MAX, &state->purged_end) ||
+        !text_take_number(&rest, ' ', INT32_MAX, &state->purged_epoch) ||
+        !text_take_number(&rest, ' ', INT64_MAX, &state->purge_due_ms) ||
+        !text_take_number(&rest, ' ', INT64_MAX, &state->held_end)) {
+        return false;
+    }
+    expected = crc32c(text.data, text.size - rest.size);
+    return text_take_number(&rest, '\n', UINT32_MAX, &checksum) && checksum == expected;
+}
+
+static enum compaction_file_kind parse(struct string text, struct compaction_state *state)
+{
+    if (parse_full(text, state)) {
+        return COMPACTION_FILE_FULL;
+    }
+    *state = (struct compaction_state){0};
+    return text_take_number(&text, '\n', INT64_MAX, &state->compacted_end) ? COMPACTION_FILE_OFFSET_ONLY
+                                                                           : COMPACTION_FILE_NONE;
+}
+
+enum status compaction_file_read(const struct log_files *files, struct compaction_state *state,
+                                 enum compaction_file_kind *kind)
+{
+    char path[DISK_PATH_MAX];
+    enum status status;
+    uint8_t *text;
+    size_t size;
+
+    *state = (struct compaction_state){0};
+    *kind = COMPACTION_FILE_NONE;
+    log_file_path(files, COMPACTED_FILE_NAME, path);
+    status = disk_read_file(files->disk, path, TEXT_SIZE_MAX, &text, &size);
+    if (status == STATUS_OK) {
+        *kind = parse((struct string){(const char *)text, size}, state);
+        memory_free(text);
+    }
+    return status == STATUS_NOT_FOUND || status == STATUS_TOO_LARGE ? STATUS_OK : status;
+}

@@ -1,0 +1,90 @@
+/* The log's record of how far it is compacted and purged, kept true across restarts, truncation and recopying. */
+#include "storage-node/log/log_state.h"
+
+#include "common/env/disk.h"
+
+/* Makes `state` the log's, durably. */
+static enum status log_store_compaction(struct partition_log *log, const struct compaction_state *state)
+{
+    const enum status status = compaction_file_write(&log->files, state);
+
+    if (status == STATUS_OK) {
+        log->cleaned = *state;
+    }
+    return status;
+}
+
+enum status log_load_compaction(struct partition_log *log, int64_t now_ms)
+{
+    const int32_t epoch = epoch_cache_latest(&log->epochs);
+    struct compaction_state *state = &log->cleaned;
+    enum compaction_file_kind kind;
+    const enum status status = compaction_file_read(&log->files, state, &kind);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    if (kind == COMPACTION_FILE_OFFSET_ONLY && state->compacted_end <= log->log_end) {
+        /* An earlier release may have purged, or set a delete horizon, anywhere in the compacted range. */
+        state->purged_end = state->compacted_end;
+        state->purged_epoch = epoch > 0 ? epoch : 0;
+        state->purge_due_ms = time_ms_after(now_ms, log->config.delete_retention_ms);
+    }
+    return state->compacted_end > log->log_end ? log_uncompact_from(log, 0) : STATUS_OK;
+}
+
+enum status log_uncompact_from(struct partition_log *log, int64_t offset)
+{
+    struct compaction_state state = log->cleaned;
+    char path[DISK_PATH_MAX];
+    enum status status;
+
+    if (state.compacted_end <= offset) {
+        return STATUS_OK;
+    }
+    state.compacted_end = offset;
+    state.held_end = state.held_end < offset ? state.held_end : offset;
+    status = log_store_compaction(log, &state);
+    if (status != STATUS_NO_SPACE) {
+        return status;
+    }
+    /* A full disk must not prevent a truncation. Without the file, the next start compacts the whole log again. */
+    log->cleaned = state;
+    log_file_path(&log->files, COMPACTED_FILE_NAME, path);
+    status = disk_remove(log->files.disk, path);
+    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        return status;
+    }
+    return disk_sync_directory(log->files.disk, log->files.directory);
+}
+
+/* After an unclean election, a later epoch can begin below the recorded offset. Nothing was purged from that epoch, and
+ * followers that are in sync with it must not be told otherwise. */
+int64_t partition_log_purged_end(const struct partition_log *log)
+{
+    const struct compaction_state *state = &log->cleaned;
+    struct epoch_start end;
+
+    if (state->purged_end > 0 && epoch_cache_latest(&log->epochs) > state->purged_epoch &&
+        epoch_cache_end(&log->epochs, (int32_t)state->purged_epoch, log->log_end, &end) &&
+        end.offset < state->purged_end) {
+        return end.offset;
+    }
+    return state->purged_end;
+}
+
+enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch)
+{
+    struct compaction_state state = log->cleaned;
+    enum status status;
+
+    state.purged_end = purged_end;
+    state.purged_epoch = leader_epoch;
+    status = log_store_compaction(log, &state);
+    return log_failure_passes(status) ? STATUS_OK : status;
+}
+
+bool partition_log_is_blank(const struct partition_log *log)
+{
+    return log->log_start == log->log_end && producer_state_first_open(&log->producers) == OFFSET_NONE;
+}

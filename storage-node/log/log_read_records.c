@@ -1,0 +1,84 @@
+/* Slices for consumers, without runs of empty batches.
+ *
+ * Compaction leaves empty batches where a producer's sequence numbers or a segment's offset range must survive.
+ * Followers need all of them. Consumers need none, except one to move past the end of a run, and kafka-go crashes on
+ * two in a row. A slice is one range of a file, so it begins after the leading empty batches and ends before the next
+ * run. */
+#include "storage-node/log/log_state.h"
+
+#include "common/env/disk.h"
+
+/* Batch headers that one read inspects at most, on a loop that serves other clients: a megabyte of tiny batches. */
+#define HEADERS_MAX 16384
+/* Looking up one more slice costs about as much as this many headers. */
+#define LOOKUP_COST 64
+
+/* Narrows `slice` to its first stretch that starts with records and has no two empty batches in a row. If every
+ * inspected batch is empty, narrows it to the last of them and leaves *found false. Charges headers to *budget. */
+static enum status slice_narrow(struct log_slice *slice, int *budget, bool *found)
+{
+    UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
+    struct batch_cursor cursor;
+    struct batch_header header;
+    enum status status;
+    bool after_empty = false;
+
+    batch_cursor_init_sparse(&cursor, slice->file, (struct space){buffer, sizeof(buffer)}, slice->position,
+                             slice->position + slice->size);
+    do {
+        status = batch_cursor_next(&cursor, &header);
+        if (status != STATUS_OK || (*found && after_empty && header.record_count == 0)) {
+            break;
+        }
+        if (!*found) {
+            slice->position = cursor.position;
+            slice->first_offset = header.base_offset;
+        }
+        slice->size = (size_t)(cursor.next - slice->position);
+        slice->next_offset = batch_last_offset(&header) + 1;
+        after_empty = header.record_count == 0;
+        *found = *found || !after_empty;
+    } while (--*budget > 0);
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+/* One look-up, narrowed. Leaves `slice` empty on failure. */
+static enum status log_read_narrowed(struct partition_log *log, int64_t offset, int64_t offset_max, size_t size_max,
+                                     struct log_slice *slice, int *budget, bool *found)
+{
+    enum status status = partition_log_read(log, offset, offset_max, size_max, true, slice);
+
+    if (status != STATUS_OK || slice->size == 0 || slice->first_offset >= log->empty_batches_end) {
+        *found = true;
+        return status;
+    }
+    if (log->files.cold != NULL && !file_is_cached(slice->file, slice->position, slice->size)) {
+        *log->files.cold = *slice;
+        status = STATUS_COLD;
+    } else if ((status = slice_narrow(slice, budget, found)) != STATUS_OK) {
+        file_unref(slice->file);
+    }
+    if (status != STATUS_OK) {
+        *slice = (struct log_slice){.first_offset = offset, .next_offset = offset};
+    }
+    return status;
+}
+
+enum status partition_log_read_records(struct partition_log *log, int64_t offset, int64_t offset_max, size_t size_max,
+                                       struct log_slice *slice)
+{
+    int budget = HEADERS_MAX;
+    bool found = false;
+    enum status status = log_read_narrowed(log, offset, offset_max, size_max, slice, &budget, &found);
+
+    while (status == STATUS_OK && !found && (budget -= LOOKUP_COST) > 0) {
+        struct log_slice next;
+
+        status = log_read_narrowed(log, slice->next_offset, offset_max, size_max, &next, &budget, &found);
+        if (status != STATUS_OK || next.size > 0) {
+            file_unref(slice->file);
+            *slice = next;
+        }
+    }
+    return status;
+}

@@ -1,0 +1,71 @@
+/* The two rules of replica_purge.h. */
+#include "storage-node/replica/replica_purge.h"
+
+#include "common/trace/trace.h"
+#include "storage-node/replica/replica_set.h"
+
+/* Whether every follower has been fetching for REPLICAS_SETTLE_NS. While that time runs, keeps the partition active, so
+ * that its end is noticed on an idle partition too. */
+static bool partition_replicas_settled(struct partition *partition)
+{
+    const struct followers *followers = partition->followers;
+    const uint64_t now_ns = env_now_ns(partition->set->env);
+
+    for (uint16_t i = 0; i < followers->count; i++) {
+        if (followers->list[i].source == NULL) {
+            partition->settled_ns = 0;
+            return false;
+        }
+    }
+    if (partition->settled_ns == 0) {
+        partition->settled_ns = now_ns + REPLICAS_SETTLE_NS;
+    }
+    if (now_ns < partition->settled_ns) {
+        replica_set_activate(partition->set, partition);
+    }
+    return now_ns >= partition->settled_ns;
+}
+
+bool partition_update_replicated_end(struct partition *partition)
+{
+    const struct followers *followers = partition->followers;
+    int64_t end;
+
+    if (followers == NULL || !partition->topic->log.compact) {
+        return false;
+    }
+    end = partition_replicas_settled(partition) ? partition->high_watermark : partition->replicated_end;
+    for (uint16_t i = 0; i < followers->count; i++) {
+        end = followers->list[i].kept_end < end ? followers->list[i].kept_end : end;
+    }
+    end = end > 0 ? end : 0; /* a follower that has not fetched in this epoch may have nothing */
+    if (end == partition->replicated_end) {
+        return false;
+    }
+    partition->replicated_end = end;
+    return true;
+}
+
+bool partition_must_recopy(const struct partition *partition, int64_t purged_end, struct purge_baseline *baseline)
+{
+    const struct partition_log *log = partition->log;
+    const int64_t end = partition_log_end_offset(log);
+
+    if (end >= purged_end ||
+        (baseline->leader_epoch == partition->role.leader_epoch && purged_end <= baseline->purged_end)) {
+        return false;
+    }
+    if (!partition_log_is_blank(log)) {
+        trace_warn("replica_recopied", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                   T_INT("end", end), T_INT("purged_end", purged_end),
+                   T_TEXT("why", "the leader has removed tombstones or transaction markers that this replica lacks"));
+        return true;
+    }
+    /* The copy will lack whatever the leader has purged. That must be on the disk before the first record is, because
+     * this replica may lead one day. */
+    if (partition_log_purged_end(log) < purged_end) {
+        return true;
+    }
+    *baseline = (struct purge_baseline){.leader_epoch = partition->role.leader_epoch, .purged_end = purged_end};
+    return false;
+}

@@ -1,0 +1,39 @@
+/* Keeps the replicas of a compacted partition equivalent although each one purges tombstones and transaction markers
+ * by itself. A replica that has a record but never receives the tombstone or marker after it would, once it leads, show
+ * a deleted key or an aborted record, or hold the last stable offset back for ever. Two rules prevent that:
+ *
+ *   1. A replica purges only below the replicated end, the offset that every assigned replica has reached. The leader
+ *      computes it and sends it to its followers. A replica that is merely down therefore misses nothing.
+ *   2. The leader also sends how far its log has been purged. A follower whose log ends below that offset discards its
+ *      log, unless it has been copying from this leader since it was empty. This covers what rule 1 cannot see: a
+ *      replica that was unassigned for a while, one that lost the end of its log, and a new one that changes leaders
+ *      while it copies, where the first leader still had a record and the second no longer has its tombstone.
+ *
+ * Safety rests on rule 2 alone, so a stale replicated end costs a second copy at worst. */
+#ifndef REPLICA_REPLICA_PURGE_H
+#define REPLICA_REPLICA_PURGE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct partition;
+
+/* The replicated end rises only when all followers have been fetching for this long. A node that has just returned is
+ * the likeliest to fail again; if it then lost what it had only just fetched, it would have to start from scratch. */
+#define REPLICAS_SETTLE_NS UINT64_C(5000000000)
+
+/* Recomputes partition->replicated_end if this node leads a compacted partition with followers. True if it changed, so
+ * that the followers have to be told. */
+bool partition_update_replicated_end(struct partition *partition);
+
+/* A follower's note that its log was empty when the leader of this epoch had purged this far. Starts as zeros. */
+struct purge_baseline {
+    int32_t leader_epoch;
+    int64_t purged_end;
+};
+
+/* Rule 2, for an online follower whose leader has purged up to `purged_end`. True: it must not append the response's
+ * records, but restart its log at the leader's start and inherit `purged_end` (struct replica_cut). */
+bool partition_must_recopy(const struct partition *partition, int64_t purged_end, struct purge_baseline *baseline);
+
+#endif
