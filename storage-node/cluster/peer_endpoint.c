@@ -23,6 +23,10 @@ const struct endpoint_image *peer_endpoint_of(const struct broker_image *own, co
     if (listener.size > 0) {
         return broker_endpoint(broker, listener);
     }
+    /* Kafka's default for security.inter.broker.protocol. */
+    if (own != NULL && broker_endpoint(own, STRING("PLAINTEXT")) != NULL) {
+        endpoint = broker_endpoint(broker, STRING("PLAINTEXT"));
+    }
     for (int32_t i = 0; own != NULL && i < own->endpoint_count && endpoint == NULL; i++) {
         endpoint = broker_endpoint(broker, own->endpoints[i].name);
     }

@@ -12,13 +12,13 @@ struct security;
 
 /* What all connections between nodes have in common. Borrowed for the life of whoever gets it. */
 struct peer_way {
-    struct string listener;          /* inter.broker.listener.name; null: the first that both sides have */
+    struct string listener;          /* inter.broker.listener.name; null: see peer_endpoint_of */
     const struct security *security; /* certificates; NULL: none */
     const struct logins *logins;     /* as whom to sign in; NULL: not at all */
 };
 
-/* The endpoint of `broker` that nodes use among themselves: by the listener's name, or, if that is null, the first that
- * `own` has too. NULL: there is none. */
+/* The endpoint of `broker` that nodes use among themselves: by the listener's name, or, if that is null, PLAINTEXT if
+ * both have it, else the first that `own` has too. NULL: there is none. */
 const struct endpoint_image *peer_endpoint_of(const struct broker_image *own, const struct broker_image *broker,
                                               struct string listener);
 /* Sets `client`'s host, which is `host` then, port, certificates and identity. NULL, or why the endpoint cannot be
