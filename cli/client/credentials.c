@@ -2,7 +2,12 @@
 #include "cli/client/credentials.h"
 
 #include "cli/client/cli.h"
+#include "common/config/config_definition.h"
 #include "common/tls/tls.h"
+
+#include <strings.h>
+
+_Static_assert(CONFIG_PROBLEM_MAX >= TLS_PROBLEM_MAX, "one text holds either problem");
 
 /* The first of some properties that is given, by Kafka's name or librdkafka's. */
 static const char *first_given(const struct given_properties *given, const char *const *names, const char **name)
@@ -32,6 +37,34 @@ static struct tls_source source_of(const struct given_properties *given, const c
     return source;
 }
 
+/* Creates the credentials with the versions and suites that the properties allow. False after an error line. */
+static bool create_restricted(const struct given_properties *given, struct disk *disk, struct tls_settings *settings,
+                              struct tls **tls)
+{
+    static const struct config_definition list = {.name = "ssl.cipher.suites", .type = CONFIG_TYPE_LIST};
+    const char *versions = given_property(given, "ssl.enabled.protocols");
+    struct config_problem problem;
+    struct config_value suites;
+    struct arena arena;
+    bool created;
+
+    if (versions != NULL && versions[0] != '\0') {
+        settings->old_version = strcasestr(versions, "TLSv1.2") != NULL;
+        settings->new_version = strcasestr(versions, "TLSv1.3") != NULL;
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    created = config_value_parse(&list, string_of(given_property(given, list.name)), &arena, &suites, &problem) ==
+              STATUS_OK;
+    settings->ciphers = suites.items;
+    settings->cipher_count = suites.item_count;
+    created = created && tls_create(disk, settings, tls, problem.text) == STATUS_OK;
+    if (!created) {
+        cli_error("%s", problem.text);
+    }
+    arena_deinit(&arena); /* only tls_reload would need the suites again, and commands do not reload */
+    return created;
+}
+
 bool credentials_protocol(const struct given_properties *given, enum security_protocol *protocol)
 {
     const char *text = given_property(given, "security.protocol");
@@ -54,7 +87,6 @@ bool credentials_read(const struct given_properties *given, struct disk *disk, s
     static const char *const key_files[] = {"ssl.keystore.location", "ssl.key.location", NULL};
     const char *check = given_property(given, "ssl.endpoint.identification.algorithm");
     struct tls_settings settings = {.old_version = true, .new_version = true};
-    char problem[TLS_PROBLEM_MAX];
     enum security_protocol protocol;
 
     *tls = NULL;
@@ -68,11 +100,10 @@ bool credentials_read(const struct given_properties *given, struct disk *disk, s
     settings.certificates = source_of(given, certificate_texts, certificate_files);
     settings.key = source_of(given, key_texts, key_files);
     settings.key_password = given_property(given, "ssl.key.password");
-    settings.any_host = check != NULL && (check[0] == '\0' || strcmp(check, "none") == 0);
-    if (tls_create(disk, &settings, tls, problem) != STATUS_OK) {
-        cli_error("%s", problem);
-        cli_hint("keys and certificates are PEM files; those of Java are exported by keytool and openssl pkcs12");
-        return false;
-    }
-    return true;
+    settings.authorities.password = given_property(given, "ssl.truststore.password");
+    settings.certificates.password = given_property(given, "ssl.keystore.password");
+    settings.key.password = settings.certificates.password;
+    settings.no_kernel = true; /* a command sends no files */
+    settings.any_host = check != NULL && (check[0] == '\0' || strcasecmp(check, "none") == 0);
+    return create_restricted(given, disk, &settings, tls);
 }

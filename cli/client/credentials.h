@@ -1,6 +1,6 @@
 /* How a command's connections are secured, by the properties that the command line or the profile gives: those of
  * Kafka's clients (ssl.truststore.location, ssl.keystore.location) or of librdkafka (ssl.ca.location,
- * ssl.certificate.location, ssl.key.location). Keys and certificates are PEM. */
+ * ssl.certificate.location, ssl.key.location). Files are PEM, PKCS12 or JKS. */
 #ifndef CLI_CREDENTIALS_H
 #define CLI_CREDENTIALS_H
 

@@ -5,3 +5,5 @@ millrace_test(test_cli
         test_move_plan.c
     LINK cli)
 millrace_test(test_status_problems SOURCES test_status_problems.c LINK cli)
+millrace_test(test_cli_credentials SOURCES test_credentials.c LINK cli)
+target_compile_definitions(test_cli_credentials PRIVATE MILLRACE_SOURCE="${CMAKE_SOURCE_DIR}")

@@ -1,0 +1,53 @@
+/* The TLS properties of Kafka's Java clients on the command line. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "cli/client/credentials.h"
+#include "common/runtime/runtime.h"
+#include "common/tls/tls.h"
+
+#define STORES MILLRACE_SOURCE "/tests/unit/tls/stores/"
+
+/* Whether working properties still work with one more, which replaces an earlier one of its name. */
+static bool accepts(const char *name, const char *value)
+{
+    struct given_property items[] = {
+        {.name = "security.protocol", .value = "SSL"},
+        {.name = "ssl.keystore.location", .value = STORES "keys.p12"},
+        {.name = "ssl.keystore.password", .value = "store-secret"},
+        {.name = "ssl.truststore.location", .value = STORES "trust.jks"},
+        {.name = "ssl.truststore.password", .value = "store-secret"},
+        {.name = "ssl.enabled.protocols", .value = "TLSv1.3"},
+        {.name = name, .value = value},
+    };
+    const struct given_properties given = {.items = items, .count = ARRAY_COUNT(items)};
+    struct runtime_workers *workers = runtime_workers_create(NULL);
+    struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
+    struct tls *tls;
+    const bool accepted = credentials_read(&given, runtime_loop_env(loop)->disk, &tls);
+
+    assert_true(!accepted || tls_is_own_subject(tls, STRING("CN=server")));
+    tls_destroy(tls);
+    runtime_loop_destroy(loop);
+    runtime_workers_destroy(workers);
+    return accepted;
+}
+
+static void stores_versions_and_suites_are_read(void **state)
+{
+    (void)state;
+    assert_true(accepts("ssl.cipher.suites", "TLS_AES_128_GCM_SHA256, TLS_AES_256_GCM_SHA384"));
+    assert_false(accepts("ssl.cipher.suites", "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256"));
+    assert_false(accepts("ssl.truststore.password", "other"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(stores_versions_and_suites_are_read)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
