@@ -150,13 +150,21 @@ static int check_config(const struct config *config)
     return code;
 }
 
+static void report_problem(void *context, const char *problem)
+{
+    (void)context;
+    (void)complain(problem, EXIT_FAILURE);
+}
+
 static int start(struct program *program, const struct arguments *arguments)
 {
     const struct config_inputs inputs = {.disk = runtime_loop_env(program->loop)->disk,
                                          .path = arguments->config,
                                          .environment = environ,
                                          .settings = arguments->settings,
-                                         .setting_count = arguments->setting_count};
+                                         .setting_count = arguments->setting_count,
+                                         .open_keys = arguments->check,
+                                         .report = report_problem};
     struct controller_options options;
     struct config_problem problem;
     struct arena arena;
@@ -164,7 +172,7 @@ static int start(struct program *program, const struct arguments *arguments)
     int code;
 
     if (config_read(controller_config_schema(), &inputs, &program->config, &problem) != STATUS_OK) {
-        return complain(problem.text, EXIT_FAILURE);
+        return EXIT_FAILURE;
     }
     arena_init(&arena, SIZE_MAX / 2);
     if (controller_options_read(program->config, &arena, &options, &problem) != STATUS_OK) {

@@ -95,16 +95,15 @@ static enum status parse_listener(struct string text, struct arena *arena, struc
     }
     name = (struct string){text.data, (size_t)(separator - text.data)};
     for (size_t i = 0; i < name.size; i++) {
-        const char c = name.data[i];
-
-        if (!((c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '_')) {
-            config_problem_set(problem, "\"%.*s\" is not a listener's name: capitals, digits and _ only",
+        /* A dot would make listener.name.NAME.KEY ambiguous. */
+        if (!host_character(name.data[i]) || name.data[i] == '.') {
+            config_problem_set(problem, "\"%.*s\" is not a listener's name: letters, digits, _ and - only",
                                STRING_ARGS(name));
             return STATUS_INVALID;
         }
     }
     address = (struct string){separator + 3, text.size - name.size - 3};
-    listener->name = arena_copy_string(arena, name);
+    listener->name = config_capitals(name, arena);
     return split_address(address, arena, &listener->address, problem);
 }
 

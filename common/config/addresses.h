@@ -23,7 +23,7 @@ struct config_address {
 };
 
 struct config_listener {
-    struct string name; /* A-Z 0-9 _ */
+    struct string name; /* A-Z 0-9 _ -; small letters become capitals */
     struct config_address address;
     enum security_protocol protocol; /* PLAINTEXT until listener.security.protocol.map is asked */
 };

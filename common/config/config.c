@@ -8,6 +8,7 @@
 #include "common/config/properties.h"
 #include "common/env/disk.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
@@ -44,6 +45,9 @@ struct config {
     struct buffer noted[WARNING_KINDS]; /* names, separated by commas */
     const char *warnings[WARNING_KINDS];
     size_t warning_count;
+    const struct config_inputs *inputs; /* while the config is being read */
+    enum status status;                 /* of the first problem */
+    struct config_problem first_problem;
 };
 
 /* Where a setting comes from, for texts. */
@@ -133,6 +137,39 @@ const struct config_entry *config_find(const struct config *config, struct strin
     return NULL;
 }
 
+bool config_passes(struct config *config, enum status status, const struct config_problem *problem)
+{
+    if (status == STATUS_OK) {
+        return true;
+    }
+    if (config->status == STATUS_OK) {
+        config->status = status;
+        config->first_problem = *problem;
+    }
+    if (config->inputs->report != NULL) {
+        config->inputs->report(config->inputs->context, problem->text);
+    }
+    return false;
+}
+
+bool config_is_refused(const struct config *config, const char *name)
+{
+    const struct config_entry *entry = config_find(config, string_of(name));
+
+    return entry != NULL && entry->refused;
+}
+
+struct disk *config_keys_disk(const struct config *config)
+{
+    return config->inputs->open_keys ? config->inputs->disk : NULL;
+}
+
+/* The entries belong to the config; config_find is shared with its readers, who may not change them. */
+static struct config_entry *config_find_own(struct config *config, struct string name)
+{
+    return (struct config_entry *)(uintptr_t)config_find(config, name);
+}
+
 /* Puts the place in front of what is wrong: "server.properties: line 3: ..." */
 static void problem_set_place(struct config_problem *problem, const struct origin *origin)
 {
@@ -214,6 +251,20 @@ static enum status config_refuse_unknown(const struct config *config, struct str
     return STATUS_INVALID;
 }
 
+static bool is_harmless(const struct config_schema *schema, struct string name, struct string text)
+{
+    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t')) {
+        text.size--;
+    }
+    for (const struct config_pair *pair = schema->harmless; pair != NULL && pair->key != NULL; pair++) {
+        if (string_is(name, pair->key) && strlen(pair->value) == text.size &&
+            strncasecmp(pair->value, text.data, text.size) == 0) {
+            return true;
+        }
+    }
+    return text.size == 0;
+}
+
 /* A key that is not in the schema's tables. */
 static enum status config_set_foreign(struct config *config, struct string name, struct string text,
                                       struct config_problem *problem)
@@ -233,7 +284,7 @@ static enum status config_set_foreign(struct config *config, struct string name,
     if (foreign == NULL) {
         return config_refuse_unknown(config, name, problem);
     }
-    if (foreign->why != NULL) {
+    if (foreign->why != NULL && !is_harmless(config->schema, name, text)) {
         config_problem_set(problem, "%.*s: %s", STRING_ARGS(name), foreign->why);
         return STATUS_INVALID;
     }
@@ -278,6 +329,9 @@ static enum status config_set_of_listener(struct config *config, struct string n
     struct config_value value;
     enum status status;
 
+    if (entry == NULL && listener.size > 0 && config_foreign_find(config->schema, key) != NULL) {
+        return config_set_foreign(config, key, text, problem);
+    }
     if (entry == NULL || (entry->definition->flags & CONFIG_FLAG_LISTENER) == 0) {
         config_problem_set(problem, "%.*s: this is no key that one listener can have, as listener.name.NAME.KEY",
                            STRING_ARGS(name));
@@ -310,35 +364,36 @@ static bool is_of_listener(struct string name)
 }
 
 /* One setting from any source; a later source replaces what an earlier one said. */
-static enum status config_set(struct config *config, struct string name, struct string text,
-                              const struct origin *origin, struct config_problem *problem)
+static void config_set(struct config *config, struct string name, struct string text, const struct origin *origin)
 {
-    /* The entries belong to this config; config_find is shared with its readers, who may not change them. */
-    struct config_entry *entry = (struct config_entry *)(uintptr_t)config_find(config, name);
+    struct config_entry *entry = config_find_own(config, name);
+    struct config_problem problem;
     struct config_value value;
     enum status status;
 
     if (entry == NULL && is_of_listener(name)) {
-        status = config_set_of_listener(config, name, text, origin, problem);
+        status = config_set_of_listener(config, name, text, origin, &problem);
     } else if (entry == NULL) {
-        status = config_set_foreign(config, name, text, problem);
+        status = config_set_foreign(config, name, text, &problem);
     } else {
         status = config_value_parse(entry->definition, effective_text(entry->definition, text), &config->arena, &value,
-                                    problem);
+                                    &problem);
+        entry->refused = entry->refused || status != STATUS_OK;
     }
     if (status != STATUS_OK) {
-        problem_set_place(problem, origin);
-    } else if (entry != NULL) {
+        problem_set_place(&problem, origin);
+    }
+    if (config_passes(config, status, &problem) && entry != NULL) {
         entry->value = value;
         entry->source = origin->source;
         entry->line = origin->line;
     }
-    return status;
 }
 
-static enum status config_read_file(struct config *config, struct disk *disk, const char *path,
-                                    struct config_problem *problem)
+/* False: the file cannot be read or parsed, so none of its keys is known. */
+static bool config_read_file(struct config *config, struct disk *disk, const char *path)
 {
+    struct config_problem problem;
     struct arena scratch;
     struct properties properties;
     uint8_t *data;
@@ -346,25 +401,25 @@ static enum status config_read_file(struct config *config, struct disk *disk, co
     enum status status = disk_read_file(disk, path, PROPERTIES_FILE_MAX, &data, &size);
 
     if (status != STATUS_OK) {
-        config_problem_set(problem, "%s: %s", path, status_text(status));
-        return status;
+        config_problem_set(&problem, "%s: %s", path, status_text(status));
+        return config_passes(config, status, &problem);
     }
     arena_init(&scratch, CONFIG_ARENA_MAX);
-    status = properties_parse(bytes_of(data, size), &scratch, &properties, problem);
+    status = properties_parse(bytes_of(data, size), &scratch, &properties, &problem);
     if (status != STATUS_OK) {
-        const struct config_problem reason = *problem;
+        const struct config_problem reason = problem;
 
-        config_problem_set(problem, "%s: %s", path, reason.text);
+        config_problem_set(&problem, "%s: %s", path, reason.text);
     }
     for (size_t i = 0; status == STATUS_OK && i < properties.count; i++) {
         const struct property *property = &properties.items[i];
         const struct origin origin = {.source = CONFIG_SOURCE_FILE, .path = path, .line = property->line};
 
-        status = config_set(config, property->key, property->value, &origin, problem);
+        config_set(config, property->key, property->value, &origin);
     }
     arena_deinit(&scratch);
     memory_free(data);
-    return status;
+    return config_passes(config, status, &problem);
 }
 
 /* "log.dirs" gives "MILLRACE_LOG_DIRS". */
@@ -401,69 +456,119 @@ static const char *environment_key(const struct config *config, struct string na
     return NULL;
 }
 
-static enum status config_read_environment(struct config *config, char *const *environment,
-                                           struct config_problem *problem)
+/* MILLRACE_LISTENER_NAME_IN___1_SSL_CLIENT_AUTH gives "listener.name.IN-1.ssl.client.auth"; null if `name` has no such
+ * form. The longest key that ends the name wins, so that plain.sasl.jaas.config is not taken for sasl.jaas.config. A
+ * listener's name has no dot, so a single underscore in it stands for itself. */
+static struct string environment_listener_key(struct config *config, struct string name)
+{
+    static const char prefix[] = ENVIRONMENT_PREFIX "LISTENER_NAME_";
+    char listener[ENVIRONMENT_NAME_MAX];
+    char candidate[ENVIRONMENT_NAME_MAX];
+    size_t size = 0;
+
+    if (name.size >= sizeof(listener) || strncmp(name.data, prefix, strlen(prefix)) != 0) {
+        return STRING_NULL;
+    }
+    for (size_t at = strlen(prefix); at < name.size;) {
+        const size_t marks = strspn(name.data + at, "_");
+
+        if (marks == 1 && size > 0) {
+            const int length = snprintf(candidate, sizeof(candidate), ENVIRONMENT_PREFIX "%.*s",
+                                        (int)(name.size - at - 1), name.data + at + 1);
+            const char *key = environment_key(config, (struct string){candidate, (size_t)length});
+
+            if (key != NULL && (config_find(config, string_of(key))->definition->flags & CONFIG_FLAG_LISTENER) != 0) {
+                return arena_format(&config->arena, LISTENER_PREFIX "%.*s.%s", (int)size, listener, key);
+            }
+        }
+        listener[size++] = marks == 3 ? '-' : name.data[at];
+        at += marks > 0 ? marks : 1;
+    }
+    return STRING_NULL;
+}
+
+static void config_read_environment(struct config *config, char *const *environment)
 {
     const struct origin origin = {.source = CONFIG_SOURCE_ENVIRONMENT};
-    enum status status = STATUS_OK;
 
-    for (; status == STATUS_OK && environment != NULL && *environment != NULL; environment++) {
+    for (; environment != NULL && *environment != NULL; environment++) {
         const char *equals = strchr(*environment, '=');
         const struct string name = {*environment, equals != NULL ? (size_t)(equals - *environment) : 0};
-        const char *key;
+        struct string key;
 
         if (strncmp(*environment, ENVIRONMENT_PREFIX, strlen(ENVIRONMENT_PREFIX)) != 0 || equals == NULL ||
             string_is(name, "MILLRACE_BOOTSTRAP") || string_is(name, "MILLRACE_CONTROLLERS")) {
             continue; /* the last two tell the command line where the cluster is */
         }
-        key = environment_key(config, name);
-        if (key == NULL) {
+        key = string_of(environment_key(config, name));
+        key = key.data != NULL ? key : environment_listener_key(config, name);
+        if (key.data == NULL) {
             config_note(config, WARNING_ENVIRONMENT, name);
         } else {
-            status = config_set(config, string_of(key), string_of(equals + 1), &origin, problem);
+            config_set(config, key, string_of(equals + 1), &origin);
         }
     }
-    return status;
 }
 
-static enum status config_read_settings(struct config *config, const char *const *settings, size_t count,
-                                        struct config_problem *problem)
+static void config_read_settings(struct config *config, const char *const *settings, size_t count)
 {
     const struct origin origin = {.source = CONFIG_SOURCE_FLAG};
-    enum status status = STATUS_OK;
+    struct config_problem problem;
 
-    for (size_t i = 0; status == STATUS_OK && i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         const char *equals = strchr(settings[i], '=');
 
         if (equals == NULL) {
-            config_problem_set(problem, "--set: \"%s\" is not key=value", settings[i]);
-            return STATUS_INVALID;
+            config_problem_set(&problem, "--set: \"%s\" is not key=value", settings[i]);
+            (void)config_passes(config, STATUS_INVALID, &problem);
+        } else {
+            config_set(config, (struct string){settings[i], (size_t)(equals - settings[i])}, string_of(equals + 1),
+                       &origin);
         }
-        status = config_set(config, (struct string){settings[i], (size_t)(equals - settings[i])}, string_of(equals + 1),
-                            &origin, problem);
     }
-    return status;
 }
 
-static enum status config_check_whole(const struct config *config, struct config_problem *problem)
+/* broker.id is Kafka's other name of node.id: either one gives both their value. */
+static void config_merge_ids(struct config *config)
 {
+    struct config_entry *node = config_find_own(config, STRING("node.id"));
+    struct config_entry *broker = config_find_own(config, STRING("broker.id"));
+    struct config_problem problem;
+
+    if (node == NULL || broker == NULL) {
+        return;
+    }
+    if (broker->value.null || broker->value.integer < 0) {
+        broker->value = node->value;
+    } else if (node->value.null) {
+        node->value = broker->value;
+        node->source = broker->source;
+        node->line = broker->line;
+    } else if (node->value.integer != broker->value.integer) {
+        config_problem_set(&problem, "broker.id: %s differs from node.id, %s", broker->value.text.data,
+                           node->value.text.data);
+        (void)config_passes(config, STATUS_INVALID, &problem);
+    }
+}
+
+static void config_check_whole(struct config *config)
+{
+    struct config_problem problem;
     struct arena scratch;
-    enum status status = STATUS_OK;
 
     for (size_t i = 0; i < config->count; i++) {
         const struct config_entry *entry = &config->entries[i];
 
-        if ((entry->definition->flags & CONFIG_FLAG_REQUIRED) != 0 && entry->value.null) {
-            config_problem_set(problem, "%s is required: %s", entry->definition->name, entry->definition->doc);
-            return STATUS_INVALID;
+        if ((entry->definition->flags & CONFIG_FLAG_REQUIRED) != 0 && entry->value.null && !entry->refused) {
+            config_problem_set(&problem, "%s is required: %s", entry->definition->name, entry->definition->doc);
+            (void)config_passes(config, STATUS_INVALID, &problem);
         }
     }
     if (config->schema->check != NULL) {
         arena_init(&scratch, CONFIG_ARENA_MAX);
-        status = config->schema->check(config, &scratch, problem);
+        config->schema->check(config, &scratch);
         arena_deinit(&scratch);
     }
-    return status;
 }
 
 static void config_make_warnings(struct config *config)
@@ -483,29 +588,27 @@ enum status config_read(const struct config_schema *schema, const struct config_
                         struct config_problem *problem)
 {
     struct config *reading = memory_alloc_zero(1, sizeof(*reading));
-    enum status status = STATUS_OK;
+    enum status status;
 
     *config = NULL;
     reading->schema = schema;
+    reading->inputs = inputs;
     arena_init(&reading->arena, CONFIG_ARENA_MAX);
     for (size_t i = 0; i < WARNING_KINDS; i++) {
         buffer_init(&reading->noted[i]);
     }
     config_fill_defaults(reading);
     reading->listener_settings = arena_need(&reading->arena, LISTENER_SETTINGS_MAX, sizeof(struct listener_setting));
-    if (inputs->path != NULL) {
-        status = config_read_file(reading, inputs->disk, inputs->path, problem);
+    if (inputs->path == NULL || config_read_file(reading, inputs->disk, inputs->path)) {
+        config_read_environment(reading, inputs->environment);
+        config_read_settings(reading, inputs->settings, inputs->setting_count);
+        config_merge_ids(reading);
+        config_check_whole(reading);
     }
-    if (status == STATUS_OK) {
-        status = config_read_environment(reading, inputs->environment, problem);
-    }
-    if (status == STATUS_OK) {
-        status = config_read_settings(reading, inputs->settings, inputs->setting_count, problem);
-    }
-    if (status == STATUS_OK) {
-        status = config_check_whole(reading, problem);
-    }
+    reading->inputs = NULL;
+    status = reading->status;
     if (status != STATUS_OK) {
+        *problem = reading->first_problem;
         config_destroy(reading);
         return status;
     }

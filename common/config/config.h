@@ -33,13 +33,21 @@ struct config_foreign_key {
     const char *why;     /* refused: the reason, for people. NULL: accepted with a warning */
 };
 
+struct config_pair {
+    const char *key;
+    const char *value;
+};
+
 struct config_schema {
     const struct config_table *tables[CONFIG_TABLES_MAX]; /* NULL behind the last */
     /* keys of the other program: checked and left unused, with a warning; or NULL */
     const struct config_table *other_role;
     const struct config_foreign_key *foreign; /* pattern NULL at the end */
-    /* Rules between keys, after all are read. May be NULL. */
-    enum status (*check)(const struct config *config, struct arena *arena, struct config_problem *problem);
+    /* Values with which a refused foreign key is accepted with a warning, as is the empty one; key NULL at the end. */
+    const struct config_pair *harmless;
+    /* Rules between keys, after all are read; each result goes to config_passes. May be NULL. A key whose value was
+     * refused has its default, even a required one: see config_is_refused. */
+    void (*check)(struct config *config, struct arena *arena);
 };
 
 /* A key of Kafka's that is in none of the tables; NULL: it is not known as one either. */
@@ -51,6 +59,10 @@ struct config_inputs {
     char *const *environment;     /* "NAME=value", NULL at the end; or NULL */
     const char *const *settings;  /* "key=value" of --set flags */
     size_t setting_count;
+    bool open_keys;               /* also check the files of keys and certificates, on `disk` */
+    /* Called with each problem, in the order in which they are found. May be NULL. */
+    void (*report)(void *context, const char *problem);
+    void *context;
 };
 
 /* One key and its effective value. */
@@ -60,13 +72,22 @@ struct config_entry {
     struct config_value standard; /* the default's value */
     enum config_source source;
     int line; /* in the file, if the source is the file */
+    bool refused; /* a value was given and is invalid; never in a config that config_read returns */
 };
 
 /* Shares `schema`, and keeps no reference to `inputs`. STATUS_INVALID, or what reading the file gave, with `problem`
- * set; then *config is NULL. */
+ * set to the first problem of all that were reported; then *config is NULL. */
 MUST_USE enum status config_read(const struct config_schema *schema, const struct config_inputs *inputs,
                                  struct config **config, struct config_problem *problem);
 void config_destroy(struct config *config); /* NULL is allowed */
+
+/* For a schema's `check`, while the config is being read. */
+/* Whether `status` is OK. If not, `problem` is reported and the config will be refused. */
+bool config_passes(struct config *config, enum status status, const struct config_problem *problem);
+/* Whether an invalid value was given for the key: a rule that depends on it would only report a consequence. */
+bool config_is_refused(const struct config *config, const char *name);
+/* The disk on which to check the files of keys and certificates; NULL: they are not to be opened. */
+struct disk *config_keys_disk(const struct config *config);
 
 /* Values by name; everything returned is borrowed from the config, texts have a zero byte behind them. The name must be
  * in the schema and of the type asked for: asserted. */

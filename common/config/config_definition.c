@@ -8,6 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define NAME_MAX_COMPARED 128
 /* Beside copies of the text: the items of a list with the arena's rounding, and what checks of addresses take. */
@@ -204,6 +205,31 @@ static enum status parse_double(const struct config_definition *definition, stru
     return STATUS_OK;
 }
 
+struct string config_capitals(struct string text, struct arena *arena)
+{
+    char *capitals = arena_need(arena, text.size + 1, 1);
+
+    for (size_t i = 0; i < text.size; i++) {
+        capitals[i] = text.data[i] >= 'a' && text.data[i] <= 'z' ? (char)(text.data[i] - 32) : text.data[i];
+    }
+    capitals[text.size] = '\0';
+    return (struct string){capitals, text.size};
+}
+
+/* `word` in its canonical spelling, zero-terminated, valid as long as `arena`. */
+static struct string copy_word(const struct config_definition *definition, struct string word, struct arena *arena)
+{
+    if ((definition->flags & CONFIG_FLAG_ANY_CASE) == 0) {
+        return arena_copy_string(arena, word);
+    }
+    for (const char *const *known = definition->words; known != NULL && *known != NULL; known++) {
+        if (strlen(*known) == word.size && strncasecmp(*known, word.data, word.size) == 0) {
+            return string_of(*known);
+        }
+    }
+    return definition->words != NULL ? arena_copy_string(arena, word) : config_capitals(word, arena);
+}
+
 static enum status check_word(const struct config_definition *definition, struct string word,
                               struct config_problem *problem)
 {
@@ -247,10 +273,10 @@ static enum status parse_list(const struct config_definition *definition, struct
             config_problem_set(problem, "%s: an item of the list is empty", definition->name);
             return STATUS_INVALID;
         }
-        if (check_word(definition, item, problem) != STATUS_OK) {
+        items[i] = copy_word(definition, item, arena);
+        if (check_word(definition, items[i], problem) != STATUS_OK) {
             return STATUS_INVALID;
         }
-        items[i] = arena_copy_string(arena, item);
         text.data += comma != NULL ? size + 1 : size;
         text.size -= comma != NULL ? size + 1 : size;
     }
@@ -298,8 +324,8 @@ static enum status parse_typed(const struct config_definition *definition, struc
         status = parse_list(definition, text, arena, value, problem);
         break;
     case CONFIG_TYPE_STRING:
-        status = check_word(definition, text, problem);
-        break;
+        value->text = copy_word(definition, text, arena);
+        return check_word(definition, value->text, problem);
     case CONFIG_TYPE_PASSWORD:
         break;
     }

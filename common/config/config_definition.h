@@ -43,6 +43,8 @@ enum config_flags {
     CONFIG_FLAG_DYNAMIC = 2,  /* may be changed at run time through the cluster; others are read-only there */
     CONFIG_FLAG_OWN = 4,      /* not one of Kafka's keys */
     CONFIG_FLAG_LISTENER = 8, /* may be given for one listener, as listener.name.NAME.KEY */
+    /* Case does not matter. The value gets the spelling of the key's allowed words; without such words, capitals. */
+    CONFIG_FLAG_ANY_CASE = 16,
 };
 
 /* Why a value or a file was refused, for people: names key, value, place and remedy. */
@@ -109,6 +111,9 @@ struct config_definition {
 MUST_USE enum status config_value_parse(const struct config_definition *definition, struct string text,
                                         struct arena *arena, struct config_value *value,
                                         struct config_problem *problem);
+
+/* A copy of `text` in `arena` with its ASCII letters in capitals, as Kafka normalizes listener names. */
+struct string config_capitals(struct string text, struct arena *arena);
 
 /* The row named `name`, or NULL. */
 const struct config_definition *config_definition_find(const struct config_definition *rows, size_t count,

@@ -53,10 +53,15 @@ const char *controller_config_directory(const struct config *config)
 
 static enum status check_voters(const struct config *config, struct arena *arena, struct config_problem *problem)
 {
-    const int32_t id = config_int32(config, "node.id");
     size_t count;
     const struct config_voter *voters = server_config_voters(config, arena, &count);
+    int32_t id;
 
+    if (config_is_null(config, "node.id") || config_is_refused(config, "controller.quorum.voters") ||
+        (count == 0 && !config_is_given(config, "controller.quorum.bootstrap.servers"))) {
+        return STATUS_OK; /* the missing or invalid key has been reported */
+    }
+    id = config_int32(config, "node.id");
     for (size_t i = 0; i < count; i++) {
         if (voters[i].id == id) {
             return STATUS_OK;
@@ -66,23 +71,20 @@ static enum status check_voters(const struct config *config, struct arena *arena
     return STATUS_INVALID;
 }
 
-static enum status controller_config_check(const struct config *config, struct arena *arena,
-                                           struct config_problem *problem)
+static void controller_config_check(struct config *config, struct arena *arena)
 {
     const int32_t heartbeat_ms = config_int32(config, "quorum.heartbeat.ms");
     const int32_t election_ms = config_int32(config, "controller.quorum.election.timeout.ms");
-    enum status status = server_config_check(config, arena, "controller", problem);
+    struct config_problem problem;
 
-    if (status == STATUS_OK) {
-        status = check_voters(config, arena, problem);
-    }
-    if (status == STATUS_OK && (int64_t)heartbeat_ms * 2 > election_ms) {
-        config_problem_set(problem,
+    (void)server_config_check(config, arena, "controller");
+    (void)config_passes(config, check_voters(config, arena, &problem), &problem);
+    if ((int64_t)heartbeat_ms * 2 > election_ms) {
+        config_problem_set(&problem,
                            "quorum.heartbeat.ms: %d is more than half of controller.quorum.election.timeout.ms, %d",
                            (int)heartbeat_ms, (int)election_ms);
-        return STATUS_INVALID;
+        (void)config_passes(config, STATUS_INVALID, &problem);
     }
-    return status;
 }
 
 const struct config_schema *controller_config_schema(void)
@@ -92,6 +94,7 @@ const struct config_schema *controller_config_schema(void)
                    &controller_keys},
         .other_role = &node_keys,
         .foreign = server_foreign_keys,
+        .harmless = server_harmless_settings,
         .check = controller_config_check,
     };
 

@@ -43,7 +43,7 @@ static const struct config_definition rows[] = {
                  "Members that a consumer group may have."),
     CONFIG_LIST("group.consumer.assignors", NONE, "uniform,range", ASSIGNORS, NULL,
                 "How partitions may be dealt out to consumer groups; the first is for members that ask for none."),
-    CONFIG_WORD("group.consumer.migration.policy", NONE, "bidirectional", MIGRATION,
+    CONFIG_WORD("group.consumer.migration.policy", CONFIG_FLAG_ANY_CASE, "bidirectional", MIGRATION,
                 "Which way a group that is in use may go between the classic and the consumer protocol."),
     CONFIG_INT32("group.streams.session.timeout.ms", MS, NONE, "45000", 1, INT32_MAX,
                  "How long a member of a Kafka Streams application may be silent before its tasks go to others."),

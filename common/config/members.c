@@ -1,6 +1,7 @@
 /* See members.h. */
 #include "common/config/members.h"
 
+#include "common/config/security.h"
 #include "common/config/server_config.h"
 
 /* Only a node's schema has keys for replication. */
@@ -24,9 +25,8 @@ struct membership members_of_listener(const struct config *config, const struct 
     const bool of_quorum = string_equal(listener->name, server_config_controller_listener(config));
     const bool controller = of_quorum || is_controller(config);
     const bool tls = listener->protocol == SECURITY_SSL;
-    const struct string auth = config_of_listener(config, listener->name, "ssl.client.auth")->value.text;
-    /* The controllers' first listener asks for a certificate even with ssl.client.auth=none (security.c). */
-    const bool asks_for_certificate = tls && (of_quorum || !string_is(auth, "none"));
+    const enum tls_client_auth auth = security_client_auth(config, listener);
+    const bool asks_for_certificate = tls && auth != TLS_CLIENT_AUTH_NONE;
     struct membership membership = {
         .user = user,
         .super_users = string_of(config_string(config, "super.users")),
@@ -38,7 +38,7 @@ struct membership members_of_listener(const struct config *config, const struct 
         return membership;
     }
     if ((membership.serves_members && !asks_for_certificate) ||
-        (!(tls && string_is(auth, "required")) && membership_names(&membership, STRING("ANONYMOUS")))) {
+        (!(tls && auth == TLS_CLIENT_AUTH_REQUIRED) && membership_names(&membership, STRING("ANONYMOUS")))) {
         membership.presumes = PRESUME_EVERYBODY;
     } else if (membership.serves_members && !membership_lists_certificates(&membership)) {
         /* Each server may have a certificate of its own, and nothing says which subjects those have. */

@@ -50,10 +50,11 @@ static const struct config_definition rows[] = {
                 "Set it to let consumers that give a client.rack read from a replica in their rack."),
     CONFIG_INT64("replica.lag.time.max.ms", MS, NONE, "30000", 1, INT64_MAX / 1000000,
                  "A replica that is behind its leader for this long is no longer in sync."),
-    CONFIG_TEXT("inter.broker.listener.name", NONE, NULL, NULL,
-                "The listener by which nodes reach each other; if not given the first that both have."),
-    /* Kafka's default is PLAINTEXT: that would be a listener which a cluster with TLS does not have. */
-    CONFIG_WORD("security.inter.broker.protocol", NONE, NULL, protocols,
+    CONFIG_TEXT("inter.broker.listener.name", CONFIG_FLAG_ANY_CASE, NULL, NULL,
+                "The listener by which nodes reach each other; if not given, the one named PLAINTEXT if both have "
+                "it, else the first that both have."),
+    /* Kafka's default is PLAINTEXT. Here that is only preferred: a cluster with TLS may have no such listener. */
+    CONFIG_WORD("security.inter.broker.protocol", CONFIG_FLAG_ANY_CASE, NULL, protocols,
                 "Nodes reach each other by the listener that is named like this protocol; instead of "
                 "inter.broker.listener.name."),
     CONFIG_INT32("replica.fetch.max.bytes", BYTES, NONE, "1048576", 1, INT32_MAX,
@@ -183,26 +184,17 @@ static enum status check_cordoned(const struct config *config, struct config_pro
     return STATUS_OK;
 }
 
-static enum status node_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
+static void node_config_check(struct config *config, struct arena *arena)
 {
-    enum status status = server_config_check(config, arena, "broker", problem);
+    struct config_problem problem;
 
-    if (status == STATUS_OK) {
-        status = check_listeners(config, arena, problem);
+    if (server_config_check(config, arena, "broker")) {
+        (void)config_passes(config, check_listeners(config, arena, &problem), &problem);
+        (void)config_passes(config, check_inter_broker(config, arena, &problem), &problem);
     }
-    if (status == STATUS_OK) {
-        status = check_inter_broker(config, arena, problem);
-    }
-    if (status == STATUS_OK) {
-        status = check_directories(config, problem);
-    }
-    if (status == STATUS_OK) {
-        status = check_cordoned(config, problem);
-    }
-    if (status == STATUS_OK) {
-        status = group_config_check(config, problem);
-    }
-    return status;
+    (void)config_passes(config, check_directories(config, &problem), &problem);
+    (void)config_passes(config, check_cordoned(config, &problem), &problem);
+    (void)config_passes(config, group_config_check(config, &problem), &problem);
 }
 
 const struct config_schema *node_config_schema(void)
@@ -212,6 +204,7 @@ const struct config_schema *node_config_schema(void)
                    &node_keys, &group_keys, &transaction_keys},
         .other_role = &controller_keys,
         .foreign = server_foreign_keys,
+        .harmless = server_harmless_settings,
         .check = node_config_check,
     };
 

@@ -20,7 +20,7 @@ bool node_config_is_idle(struct string key);
 MUST_USE enum status group_config_check(const struct config *config, struct config_problem *problem);
 
 /* The listener by which nodes reach each other: inter.broker.listener.name, or the one that is named as
- * security.inter.broker.protocol. Null: the first that both sides have. */
+ * security.inter.broker.protocol. Null: PLAINTEXT if both sides have it, else the first that both have. */
 struct string node_config_inter_broker(const struct config *config);
 
 /* log.dirs, else log.dir; at least one. Borrowed from the config. */

@@ -20,10 +20,13 @@ static struct string map_find(const struct config *config, struct string name)
     }
     for (size_t i = 0; i < count; i++) {
         const char *colon = memchr(items[i].data, ':', items[i].size);
-        const size_t size = colon != NULL ? (size_t)(colon - items[i].data) : 0;
+        size_t size = colon != NULL ? (size_t)(colon - items[i].data) : 0;
 
+        while (size > 0 && items[i].data[size - 1] == ' ') {
+            size--;
+        }
         if (size == name.size && size > 0 && strncasecmp(items[i].data, name.data, size) == 0) {
-            return (struct string){colon + 1, items[i].size - size - 1};
+            return string_of(colon + 1 + strspn(colon + 1, " "));
         }
     }
     return STRING_NULL;

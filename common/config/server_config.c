@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/uuid.h"
 #include "common/config/logins.h"
+#include "common/config/security.h"
 
 /* For texts that the config's own reading has accepted already. */
 static void must_parse(enum status status)
@@ -159,24 +160,36 @@ static enum status check_roles(const struct config *config, const char *role, st
 }
 
 /* Every listener needs a protocol. */
-static enum status check_protocols(const struct config *config, struct arena *arena, struct config_problem *problem)
+static bool check_protocols(struct config *config, struct arena *arena)
 {
     const struct config_entry *entry = config_find(config, STRING("listeners"));
+    struct config_problem problem;
     struct config_listener *listeners;
     enum security_protocol protocol;
+    bool has_controllers = false;
+    bool valid = true;
     size_t count;
 
-    must_parse(config_listeners_parse(&entry->value, arena, &listeners, &count, problem));
-    for (size_t i = 0; i < count; i++) {
-        if (server_config_protocol(config, listeners[i].name, &protocol, problem) != STATUS_OK) {
-            return STATUS_INVALID;
-        }
+    if (entry->refused || config_is_refused(config, "listener.security.protocol.map") ||
+        config_is_refused(config, "controller.listener.names")) {
+        return false;
     }
+    must_parse(config_listeners_parse(&entry->value, arena, &listeners, &count, &problem));
     if (count == 0) {
-        config_problem_set(problem, "listeners: at least one is needed");
-        return STATUS_INVALID;
+        config_problem_set(&problem, "listeners: at least one is needed");
+        return config_passes(config, STATUS_INVALID, &problem);
     }
-    return server_config_check_controller_protocol(config, &protocol, problem);
+    for (size_t i = 0; i < count; i++) {
+        const enum status status = server_config_protocol(config, listeners[i].name, &protocol, &problem);
+
+        valid = config_passes(config, status, &problem) && valid;
+        has_controllers = has_controllers || string_equal(listeners[i].name, server_config_controller_listener(config));
+    }
+    if (has_controllers) {
+        return valid;
+    }
+    return config_passes(config, server_config_check_controller_protocol(config, &protocol, &problem), &problem) &&
+           valid;
 }
 
 static enum status check_advertised(const struct config *config, struct arena *arena, struct config_problem *problem)
@@ -199,7 +212,9 @@ static enum status check_advertised(const struct config *config, struct arena *a
                                STRING_ARGS(advertised[i].name));
             return STATUS_INVALID;
         }
-        if (listens_everywhere(advertised[i].address.host) || advertised[i].address.port == 0) {
+        /* An empty host stands for the machine's name, as in Kafka. */
+        if ((advertised[i].address.host.size > 0 && listens_everywhere(advertised[i].address.host)) ||
+            advertised[i].address.port == 0) {
             config_problem_set(problem,
                                "advertised.listeners: %.*s needs a host and a port that clients can connect to",
                                STRING_ARGS(advertised[i].name));
@@ -209,34 +224,47 @@ static enum status check_advertised(const struct config *config, struct arena *a
     return STATUS_OK;
 }
 
-enum status server_config_check(const struct config *config, struct arena *arena, const char *role,
-                                struct config_problem *problem)
+static enum status check_controllers(const struct config *config, struct arena *arena, struct config_problem *problem)
+{
+    size_t count;
+
+    (void)server_config_controllers(config, arena, &count);
+    if (count > 0 || config_is_refused(config, "controller.quorum.voters") ||
+        config_is_refused(config, "controller.quorum.bootstrap.servers")) {
+        return STATUS_OK;
+    }
+    config_problem_set(problem, "controller.quorum.voters is required: it says where the controllers are, as "
+                                "1@host:9093,2@host:9093,3@host:9093");
+    return STATUS_INVALID;
+}
+
+static enum status check_cluster_id(const struct config *config, struct config_problem *problem)
 {
     const char *cluster_id = config_string(config, "cluster.id");
     struct uuid parsed;
-    size_t count;
-    enum status status = check_roles(config, role, problem);
 
-    if (status == STATUS_OK) {
-        status = check_protocols(config, arena, problem);
+    if (cluster_id == NULL || uuid_parse(string_of(cluster_id), &parsed) == STATUS_OK) {
+        return STATUS_OK;
     }
-    if (status == STATUS_OK) {
-        status = logins_check(config, arena, problem);
+    config_problem_set(problem, "cluster.id: \"%s\" is not 22 characters of URL-safe base64", cluster_id);
+    return STATUS_INVALID;
+}
+
+bool server_config_check(struct config *config, struct arena *arena, const char *role)
+{
+    struct config_problem problem;
+    bool has_listeners;
+
+    (void)config_passes(config, check_roles(config, role, &problem), &problem);
+    has_listeners = check_protocols(config, arena);
+    if (has_listeners) {
+        (void)config_passes(config, logins_check(config, arena, &problem), &problem);
+        (void)config_passes(config, check_advertised(config, arena, &problem), &problem);
     }
-    if (status == STATUS_OK) {
-        status = check_advertised(config, arena, problem);
+    (void)config_passes(config, check_controllers(config, arena, &problem), &problem);
+    (void)config_passes(config, check_cluster_id(config, &problem), &problem);
+    if (has_listeners && config_keys_disk(config) != NULL) {
+        security_check(config, config_keys_disk(config), arena);
     }
-    if (status == STATUS_OK) {
-        (void)server_config_controllers(config, arena, &count);
-        if (count == 0) {
-            config_problem_set(problem, "controller.quorum.voters is required: it says where the controllers are, as "
-                                        "1@host:9093,2@host:9093,3@host:9093");
-            return STATUS_INVALID;
-        }
-    }
-    if (status == STATUS_OK && cluster_id != NULL && uuid_parse(string_of(cluster_id), &parsed) != STATUS_OK) {
-        config_problem_set(problem, "cluster.id: \"%s\" is not 22 characters of URL-safe base64", cluster_id);
-        return STATUS_INVALID;
-    }
-    return status;
+    return has_listeners;
 }

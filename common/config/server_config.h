@@ -12,6 +12,7 @@ extern const struct config_table server_network_keys;
 extern const struct config_table server_security_keys;
 extern const struct config_table server_topic_keys;
 extern const struct config_foreign_key server_foreign_keys[];
+extern const struct config_pair server_harmless_settings[];
 
 /* Everything returned is borrowed from the config or lives in `arena`; the texts were checked when the config was
  * read. */
@@ -52,8 +53,8 @@ MUST_USE enum status server_config_check_controller_protocol(const struct config
                                                              enum security_protocol *protocol,
                                                              struct config_problem *problem);
 
-/* Rules between shared keys, for the `check` of both schemas. */
-MUST_USE enum status server_config_check(const struct config *config, struct arena *arena, const char *role,
-                                         struct config_problem *problem);
+/* Reports what breaks the rules between shared keys, for the `check` of both schemas. Returns whether the listeners and
+ * their protocols are valid: only then may the functions above be asked for them. */
+bool server_config_check(struct config *config, struct arena *arena, const char *role);
 
 #endif

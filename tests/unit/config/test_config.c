@@ -206,15 +206,12 @@ static void keys_whose_absence_would_surprise_are_refused(void **state)
 {
     struct fixture *fixture = *state;
 
-    assert_node_refused(fixture, "ssl.keystore.password=x",
-                        "f.properties: line 3: ssl.keystore.password: PEM files have no password; that of the private "
-                        "key is ssl.key.password");
     assert_node_refused(fixture, "authorizer.class.name=x",
                         "f.properties: line 3: authorizer.class.name: access control is not in this version: every "
                         "client may do everything");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=delete,compact\n");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=\n");
-    assert_node_refused(fixture, "broker.id=1", "f.properties: line 3: broker.id: Kafka's old name: write node.id");
+    assert_node_refused(fixture, "broker.id=2", "broker.id: 2 differs from node.id, 1");
 }
 
 static void harmless_keys_are_accepted_with_one_warning(void **state)

@@ -148,13 +148,17 @@ static void add_tables(struct buffer *page, const char *title, const struct conf
     }
 }
 
-static void add_foreign(struct buffer *page, const struct config_foreign_key *keys)
+static void add_foreign(struct buffer *page, const struct config_foreign_key *keys, const struct config_pair *harmless)
 {
     add(page, "\n## Kafka's keys that are refused\n\n| key | why |\n|---|---|\n");
     for (size_t i = 0; keys[i].pattern != NULL; i++) {
         if (keys[i].why != NULL) {
             buffer_append_format(page, "| `%s` | %s |\n", keys[i].pattern, keys[i].why);
         }
+    }
+    add(page, "\nWith an empty value, or one of these, they ask for nothing and are accepted with a warning:\n\n");
+    for (; harmless->key != NULL; harmless++) {
+        buffer_append_format(page, "- `%s=%s`\n", harmless->key, harmless->value);
     }
     add(page, "\n## Kafka's keys without effect\n\nThey tune machinery that Millrace does not have, and are accepted "
               "with a warning. Set while nodes run, they are kept and shown.\n\n");
@@ -197,7 +201,7 @@ static void make_page(struct buffer *page)
             buffer_append_format(page, "- `%s`: %s\n", topic->definition.name, topic->only_default);
         }
     }
-    add_foreign(page, node->foreign);
+    add_foreign(page, node->foreign, node->harmless);
 }
 
 static void the_page_says_what_the_tables_say(void **state)

@@ -25,6 +25,9 @@ export_server() {
 export_server -passout pass:store-secret -out openssl.p12
 export_server -passout pass: -out no-password.p12
 openssl pkcs12 -export -nokeys -in "$work/chain.crt" -passout pass:store-secret -out certificates.p12
+issue server-only -addext extendedKeyUsage=serverAuth
+openssl pkcs12 -export -inkey "$work/server-only.key" -in "$work/server-only.crt" -passout pass:store-secret \
+    -out server-only.p12
 
 copy() {
     keytool -importkeystore -srckeystore openssl.p12 -srcstorepass store-secret -srcalias server "$@"
