@@ -197,7 +197,8 @@ void partition_end_loads(struct partition *partition);
  * watermark. */
 void partition_advance(struct partition *partition);
 
-/* The last stable offset (KIP-98): below it every transaction is decided, and the decision committed. */
+/* The last stable offset (KIP-98): below it every transaction is decided, and the decision committed. It lies between
+ * the log start offset and the high watermark. */
 int64_t partition_stable_end(const struct partition *partition);
 
 /* --- another leader: partition_handover.c --- */

@@ -509,6 +509,7 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
                                .partition = followed->wish.partition,
                                .offset = followed->wish.offset,
                                .high_watermark = -1,
+                               .last_stable_offset = -1,
                                .log_start_offset = -1,
                                .diverging_epoch = -1,
                                .diverging_end = -1};
@@ -531,6 +532,7 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
     }
     if (feed_is_follower(followed->feed) || partition_end_is_known(followed->partition)) {
         item->high_watermark = followed->partition->high_watermark;
+        item->last_stable_offset = partition_stable_end(followed->partition);
     }
     item->log_start_offset = partition_log_start_offset(followed->partition->log);
     item->replicated_end = followed->partition->replicated_end;
@@ -627,6 +629,7 @@ static void feed_add_late(struct partition_feed *feed, struct feed_report *repor
                                .partition = followed->wish.partition,
                                .high_watermark = followed->partition->high_watermark,
                                .replicated_end = followed->partition->replicated_end,
+                               .last_stable_offset = partition_stable_end(followed->partition),
                                .log_start_offset = partition_log_start_offset(followed->partition->log),
                                .diverging_epoch = -1,
                                .diverging_end = -1};

@@ -52,6 +52,7 @@ struct feed_item {
     int64_t offset; /* as named */
     int16_t error;
     int64_t high_watermark;
+    int64_t last_stable_offset; /* -1 if high_watermark is */
     int64_t log_start_offset;
     int64_t replicated_end; /* for followers: replica_purge.h */
     int64_t purged_end;

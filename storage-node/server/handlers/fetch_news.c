@@ -164,7 +164,7 @@ static void answer_add_item(struct news_answer *answer, struct fetch_news *news,
     traffic->bytes_out += item->slice.size;
     place = answer_add(answer, partition);
     place->high_watermark = item->high_watermark;
-    place->last_stable_offset = item->high_watermark;
+    place->last_stable_offset = item->last_stable_offset;
     place->log_start_offset = item->log_start_offset;
     place->diverging_epoch.epoch = item->diverging_epoch;
     place->diverging_epoch.end_offset = item->diverging_end;

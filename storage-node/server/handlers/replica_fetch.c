@@ -52,7 +52,7 @@ static void answer_item(const struct feed_item *item, struct fetch_response_resp
     answer->partition_index = item->partition;
     answer->error_code = item->error;
     answer->high_watermark = item->high_watermark;
-    answer->last_stable_offset = item->high_watermark;
+    answer->last_stable_offset = item->last_stable_offset;
     answer->log_start_offset = item->log_start_offset;
     answer->replicated_end = item->replicated_end;
     answer->purged_end = item->purged_end;

@@ -161,6 +161,38 @@ static void an_answer_names_what_has_records(void **state)
     }
 }
 
+/* A transaction that stays open has offsets 0 to 2. */
+static void an_open_transaction_holds_the_last_stable_offset(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, 1, 5);
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct append_result result;
+
+    options.producer_id = 7;
+    options.producer_epoch = 0;
+    options.base_sequence = 0;
+    options.transactional = true;
+    batch_builder_init(&builder, &options);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(batch_builder_append(&builder, &(struct record_draft){.timestamp = 1}), STATUS_OK);
+    }
+    open_session(fixture, 13);
+    assert_int_equal(partition_append(partition, batch_builder_finish(&builder), NULL, &result), APPEND_OK);
+    world_run(&fixture->box.world);
+    batch_builder_deinit(&builder);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->high_watermark, 3);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 0);
+    assert_int_equal(partition_log_delete_before(partition->log, 2, partition->high_watermark), STATUS_OK);
+    name(fixture, 5, 2);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->log_start_offset, 2);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 2);
+}
+
 static void by_topic_id_too(void **state)
 {
     struct fixture *fixture = *state;
@@ -306,6 +338,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_answer_names_what_has_records, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_open_transaction_holds_the_last_stable_offset, setup, teardown),
         cmocka_unit_test_setup_teardown(by_topic_id_too, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_not_named_again_comes_again, setup, teardown),
         cmocka_unit_test_setup_teardown(forgotten_partitions_are_not_told, setup, teardown),
