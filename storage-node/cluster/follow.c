@@ -7,6 +7,8 @@
 #include "wire/fetch.h"
 
 #define FOLLOW_PAUSE_MIN_MS 10
+/* One in this many consecutive rejections is logged; with the default backoff the first after about ten seconds. */
+#define FOLLOW_REJECTIONS_PER_WARNING 16
 /* A log that is to be cut may have a sync under way. */
 #define FOLLOW_CUT_RETRY_NS (2 * NS_PER_MS)
 
@@ -273,7 +275,11 @@ static void follow_failed(struct follow *follow, int16_t error, int64_t leader_s
     case ERROR_UNKNOWN_LEADER_EPOCH:
     case ERROR_UNKNOWN_TOPIC_ID:
     case ERROR_UNKNOWN_TOPIC_OR_PARTITION:
-        /* One of us does not have the newest metadata yet. */
+        /* One of both nodes does not have the newest metadata yet. If that lasts, one is cut off from the controllers,
+         * or the leader advertises the address of another node. */
+        if (++follow->rejections % FOLLOW_REJECTIONS_PER_WARNING == 0) {
+            break;
+        }
         follow_pause(follow);
         return;
     default:
@@ -326,6 +332,7 @@ void follow_answered(struct follow *follow, const struct fetch_response_response
         follow_failed(follow, answer->error_code, answer->log_start_offset);
         return;
     }
+    follow->rejections = 0;
     if (answer->diverging_epoch.end_offset >= 0) {
         follow_diverged(follow, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
         return;
@@ -429,6 +436,7 @@ void follow_look(struct follow *follow)
     }
     follow->leader_epoch = role->leader_epoch;
     follow->pause_ms = 0;
+    follow->rejections = 0;
     if (moved) {
         feed_leave(follow);
         follow->leader_start = -1;

@@ -13,6 +13,10 @@
 #define FEED_CLIENT_ID "replica"
 #define FEED_CONNECT_TIMEOUT_MS 3000
 #define FEED_RETRY_MIN_MS 10
+/* Attempts to connect are logged once they have failed for a while, which a leader's orderly restart does not cause,
+ * and then at long intervals. */
+#define FEED_WARN_FIRST_NS (2 * NS_PER_SECOND)
+#define FEED_WARN_AGAIN_NS (30 * NS_PER_SECOND)
 /* The first version that says which life of a node fetches. */
 #define FEED_VERSION_MIN 15
 #define FEED_VERSION_MAX 18
@@ -58,8 +62,22 @@ static void feed_opened(void *context, struct rpc_client *client)
 
     (void)client;
     feed->open = !feed->closing;
+    feed->warn_ns = 0;
     lost_nodes_remove(feed->feeds->options.lost, feed->node_epoch);
     feed_look(feed);
+}
+
+static void feed_connect_failed(struct leader_feed *feed, enum status why)
+{
+    const uint64_t now_ns = env_now_ns(feed_env(feed));
+
+    if (feed->warn_ns == 0) {
+        feed->warn_ns = now_ns + FEED_WARN_FIRST_NS;
+    } else if (now_ns >= feed->warn_ns) {
+        feed->warn_ns = now_ns + FEED_WARN_AGAIN_NS;
+        trace_warn("leader_unreachable", T_INT("leader", feed->node_id), T_TEXT("host", feed->host),
+                   T_UINT("port", feed->port), T_STATUS("why", why));
+    }
 }
 
 static void feed_closed(void *context, struct rpc_client *client, enum status why)
@@ -71,6 +89,8 @@ static void feed_closed(void *context, struct rpc_client *client, enum status wh
     if (why != STATUS_OK && feed->open) {
         trace_info("leader_lost", T_INT("leader", feed->node_id), T_STATUS("why", why));
         lost_nodes_add(feed->feeds->options.lost, feed->node_epoch, feed_env(feed));
+    } else if (why != STATUS_OK && !feed->closing) {
+        feed_connect_failed(feed, why);
     }
     feed->client = NULL;
     feed->open = false;
@@ -131,7 +151,6 @@ static void feed_connect(struct leader_feed *feed)
         .connect_timeout_ms = FEED_CONNECT_TIMEOUT_MS,
         .response_size_max = (uint32_t)options->answer_bytes_max + options->batch_bytes_max,
     };
-    char host[PEER_HOST_MAX + 1];
     const char *why;
 
     if (endpoint == NULL) {
@@ -142,12 +161,13 @@ static void feed_connect(struct leader_feed *feed)
         }
         return;
     }
-    why = peer_reach(endpoint, &options->way, host, &client);
+    why = peer_reach(endpoint, &options->way, feed->host, &client);
     if (why != NULL) {
         trace_error("leader_unreachable", T_INT("leader", feed->node_id), T_TEXT("why", why));
         return;
     }
     feed->node_epoch = broker->epoch;
+    feed->port = client.port;
     feed->client = rpc_client_open(feed_env(feed), &client, &FEED_HANDLER, feed);
 }
 

@@ -39,6 +39,7 @@ struct follow {
     int32_t leader_epoch;     /* that it follows in */
     int32_t fetch_epoch;      /* the leader epoch in the last fetch request that named it */
     uint32_t pause_ms;        /* the last pause; 0: all is well */
+    uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum follow_state state;
     bool trouble;             /* a pause follows what is being kept */
     bool owed;                /* it was named to a node that it does not follow any more */
@@ -67,6 +68,9 @@ struct leader_feed {
     struct env_hook hook;     /* sends what is due */
     struct env_timer retry;
     uint32_t retry_ms;
+    char host[PEER_HOST_MAX + 1]; /* of the last attempt to connect */
+    uint16_t port;
+    uint64_t warn_ns;         /* a failed attempt is logged from this time on; 0: none failed since the last success */
 };
 
 struct forgotten {

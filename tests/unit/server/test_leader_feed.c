@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
+#include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/leader_feed.h"
 #include "storage-node/log/log_state.h"
@@ -657,6 +658,69 @@ static void a_lost_connection_is_made_anew_with_all_partitions(void **state)
     assert_int_equal(named()->fetch_offset, 5);
 }
 
+struct warnings {
+    char last[TRACE_LINE_MAX + 1];
+    size_t count;
+};
+
+static bool keep_warning(void *context, const char *line, size_t size)
+{
+    struct warnings *warnings = context;
+
+    memcpy(warnings->last, line, size);
+    warnings->last[size] = '\0';
+    warnings->count++;
+    return true;
+}
+
+static void refuse(struct world *world, struct fake_stream *stream)
+{
+    (void)world;
+    stream->closing = true;
+    stream->why = STATUS_REFUSED;
+}
+
+static void failures_to_connect_are_logged_at_a_limited_rate(void **state)
+{
+    struct fixture *fixture = *state;
+    struct warnings warnings = {0};
+    struct trace *trace =
+        trace_create(&(struct trace_options){.level = TRACE_WARN, .write = keep_warning, .context = &warnings});
+    size_t early;
+
+    trace_install(trace);
+    fixture->world.on_connect = refuse;
+    stream_end(leader.stream);
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    early = warnings.count;
+    world_sleep(&fixture->world, 44 * NS_PER_SECOND);
+    trace_install(NULL);
+    trace_destroy(trace);
+    assert_int_equal(early, 0);
+    assert_int_equal(warnings.count, 2);
+    assert_non_null(strstr(warnings.last, "event=leader_unreachable leader=2 host=leader port="));
+    assert_non_null(strstr(warnings.last, status_text(STATUS_REFUSED)));
+}
+
+static void a_leader_that_keeps_rejecting_the_fetch_is_logged(void **state)
+{
+    struct fixture *fixture = *state;
+    struct warnings warnings = {0};
+    struct trace *trace =
+        trace_create(&(struct trace_options){.level = TRACE_WARN, .write = keep_warning, .context = &warnings});
+
+    trace_install(trace);
+    for (int i = 0; i < 20; i++) {
+        tell(&(struct told){.error = ERROR_NOT_LEADER_OR_FOLLOWER});
+        world_sleep(&fixture->world, NS_PER_SECOND);
+        (void)last_fetch_offset();
+    }
+    trace_install(NULL);
+    trace_destroy(trace);
+    assert_int_equal(warnings.count, 1);
+    assert_non_null(strstr(warnings.last, "NOT_LEADER_OR_FOLLOWER"));
+}
+
 static void who_leads_follows_nobody(void **state)
 {
     struct wait wait;
@@ -840,6 +904,8 @@ int main(void)
         FOLLOWS(a_high_watermark_alone_is_no_answer),
         FOLLOWS(a_leader_that_has_deleted_records_hears_that_we_have),
         FOLLOWS(a_lost_connection_is_made_anew_with_all_partitions),
+        FOLLOWS(failures_to_connect_are_logged_at_a_limited_rate),
+        FOLLOWS(a_leader_that_keeps_rejecting_the_fetch_is_logged),
         FOLLOWS(who_leads_follows_nobody),
         FOLLOWS(who_has_led_keeps_its_last_records_before_it_fetches),
         FOLLOWS(a_failed_disk_is_told_to_the_leader),
