@@ -5,11 +5,20 @@
 #include "common/wire/error.h"
 #include "storage-node/server/service.h"
 
+/* Three keeps the spread exact for the most common cluster: three nodes with a power of two of loops. */
+#define SHARD_ROUNDS_PER_SKIP 3
+
 uint32_t shard_of(const struct shard *shard, struct uuid topic_id, int32_t partition)
 {
-    /* Neighbours go to different loops, and topics do not all begin on the same one. */
-    return (uint32_t)((hash_bytes(topic_id.data,
-                                  sizeof(topic_id.data)) + (uint64_t)(uint32_t)partition) % shard->count);
+    /* Partitions go to the loops round-robin. Each of N nodes leads every Nth partition, so if N and the number of
+     * loops had a common divisor, some loops would never lead. Therefore one loop is skipped after every few rounds,
+     * and when the skips have gone around once, counting restarts at a pseudo-random loop, so that no N is in step with
+     * the skips either. N itself cannot be used: it changes while a partition keeps its loop. */
+    const uint64_t index = (uint32_t)partition;
+    const uint64_t skips = index / ((uint64_t)SHARD_ROUNDS_PER_SKIP * shard->count);
+    const uint64_t first = hash_bytes(topic_id.data, sizeof(topic_id.data)) + hash_u64(skips / shard->count);
+
+    return (uint32_t)((first % shard->count + index + skips) % shard->count);
 }
 
 struct shard *shard_at(const struct shard *shard, uint32_t index)

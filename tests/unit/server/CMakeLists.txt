@@ -9,6 +9,7 @@ millrace_test(test_replica_move SOURCES ${world} replicas.c test_replica_move.c 
 millrace_test(test_replica_many SOURCES ${world} replicas.c test_replica_many.c LINK replica)
 millrace_test(test_replica_end SOURCES ${world} ../../support/fault_disk.c replicas.c test_replica_end.c LINK replica)
 millrace_test(test_server_session SOURCES test_fetch_session.c LINK server)
+millrace_test(test_shard_spread SOURCES test_shard_spread.c LINK server)
 millrace_test(test_server_convert SOURCES batches.c test_convert.c LINK server)
 millrace_test(test_server_conversion SOURCES ${world} test_conversion.c LINK server)
 millrace_test(test_directories SOURCES ../../support/memory_disk.c test_directories.c LINK cluster)
