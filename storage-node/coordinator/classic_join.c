@@ -2,6 +2,7 @@
 #include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/classic_rebalance.h"
+#include "storage-node/coordinator/subscription.h"
 
 /* From this version on a member that has no id gets one first and comes back with it, so that one who gives up and
  * tries again is not two (KIP-394). */
@@ -53,12 +54,31 @@ static void join_again(struct classic_group *group, struct classic_member *membe
     classic_group_changed(group, step);
 }
 
+/* Whether a consumer of a stable group subscribes to other topics than before. The rest of its metadata, such as the
+ * partitions that it owns, differs after every restart and is no reason to rebalance. */
+static bool subscription_changes(const struct classic_group *group, const struct classic_member *member,
+                                 const struct join_group_request *request)
+{
+    if (group->state != CLASSIC_STABLE || !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER)) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        if (string_equal(request->protocols[i].name, group->protocol)) {
+            return !subscription_same_topics(classic_member_metadata(member, group->protocol),
+                                             request->protocols[i].metadata);
+        }
+    }
+    return true;
+}
+
 /* A static member's process was started anew. If it says the same as before, the group goes on as it is: nothing is
  * assigned again, only the member's new id is written down. */
 static void join_as_successor(struct classic_group *group, struct classic_member *member, struct string id,
                               const struct join_group_request *request, struct group_wait *wait,
                               struct group_step *step)
 {
+    const bool resubscribes = subscription_changes(group, member, request);
+
     if (member->joining != NULL) {
         classic_answer_join(group, member, ERROR_FENCED_INSTANCE_ID, step);
     }
@@ -70,7 +90,8 @@ static void join_as_successor(struct classic_group *group, struct classic_member
     classic_member_update(group, member, request);
     classic_member_heard(group, member, step);
     member_wait(group, member, wait, step);
-    if (group->state == CLASSIC_STABLE && string_equal(classic_group_choose_protocol(group), group->protocol)) {
+    if (group->state == CLASSIC_STABLE && !resubscribes &&
+        string_equal(classic_group_choose_protocol(group), group->protocol)) {
         classic_group_store(group, step);
         member->joining_store = group->store;
         return;

@@ -16,6 +16,7 @@ struct client {
     char id[64];          /* as the group gave it; "" at first */
     const char *instance; /* NULL: dynamic */
     const char *metadata;
+    struct string subscription; /* in place of `metadata`; null: none */
     const char *protocol; /* beside "range"; NULL: none */
     struct group_wait join;
     struct group_wait sync;
@@ -103,7 +104,9 @@ static void on_synced(struct group_wait *wait)
 static void join(struct fixture *fixture, int index, int16_t version)
 {
     struct client *client = &fixture->clients[index];
-    const struct string metadata = string_of(client->metadata != NULL ? client->metadata : "m");
+    const struct string metadata = client->subscription.data != NULL
+                                       ? client->subscription
+                                       : string_of(client->metadata != NULL ? client->metadata : "m");
     struct join_group_request_protocols protocols[] = {
         {.name = string_of(client->protocol), .metadata = bytes_of_string(metadata)},
         {.name = STRING("range"), .metadata = bytes_of_string(metadata)}};
@@ -392,6 +395,25 @@ static void a_static_member_comes_back_without_a_stop(void **state)
     assert_int_equal(heartbeat(fixture, 2), ERROR_FENCED_INSTANCE_ID);
 }
 
+static void a_static_member_that_comes_back_with_other_topics_causes_a_rebalance(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->clients[0].instance = "i0";
+    fixture->clients[1] = (struct client){.instance = "i1", .subscription = STRING("\0\0\0\0\0\2\0\1x\0\1y")};
+    make_stable(fixture, 2);
+    /* The same topics in another order, and other user data. */
+    fixture->clients[1] = (struct client){.instance = "i1", .subscription = STRING("\0\0\0\0\0\2\0\1y\0\1x\0\0\0\1u")};
+    join(fixture, 1, 9);
+    stored(fixture, ERROR_NONE);
+    assert_int_equal(heartbeat(fixture, 0), ERROR_NONE);
+    fixture->clients[1] = (struct client){.instance = "i1", .subscription = STRING("\0\0\0\0\0\2\0\1x\0\1z")};
+    join(fixture, 1, 9);
+    assert_int_equal(heartbeat(fixture, 0), ERROR_REBALANCE_IN_PROGRESS);
+    join(fixture, 0, 9);
+    assert_int_equal(fixture->clients[1].joined.generation_id, 2);
+}
+
 static void a_leader_that_comes_back_does_not_assign_again(void **state)
 {
     struct fixture *fixture = *state;
@@ -560,6 +582,7 @@ int test_classic_group(void)
         TEST(who_does_not_ask_for_his_share_is_out),
         TEST(the_last_one_who_leaves_leaves_an_empty_group),
         TEST(a_static_member_comes_back_without_a_stop),
+        TEST(a_static_member_that_comes_back_with_other_topics_causes_a_rebalance),
         TEST(a_leader_that_comes_back_does_not_assign_again),
         TEST(an_administrator_sends_a_static_member_away),
         TEST(the_protocol_is_one_that_all_know),
