@@ -3,9 +3,6 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group_coordinator_private.h"
 
-/* Offsets that one batch has; a request may have a hundred thousand. */
-#define COMMITS_PER_BATCH 1024
-
 /* A request whose offsets are on their way into the log, a part after the other. */
 struct offsets_write {
     struct group_coordinator *groups;
@@ -83,18 +80,36 @@ static int16_t commit_error_of_modern(const struct group *group, const struct of
     return epoch_error(transactional, error);
 }
 
+/* Producers of old clients do not say whose offsets they commit. */
+static bool commit_is_anonymous(const struct offset_commit_request *request)
+{
+    return request->generation_id_or_member_epoch < 0 && request->member_id.size == 0 &&
+           request->group_instance_id.data == NULL;
+}
+
 /* Who is no member may commit for a group that has none, known or not. */
 static int16_t commit_error(struct group_coordinator *groups, const struct offset_commit_request *request,
                             bool transactional, const struct group_wait *wait, const struct group_step *step)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
 
-    if (group != NULL && (group->consumer != NULL || group->streams != NULL) && group->classic.state != CLASSIC_DEAD) {
+    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE; /* the client retries when the deletion is complete */
+    }
+    if (transactional && commit_is_anonymous(request)) {
+        return ERROR_NONE;
+    }
+    if (group != NULL && (group->consumer != NULL || group->streams != NULL)) {
         return commit_error_of_modern(group, request, transactional, wait);
     }
     if (group != NULL) {
-        return classic_group_check_commit(&group->classic, request->member_id, request->group_instance_id,
-                                          request->generation_id_or_member_epoch, step);
+        const int16_t error = classic_group_check_commit(&group->classic, request->member_id,
+                                                         request->group_instance_id,
+                                                         request->generation_id_or_member_epoch, step);
+
+        /* The member and its generation are valid and only SyncGroup is outstanding. That stops a consumer, which can
+         * rejoin; a producer has no way to handle the error. */
+        return transactional && error == ERROR_REBALANCE_IN_PROGRESS ? (int16_t)ERROR_NONE : error;
     }
     if (request->generation_id_or_member_epoch < 0) {
         return ERROR_NONE;
@@ -144,7 +159,7 @@ static int32_t commit_part(struct offsets_write *commit, struct coordinator_writ
 
     for (; commit->topic < request->topics_count; commit->topic++) {
         for (; commit->partition < request->topics[commit->topic].partitions_count; commit->partition++) {
-            if (count == COMMITS_PER_BATCH) {
+            if (count == GROUP_COMMITS_PER_BATCH) {
                 return count;
             }
             count += commit_one(commit, wall_ms, write) ? 1 : 0;
@@ -201,13 +216,6 @@ void group_coordinator_commit(struct group_coordinator *groups, const struct off
     group_coordinator_commit_in(groups, request, -1, -1, wait);
 }
 
-/* Producers of old clients do not say whose offsets they commit. */
-static bool commit_is_anonymous(const struct offset_commit_request *request)
-{
-    return request->generation_id_or_member_epoch < 0 && request->member_id.size == 0 &&
-           request->group_instance_id.data == NULL;
-}
-
 void group_coordinator_commit_in(struct group_coordinator *groups, const struct offset_commit_request *request,
                                  int64_t producer_id, int16_t producer_epoch, struct group_wait *wait)
 {
@@ -216,9 +224,7 @@ void group_coordinator_commit_in(struct group_coordinator *groups, const struct 
     int16_t error;
 
     group_step_begin(groups, &step);
-    error = producer_id >= 0 && commit_is_anonymous(request)
-                ? ERROR_NONE
-                : commit_error(groups, request, producer_id >= 0, wait, &step);
+    error = commit_error(groups, request, producer_id >= 0, wait, &step);
     if (error != ERROR_NONE) {
         commit_answer(groups, wait, error);
         return;
@@ -249,14 +255,13 @@ static void fetch_offset(const struct committed_offset *offset, int32_t partitio
     }
 }
 
-/* What was committed for the topic that has the name now. */
-static const struct committed_topic *fetch_topic(const struct group *group,
-                                                 const struct offset_fetch_request_groups_topics *wanted)
+/* What was committed for a partition of the topic that has the name now; NULL: nothing. `topic` may be NULL. */
+static const struct committed_offset *fetch_partition(const struct committed_topic *topic, struct uuid topic_id,
+                                                      int32_t partition)
 {
-    const struct committed_topic *topic =
-        group != NULL && !uuid_is_zero(wanted->topic_id) ? group_offsets_topic(&group->offsets, wanted->name) : NULL;
+    const struct committed_offset *offset = topic != NULL ? committed_topic_find(topic, partition) : NULL;
 
-    return topic != NULL && (uuid_is_zero(topic->id) || uuid_equal(topic->id, wanted->topic_id)) ? topic : NULL;
+    return offset != NULL && committed_offset_is_for(offset, topic_id) ? offset : NULL;
 }
 
 static void fetch_named(const struct group *group, const struct offset_fetch_request_groups *request,
@@ -267,7 +272,9 @@ static void fetch_named(const struct group *group, const struct offset_fetch_req
     for (int32_t i = 0; i < request->topics_count; i++) {
         const struct offset_fetch_request_groups_topics *wanted = &request->topics[i];
         struct offset_fetch_response_groups_topics *answer = &response->topics[i];
-        const struct committed_topic *topic = fetch_topic(group, wanted);
+        const struct committed_topic *topic =
+            group != NULL && !uuid_is_zero(wanted->topic_id) ? group_offsets_topic(&group->offsets, wanted->name)
+                                                             : NULL;
 
         offset_fetch_response_groups_topics_init(answer);
         answer->name = wanted->name;
@@ -277,13 +284,14 @@ static void fetch_named(const struct group *group, const struct offset_fetch_req
         for (int32_t k = 0; k < answer->partitions_count; k++) {
             const int32_t partition = wanted->partition_indexes[k];
 
-            fetch_offset(topic != NULL ? committed_topic_find(topic, partition) : NULL, partition, arena,
-                         &answer->partitions[k]);
+            fetch_offset(fetch_partition(topic, wanted->topic_id, partition), partition, arena, &answer->partitions[k]);
         }
     }
 }
 
-static void fetch_all(const struct group *group, struct offset_fetch_response_groups *response, struct arena *arena)
+/* Offsets of deleted topics are left out: their tombstones may still be to come. */
+static void fetch_all(const struct group *group, const struct image *image,
+                      struct offset_fetch_response_groups *response, struct arena *arena)
 {
     const struct committed_topic *topic;
     size_t at = 0;
@@ -293,17 +301,24 @@ static void fetch_all(const struct group *group, struct offset_fetch_response_gr
     }
     response->topics = arena_need(arena, group->offsets.topics.count, sizeof(*response->topics));
     while ((topic = map_next(&group->offsets.topics, &at)) != NULL) {
-        struct offset_fetch_response_groups_topics *answer = &response->topics[response->topics_count++];
+        struct offset_fetch_response_groups_topics *answer = &response->topics[response->topics_count];
+        const struct topic_image *present = image_topic_by_name(image, topic->name);
         const struct committed_offset *offset;
         size_t next = 0;
 
+        if (present == NULL) {
+            continue;
+        }
         offset_fetch_response_groups_topics_init(answer);
         answer->name = arena_copy_string(arena, topic->name);
-        answer->topic_id = topic->id;
+        answer->topic_id = topic_image_id(present);
         answer->partitions = arena_need(arena, topic->partitions.count, sizeof(*answer->partitions));
         while ((offset = map_next(&topic->partitions, &next)) != NULL) {
-            fetch_offset(offset, offset->partition, arena, &answer->partitions[answer->partitions_count++]);
+            if (committed_offset_is_for(offset, answer->topic_id)) {
+                fetch_offset(offset, offset->partition, arena, &answer->partitions[answer->partitions_count++]);
+            }
         }
+        response->topics_count += answer->partitions_count > 0 ? 1 : 0;
     }
 }
 
@@ -321,7 +336,7 @@ void group_coordinator_fetch(struct group_coordinator *groups, const struct offs
         return;
     }
     if (request->topics_count < 0) {
-        fetch_all(group, response, arena);
+        fetch_all(group, *groups->service->image, response, arena);
     } else {
         fetch_named(group, request, response, arena);
     }

@@ -136,6 +136,8 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
     if (group->consumer == NULL && group_is_empty(group)) {
         group_forget(groups, group, step.wall_ms);
         group->consumer = consumer_group_create();
+        /* Its record carries membership_ms on, even if the heartbeat is refused. */
+        group->consumer->epoch_changed = group->membership_ms >= 0;
     } else if (group->consumer == NULL && !group_upgrade(groups, group, &step)) {
         response->error_code = ERROR_GROUP_ID_NOT_FOUND;
         response->error_message = STRING("The group has members of the classic protocol, and cannot be moved.");

@@ -23,13 +23,22 @@ static void *groups_create(void *context)
 
 static void groups_replay(void *machine, const struct record *record, bool live)
 {
-    group_table_replay(&((struct group_coordinator *)machine)->table, record, live);
+    struct group_coordinator *groups = machine;
+
+    pending_offsets_apply_tombstone(&groups->pending, record);
+    group_table_replay(&groups->table, record, live);
 }
 
 static void groups_loaded(void *machine, uint64_t now_ns)
 {
     struct group_coordinator *groups = machine;
+    struct string id;
+    size_t at = 0;
 
+    /* A group that has only pending offsets existed at the previous coordinator, and can be deleted here too. */
+    while ((id = pending_offsets_next_group(&groups->pending, &at)).data != NULL) {
+        (void)group_table_make(&groups->table, id, -1);
+    }
     group_table_begin(&groups->table, &groups->service->consumer, &groups->service->streams,
                       (int64_t)(now_ns / NS_PER_MS));
 }
@@ -269,6 +278,7 @@ void group_coordinator_join(struct group_coordinator *groups, const struct join_
     group_step_begin(groups, &step);
     if (group != NULL && (group->consumer != NULL || group->streams != NULL) && group->classic.state != CLASSIC_DEAD) {
         group_forget(groups, group, step.wall_ms);
+        group_store_placeholder(groups, group);
     }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);
     classic_group_join(&group->classic, request, client, wait, &step);

@@ -19,6 +19,8 @@
 #include "wire/streams_group_describe.h"
 
 #define GROUP_TOPIC "__consumer_offsets"
+/* Offsets in one batch. A larger commit, which may have a hundred thousand, is appended batch after batch. */
+#define GROUP_COMMITS_PER_BATCH 1024
 
 /* What may be set for a single streams group. */
 enum streams_setting {

@@ -44,6 +44,10 @@ void group_consumer_limits(const struct group_coordinator *groups, struct string
 void group_modern_store(struct group_coordinator *groups, struct group *group, struct list *answered);
 /* Takes back what an empty group was, and makes it a classic one that has never had members. Nobody waits. */
 void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms);
+/* After group_forget, for a group that stays classic: writes the record of an empty group that tells when members last
+ * left. A classic group has no other record before its first assignment, which may never come, and without one the next
+ * coordinator would count the retention of its offsets from their commits. */
+void group_store_placeholder(struct group_coordinator *groups, const struct group *group);
 struct pattern_job;
 
 /* A heartbeat whose pattern is known, perhaps by `matched`, which is NULL else. */

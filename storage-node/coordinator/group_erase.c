@@ -87,20 +87,38 @@ static void deletion_written(void *context, int16_t error)
     struct group *group = deletion->groups->left ? NULL : group_table_find(&deletion->groups->table,
                                                                            deletion->group_id);
 
-    if (error == ERROR_NONE && group != NULL) {
-        deletion_go_on(deletion, group);
-        return;
-    }
-    if (group != NULL) {
+    /* A group that is not dead has outlived the group's tombstone: a write that had timed out was committed meanwhile.
+     * It counts as a new group, which this deletion must leave alone. */
+    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+        if (error == ERROR_NONE) {
+            deletion_go_on(deletion, group);
+            return;
+        }
         classic_group_set_dead(&group->classic, false);
     }
     deletion_end(deletion, error);
 }
 
+/* One batch of a group's deletion. */
+struct deletion_batch {
+    const struct group_coordinator *groups;
+    const struct group *group;
+    struct coordinator_write *write;
+};
+
+/* A pending offset needs a tombstone too, or the commit of its transaction would bring the group back. */
+static void erase_pending(void *context, struct string topic, int32_t partition)
+{
+    struct deletion_batch *batch = context;
+
+    erase_offset(batch->groups, &batch->write, batch->group, topic, partition);
+}
+
 /* The next part; the last one takes back the group itself. */
 static void deletion_go_on(struct group_deletion *deletion, const struct group *group)
 {
-    struct coordinator_write *write = coordinator_write_begin(deletion->groups->coordinator);
+    const struct group_coordinator *groups = deletion->groups;
+    struct deletion_batch batch = {groups, group, coordinator_write_begin(groups->coordinator)};
     const struct committed_topic *topic;
     size_t count = 0;
     size_t at = 0;
@@ -110,14 +128,15 @@ static void deletion_go_on(struct group_deletion *deletion, const struct group *
         size_t next = 0;
 
         while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
-            erase_offset(deletion->groups, &write, group, topic->name, offset->partition);
+            erase_offset(groups, &batch.write, group, topic->name, offset->partition);
             count++;
         }
     }
-    if (count == group->offsets.count) {
-        erase_group(write, group);
+    if (count == group->offsets.count &&
+        pending_offsets_each(&groups->pending, group->id, ERASED_PER_BATCH - count, erase_pending, &batch)) {
+        erase_group(batch.write, group);
     }
-    coordinator_write_commit(write, deletion_written, deletion);
+    coordinator_write_commit(batch.write, deletion_written, deletion);
 }
 
 static void delete_group(struct group_coordinator *groups, struct group *group, struct group_wait *wait)
@@ -194,7 +213,8 @@ static void delete_topic_offsets(const struct group_coordinator *groups, const s
             answer->partitions[i].error_code = ERROR_GROUP_SUBSCRIBED_TO_TOPIC;
             continue;
         }
-        if (group->commits > 0 || (committed != NULL && committed_topic_find(committed, partition) != NULL)) {
+        if (group->commits > 0 || (committed != NULL && committed_topic_find(committed, partition) != NULL) ||
+            pending_offsets_has(&groups->pending, group->id, topic->name, partition)) {
             erase_offset(groups, write, group, topic->name, partition);
         }
     }
@@ -239,12 +259,13 @@ void group_coordinator_delete_offsets(struct group_coordinator *groups, const st
 
 /* --- what has been kept for long enough --- */
 
-/* The topic was deleted, and perhaps made anew. */
-static bool topic_is_gone(const struct group_coordinator *groups, const struct committed_topic *committed)
+/* The offset's topic was deleted. `present` is the topic that has its name now, or NULL. */
+static bool topic_is_gone(const struct group_coordinator *groups, const struct topic_image *present,
+                          const struct committed_offset *offset, int64_t wall_ms)
 {
-    const struct topic_image *topic = image_topic_by_name(*groups->service->image, committed->name);
-
-    return topic == NULL || (!uuid_is_zero(committed->id) && !uuid_equal(committed->id, topic_image_id(topic)));
+    return gone_topics_has(&groups->gone, offset->topic_id) ||
+           ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
+            offset->commit_ms < wall_ms - GONE_MS);
 }
 
 static void expiry_written(void *context, int16_t error)
@@ -265,16 +286,18 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
     size_t at = 0;
 
     while (count < ERASED_PER_BATCH && (topic = map_next(&group->offsets.topics, &at)) != NULL) {
-        const bool deleted = gone_topics_has(&groups->gone, topic->id);
-        const bool gone = topic_is_gone(groups, topic);
+        const struct topic_image *present = image_topic_by_name(*groups->service->image, topic->name);
+        const bool read = group_needs_offsets(group, topic->name);
         struct committed_offset *offset;
         size_t next = 0;
 
         while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
             looked++;
+            /* A tombstone would also erase the newer offset that an open transaction holds for the partition. */
             if (offset->leaving != groups->expiry_round &&
-                (deleted || (gone && offset->commit_ms < wall_ms - GONE_MS) ||
-                 group_offset_expired(group, topic, offset, wall_ms, groups->service->retention_ms))) {
+                (topic_is_gone(groups, present, offset, wall_ms) ||
+                 (!read && group_offset_expired(group, offset, wall_ms, groups->service->retention_ms))) &&
+                !pending_offsets_has(&groups->pending, group->id, topic->name, offset->partition)) {
                 offset->leaving = groups->expiry_round;
                 erase_offset(groups, &write, group, topic->name, offset->partition);
                 count++;
@@ -290,9 +313,10 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
 }
 
 /* A group without members and offsets is of no use to anybody. */
-static bool group_is_spent(const struct group *group)
+static bool group_is_spent(const struct group_coordinator *groups, const struct group *group)
 {
-    return group->offsets.count == 0 && group_is_empty(group) && list_empty(&group->classic.pending);
+    return group->offsets.count == 0 && group_is_empty(group) && list_empty(&group->classic.pending) &&
+           !pending_offsets_has_group(&groups->pending, group->id);
 }
 
 /* Until the next regular round. */
@@ -315,7 +339,7 @@ static void expiry_go_on(struct env_step *step)
         size_t looked = 0;
 
         groups->gone.again = groups->gone.again || busy;
-        if (!busy && groups->expiry_regular && group_is_spent(group)) {
+        if (!busy && groups->expiry_regular && group_is_spent(groups, group)) {
             delete_group(groups, group, NULL);
         } else if (!busy) {
             looked = expire_group(groups, group, wall_ms);

@@ -24,7 +24,7 @@ void group_offsets_init(struct group_offsets *offsets)
     offsets->count = 0;
 }
 
-static void topic_clear(struct group_offsets *offsets, struct committed_topic *topic)
+static void topic_free(struct group_offsets *offsets, struct committed_topic *topic)
 {
     struct committed_offset *offset;
     size_t at = 0;
@@ -34,11 +34,6 @@ static void topic_clear(struct group_offsets *offsets, struct committed_topic *t
         memory_free(offset);
     }
     map_deinit(&topic->partitions);
-}
-
-static void topic_free(struct group_offsets *offsets, struct committed_topic *topic)
-{
-    topic_clear(offsets, topic);
     memory_free((char *)(uintptr_t)topic->name.data);
     memory_free(topic);
 }
@@ -59,7 +54,7 @@ static struct committed_topic *topic_find(const struct group_offsets *offsets, s
     return map_find(&offsets->topics, hash_string(name), topic_has_name, &name);
 }
 
-static struct committed_topic *topic_make(struct group_offsets *offsets, struct string name, struct uuid id)
+static struct committed_topic *topic_make(struct group_offsets *offsets, struct string name)
 {
     struct committed_topic *topic = topic_find(offsets, name);
 
@@ -69,19 +64,13 @@ static struct committed_topic *topic_make(struct group_offsets *offsets, struct 
         map_init(&topic->partitions);
         map_insert(&offsets->topics, hash_string(name), topic);
     }
-    if (!uuid_is_zero(id) && !uuid_equal(id, topic->id)) {
-        if (!uuid_is_zero(topic->id)) {
-            topic_clear(offsets, topic);
-        }
-        topic->id = id;
-    }
     return topic;
 }
 
 void group_offsets_put(struct group_offsets *offsets, struct string topic, struct uuid id,
                        const struct committed_offset *value, struct string metadata)
 {
-    struct committed_topic *row = topic_make(offsets, topic, id);
+    struct committed_topic *row = topic_make(offsets, topic);
     struct committed_offset *old =
         map_find(&row->partitions, partition_hash(value->partition), offset_is_of, &value->partition);
     struct committed_offset *copy;
@@ -91,6 +80,7 @@ void group_offsets_put(struct group_offsets *offsets, struct string topic, struc
     }
     copy = memory_alloc(sizeof(*copy) + metadata.size);
     *copy = *value;
+    copy->topic_id = id;
     copy->metadata_size = metadata.size;
     if (metadata.size > 0) {
         memcpy(copy->metadata, metadata.data, metadata.size);

@@ -71,6 +71,7 @@ void group_modern_store(struct group_coordinator *groups, struct group *group, s
         }
         return;
     }
+    group->membership_ms = env_wall_ms(groups->service->env);
     store = memory_alloc_zero(1, sizeof(*store));
     store->groups = groups;
     store->group_id = own_string(group->id);
@@ -116,7 +117,9 @@ static void erase_records(const struct group *group, struct coordinator_write *w
 
 void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms)
 {
-    if (group->streams != NULL || group->consumer != NULL || group->classic.protocol_type.data != NULL) {
+    group->membership_ms = group_membership_ms(group);
+    if (group->streams != NULL || group->consumer != NULL || group->classic.protocol_type.data != NULL ||
+        group->membership_ms >= 0) {
         struct coordinator_write *write = coordinator_write_begin(groups->coordinator);
 
         erase_records(group, write);
@@ -128,4 +131,25 @@ void group_forget(struct group_coordinator *groups, struct group *group, int64_t
     group->consumer = NULL;
     classic_group_deinit(&group->classic);
     classic_group_init(&group->classic, &groups->service->limits, wall_ms);
+}
+
+void group_store_placeholder(struct group_coordinator *groups, const struct group *group)
+{
+    struct coordinator_write *write = coordinator_write_begin(groups->coordinator);
+    struct group_metadata_value value;
+    struct buffer key;
+    struct buffer body;
+
+    group_metadata_value_init(&value);
+    value.protocol_type = STRING("");
+    value.protocol = STRING_NULL;
+    value.leader = STRING_NULL;
+    value.current_state_timestamp = group->membership_ms;
+    buffer_init(&key);
+    buffer_init(&body);
+    group_record_of_metadata(group->id, &value, &key, &body);
+    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    coordinator_write_commit(write, ended, NULL);
+    buffer_deinit(&key);
+    buffer_deinit(&body);
 }

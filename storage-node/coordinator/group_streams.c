@@ -85,6 +85,8 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
     if (group->streams == NULL) {
         group_forget(groups, group, step.wall_ms);
         group->streams = streams_group_create();
+        /* Its record carries membership_ms on, even if the heartbeat is refused. */
+        group->streams->epoch_changed = group->membership_ms >= 0;
     }
     streams_settings(groups, group->id, &limits);
     wait->error_code = &response->error_code;

@@ -59,6 +59,7 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group = memory_alloc_zero(1, sizeof(*group));
         group->id = (struct string){memory_copy_text(id.data, id.size), id.size};
         group->due.place = HEAP_NOWHERE;
+        group->membership_ms = -1;
         classic_group_init(&group->classic, table->limits, wall_ms);
         group_offsets_init(&group->offsets);
         map_insert(&table->groups, hash_keyed(id.data, id.size), group);
@@ -163,27 +164,35 @@ const char *group_state_name(const struct group *group)
                : classic_group_state_name(&group->classic);
 }
 
-bool group_offset_expired(const struct group *group, const struct committed_topic *topic,
-                          const struct committed_offset *offset, int64_t wall_ms, int64_t retention_ms)
+int64_t group_membership_ms(const struct group *group)
 {
     const struct classic_group *classic = &group->classic;
-    int64_t since_ms = offset->commit_ms;
 
-    if ((group->consumer != NULL || group->streams != NULL) && group_reads(group, topic->name)) {
-        return false;
+    return classic->protocol_type.data != NULL && classic->state_ms > group->membership_ms ? classic->state_ms
+                                                                                           : group->membership_ms;
+}
+
+bool group_needs_offsets(const struct group *group, struct string topic)
+{
+    const struct classic_group *classic = &group->classic;
+
+    if (group->consumer != NULL || group->streams != NULL) {
+        return group_reads(group, topic);
     }
-    if (classic->state != CLASSIC_EMPTY &&
-        (classic->state != CLASSIC_STABLE || classic_group_reads(classic, topic->name) ||
-         !string_is(classic->protocol_type, SUBSCRIPTION_CONSUMER))) {
-        return false;
-    }
+    return classic->state != CLASSIC_EMPTY &&
+           (classic->state != CLASSIC_STABLE || !string_is(classic->protocol_type, SUBSCRIPTION_CONSUMER) ||
+            classic_group_reads(classic, topic));
+}
+
+bool group_offset_expired(const struct group *group, const struct committed_offset *offset, int64_t wall_ms,
+                          int64_t retention_ms)
+{
+    const int64_t oldest_ms = time_ms_before(wall_ms, retention_ms);
+
     if (offset->expire_ms >= 0) {
         return wall_ms >= offset->expire_ms;
     }
-    if (classic->state == CLASSIC_EMPTY && classic->protocol_type.data != NULL && classic->state_ms >= 0) {
-        since_ms = classic->state_ms;
-    }
-    return time_ms_before(wall_ms, retention_ms) >= since_ms;
+    return offset->commit_ms <= oldest_ms && (!group_is_empty(group) || group_membership_ms(group) <= oldest_ms);
 }
 
 /* --- replay --- */
@@ -254,9 +263,10 @@ static void group_end(struct group_table *table, struct group *group, bool live)
     classic_group_init(&group->classic, table->limits, -1);
 }
 
-static bool replay_consumer(struct group_table *table, int16_t kind, struct reader *reader, struct bytes value,
-                            bool live)
+static bool replay_consumer(struct group_table *table, int16_t kind, struct reader *reader,
+                            const struct record *record, bool live)
 {
+    const struct bytes value = record->value;
     struct consumer_record_key key;
     struct group *group;
 
@@ -277,12 +287,14 @@ static bool replay_consumer(struct group_table *table, int16_t kind, struct read
     if (group->consumer == NULL) {
         group->consumer = consumer_group_create();
     }
+    group->membership_ms = record->timestamp; /* the group's record is rewritten whenever a member comes or goes */
     return consumer_group_replay(group->consumer, &key, value, reader->arena);
 }
 
-static bool replay_streams(struct group_table *table, int16_t kind, struct reader *reader, struct bytes value,
-                           bool live)
+static bool replay_streams(struct group_table *table, int16_t kind, struct reader *reader,
+                           const struct record *record, bool live)
 {
+    const struct bytes value = record->value;
     struct streams_record_key key;
     struct group *group;
 
@@ -303,6 +315,7 @@ static bool replay_streams(struct group_table *table, int16_t kind, struct reade
     if (group->streams == NULL) {
         group->streams = streams_group_create();
     }
+    group->membership_ms = record->timestamp; /* the group's record is rewritten whenever a member comes or goes */
     return streams_group_replay(group->streams, &key, value, reader->arena);
 }
 
@@ -341,6 +354,7 @@ static bool replay_group(struct group_table *table, struct reader *key, struct b
     group = group_table_make(table, name.group, body.current_state_timestamp);
     group_destroy_modern(group);
     classic_group_restore(&group->classic, &body);
+    group->membership_ms = body.current_state_timestamp; /* a placeholder has no protocol type, and counts too */
     return true;
 }
 
@@ -363,8 +377,8 @@ void group_table_replay(struct group_table *table, const struct record *record, 
         understood = replay_group(table, &reader, record->value, live);
         break;
     default:
-        understood = kind < STREAMS_RECORD_GROUP ? replay_consumer(table, kind, &reader, record->value, live)
-                                                 : replay_streams(table, kind, &reader, record->value, live);
+        understood = kind < STREAMS_RECORD_GROUP ? replay_consumer(table, kind, &reader, record, live)
+                                                 : replay_streams(table, kind, &reader, record, live);
         break;
     }
     table->skipped += understood ? 0 : 1;

@@ -24,6 +24,9 @@ struct group {
     struct streams_group *streams;
     struct modern_store *storing;    /* the last write of one of these that is under way */
     struct group_offsets offsets;
+    /* Wall clock, when members last came or went as far as `classic` does not know it: in a consumer or streams group,
+     * or before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */
+    int64_t membership_ms;
     uint32_t commits; /* of offsets, on their way into the log */
 };
 
@@ -38,10 +41,14 @@ void group_table_init(struct group_table *table, const struct classic_limits *li
 /* Nobody may wait at any group. */
 void group_table_deinit(struct group_table *table);
 
-/* Whether an offset has been kept for long enough: `retention_ms` after the group lost its last member, or after the
- * commit, if the group never had one, or reads other topics now. */
-bool group_offset_expired(const struct group *group, const struct committed_topic *topic,
-                          const struct committed_offset *offset, int64_t wall_ms, int64_t retention_ms);
+/* When members last came or went, in wall clock ms; -1: the group never had any. */
+int64_t group_membership_ms(const struct group *group);
+/* Whether members read the topic, or may: then none of its offsets expires. */
+bool group_needs_offsets(const struct group *group, struct string topic);
+/* Whether an offset that no member needs has expired: `retention_ms` after its commit and, in a group without members,
+ * no sooner than `retention_ms` after the last member left. */
+bool group_offset_expired(const struct group *group, const struct committed_offset *offset, int64_t wall_ms,
+                          int64_t retention_ms);
 
 /* Takes in a committed record. What is not understood is counted and passed over, as a later release may have written
  * it. `live`: the group's members are here, and know more than their record. */

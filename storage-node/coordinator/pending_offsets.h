@@ -8,17 +8,28 @@
 struct pending_offsets {
     struct map producers; /* of struct pending_producer */
     struct map places;    /* of struct pending_place */
+    struct map groups;    /* of struct pending_group */
 };
 
 void pending_offsets_init(struct pending_offsets *pending);
 void pending_offsets_deinit(struct pending_offsets *pending);
 /* Takes in a committed record of the producer's transaction; what is no offset is passed over. */
 void pending_offsets_add(struct pending_offsets *pending, int64_t producer_id, const struct record *record);
+/* Takes in a committed record outside of any transaction. The tombstone of an offset discards the pending records of
+ * the same key: they precede it in the log, so compaction removes them whether or not their transaction commits. */
+void pending_offsets_apply_tombstone(struct pending_offsets *pending, const struct record *record);
 /* The producer's transaction has ended. Calls `each`, unless it is NULL, with its records in their order. */
 void pending_offsets_end(struct pending_offsets *pending, int64_t producer_id,
                          void (*each)(void *context, const struct record *record), void *context);
 /* Whether the group's offset for the partition may be another one soon. */
 bool pending_offsets_has(const struct pending_offsets *pending, struct string group, struct string topic,
                          int32_t partition);
+bool pending_offsets_has_group(const struct pending_offsets *pending, struct string group);
+/* The next group with pending offsets, `*at` being 0 at first; null at the end. Borrowed. */
+struct string pending_offsets_next_group(const struct pending_offsets *pending, size_t *at);
+/* Calls `each`, which must not change `pending`, for up to `count_max` of the group's partitions with pending offsets.
+ * False: there are more. */
+bool pending_offsets_each(const struct pending_offsets *pending, struct string group, size_t count_max,
+                          void (*each)(void *context, struct string topic, int32_t partition), void *context);
 
 #endif

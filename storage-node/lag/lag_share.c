@@ -26,8 +26,11 @@ static void share_add(void *context, struct string group, const struct committed
 {
     struct lag_share *share = context;
     const struct lag_row *last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
+    const struct topic_image *present = image_topic_by_name(share->shard->image, topic->name);
 
-    if (share->count == LAG_ROWS_MAX || offset->offset < 0) {
+    /* An offset of a deleted topic says nothing about the topic that has its name now. */
+    if (share->count == LAG_ROWS_MAX || offset->offset < 0 ||
+        (present != NULL && !committed_offset_is_for(offset, topic_image_id(present)))) {
         return;
     }
     if (share->count == share->room) {
@@ -40,7 +43,7 @@ static void share_add(void *context, struct string group, const struct committed
                                                                   : arena_copy_string(&share->arena, group),
         .topic = last != NULL && string_equal(last->topic, topic->name) ? last->topic
                                                                         : arena_copy_string(&share->arena, topic->name),
-        .topic_id = topic->id,
+        .topic_id = offset->topic_id,
         .partition = offset->partition,
         .committed = offset->offset,
         .end = -1,

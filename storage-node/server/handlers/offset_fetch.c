@@ -6,7 +6,6 @@
 
 /* In the request's arena. */
 struct offset_fetch {
-    const struct image *image; /* held by the request */
     int32_t group_count;
     struct offset_fetch_request_groups *groups;
     struct offset_fetch_response_groups *answers;
@@ -61,23 +60,6 @@ static void fetch_refuse_unknown(const struct offset_fetch_request_groups *wante
     }
 }
 
-/* Of all that the group has read, the topics that are still there. */
-static void fetch_keep_present(const struct image *image, struct offset_fetch_response_groups *answer)
-{
-    int32_t kept = 0;
-
-    for (int32_t i = 0; i < answer->topics_count; i++) {
-        const struct topic_image *topic = image_topic_by_name(image, answer->topics[i].name);
-        const struct uuid id = answer->topics[i].topic_id;
-
-        if (topic != NULL && (uuid_is_zero(id) || uuid_equal(id, topic_image_id(topic)))) {
-            answer->topics[kept] = answer->topics[i];
-            answer->topics[kept++].topic_id = topic_image_id(topic);
-        }
-    }
-    answer->topics_count = kept;
-}
-
 static void fetch_each(struct group_request *visit, int16_t error)
 {
     const struct offset_fetch *fetch = visit->context;
@@ -90,9 +72,7 @@ static void fetch_each(struct group_request *visit, int16_t error)
         if (((const struct offset_fetch_request *)visit->request->body)->require_stable) {
             group_coordinator_mark_unstable(visit->coordinator, answer);
         }
-        if (wanted->topics_count < 0) {
-            fetch_keep_present(fetch->image, answer);
-        } else if (visit->request->version >= 10) {
+        if (wanted->topics_count >= 0 && visit->request->version >= 10) {
             fetch_refuse_unknown(wanted, answer);
         }
     }
@@ -143,7 +123,6 @@ void handle_offset_fetch(struct rpc_request *request)
     struct string *ids;
 
     describe_hold_image(image, request);
-    fetch->image = image;
     fetch->groups = body->groups;
     fetch->group_count = body->groups_count;
     if (request->version < 8) {
