@@ -21,6 +21,7 @@
 #include "storage-node/node_private.h"
 #include "storage-node/server/features.h"
 #include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/request_order.h"
 #include "storage-node/server/topic_wish.h"
 
 #include <stdio.h>
@@ -392,6 +393,7 @@ static void node_create_shard(struct node *node, uint32_t index)
         .service = shard,
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
+        .order = node_request_order,
         .receive_bytes_max = (size_t)config_int64(config, "queued.max.request.bytes") / node->service.shard_count,
         .idle_ns_max = idle_ms > 0 ? (uint64_t)idle_ms * NS_PER_MS : 0,
     };

@@ -353,6 +353,7 @@ static void rpc_request_start(struct rpc_request *request)
     request->arena.limit = SIZE_MAX / 2;
     connection->server->requests_total++;
     if (rpc_access_admits(request, route)) {
+        rpc_order_begin(request);
         route->handle(request);
     }
     /* What a handler takes tells what it does, or how much the request names: of one that travels nothing else is
@@ -681,7 +682,8 @@ static void rpc_connection_parse(struct rpc_connection *connection)
             rpc_connection_reject(connection, problem, &none);
             break;
         }
-        if (have - 4 < (size_t)size) {
+        if (have - 4 < (size_t)size ||
+            (!tokens && rpc_order_waits(connection, load_i16(block->data + block->parsed + 4)))) {
             break;
         }
         if (rpc_connection_must_wait(connection, (size_t)size)) {

@@ -22,6 +22,7 @@
 #include "common/env/net.h"
 #include "common/env/security.h"
 #include "common/rpc/gate.h"
+#include "common/rpc/order.h"
 #include "common/rpc/tally.h"
 #include "common/sasl/membership.h"
 #include "common/wire/api.h"
@@ -152,6 +153,7 @@ struct rpc_server_options {
     size_t receive_bytes_max;        /* of all connections' blocks together */
     size_t held_bytes_max;           /* of requests that wait, beside blocks; 0: as the blocks, but 32 MiB at least */
     uint64_t idle_ns_max;            /* connections.max.idle.ms; 0: never */
+    enum rpc_order (*order)(const struct rpc_request *request); /* NULL: only handlers hold back later requests */
     bool side_by_side;               /* a request at a worker does not hold back what comes behind it */
     /* Side by side only if this is true of the request: its connection has those of many clients. NULL: all. */
     bool (*is_shared)(const struct rpc_request *request);

@@ -18,3 +18,4 @@ millrace_library(server
 target_sources(server PRIVATE record_time.c)
 target_sources(server PRIVATE handlers/consumer_group_describe.c handlers/streams_group_describe.c
     handlers/streams_group_heartbeat.c)
+target_sources(server PRIVATE request_order.c)

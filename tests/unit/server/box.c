@@ -13,6 +13,7 @@
 #include "storage-node/cluster/marker_sender.h"
 #include "storage-node/replica/topic_log.h"
 #include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/request_order.h"
 #include "storage-node/server/topic_wish.h"
 #include "tests/unit/rpc/frames.h"
 
@@ -101,6 +102,7 @@ static void box_init_shard(struct box *box, uint32_t index)
 
     struct marker_way markers;
 
+    server.order = node_request_order;
     server.routes = node_routes(&server.route_count);
     *shard = (struct shard){.service = &box->service,
                             .env = env,
