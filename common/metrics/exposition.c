@@ -13,6 +13,7 @@
 #define HISTOGRAM_BITS_FIRST 7
 #define HISTOGRAM_BITS_LAST 24
 #define TOTAL_SIZE 6 /* of "_total" */
+#define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
 
 static void exposition_text(struct exposition *out, const char *text)
 {
@@ -52,6 +53,23 @@ void exposition_family(struct exposition *out, enum metric_kind kind, const char
                          (out->open ? open_kinds : plain_kinds)[kind]);
 }
 
+/* Writes the character at `text`, or the one byte if none begins there; returns how many bytes it took. U+FFFD is the
+ * escape character: a byte that is not UTF-8 follows it as two hexadecimal digits, and a real U+FFFD is doubled. */
+static size_t exposition_character(struct exposition *out, const uint8_t *text, size_t left)
+{
+    const size_t size = utf8_sequence(text, left);
+
+    if (size == 0) {
+        buffer_append_format(&out->text, REPLACEMENT "%02X", text[0]);
+        return 1;
+    }
+    if (size == strlen(REPLACEMENT) && memcmp(text, REPLACEMENT, size) == 0) {
+        exposition_text(out, REPLACEMENT);
+    }
+    buffer_append(&out->text, text, size);
+    return size;
+}
+
 static void exposition_value(struct exposition *out, struct string value)
 {
     const uint8_t *text = (const uint8_t *)value.data;
@@ -77,10 +95,7 @@ static void exposition_value(struct exposition *out, struct string value)
             buffer_append(&out->text, escaped, 2);
             at++;
         } else {
-            const size_t size = utf8_sequence(text + at, value.size - at);
-
-            buffer_append(&out->text, size > 0 ? (const char *)text + at : "\xef\xbf\xbd", size > 0 ? size : 3);
-            at += size > 0 ? size : 1;
+            at += exposition_character(out, text + at, value.size - at);
         }
     }
 }

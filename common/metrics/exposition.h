@@ -4,7 +4,8 @@
  *     exposition_count(&out, count, 2, "api", api, "version", version);
  *
  * A family is written once, with all its samples behind it. Values of labels may be any text: they are escaped, and
- * what is not UTF-8 in them, for which a whole page would be refused, becomes U+FFFD. */
+ * a byte that is not UTF-8, for which a whole page would be refused, becomes U+FFFD and two hexadecimal digits.
+ * Different values always give different labels, so no series appears twice. */
 #ifndef METRICS_EXPOSITION_H
 #define METRICS_EXPOSITION_H
 

@@ -71,13 +71,22 @@ static void write_bytes_out(struct exposition *out, const struct metric_label *a
 
 static void write_errors(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
 {
-    for (int i = 0; i < RPC_ERRORS; i++) {
-        const int16_t code = (int16_t)(i == 0 ? -1 : i);
-        const struct metric_label labels[] = {*api, {"error", string_of(kafka_error_name(code))}};
+    /* Codes without a name, which a newer controller may return, have one label and so one series. */
+    const char *const nameless = kafka_error_name(INT16_MAX);
+    struct metric_label labels[] = {*api, {"error", STRING_NULL}};
+    uint64_t others = 0;
 
-        if (tally->errors[i] > 0) {
+    for (int i = 0; i < RPC_ERRORS; i++) {
+        labels[1].value = string_of(kafka_error_name((int16_t)(i == 0 ? -1 : i)));
+        if (string_is(labels[1].value, nameless)) {
+            others += tally->errors[i];
+        } else if (tally->errors[i] > 0) {
             exposition_count(out, labels, 2, tally->errors[i]);
         }
+    }
+    if (others > 0) {
+        labels[1].value = string_of(nameless);
+        exposition_count(out, labels, 2, others);
     }
 }
 

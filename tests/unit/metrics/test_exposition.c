@@ -9,6 +9,8 @@
 #include "common/metrics/exposition.h"
 #include "common/metrics/histogram.h"
 
+#include <stdio.h>
+
 static void assert_page(struct exposition *out, const char *expected)
 {
     buffer_append(&out->text, "", 1);
@@ -58,6 +60,8 @@ static void labels_are_text_whatever_is_in_them(void **state)
                  "m{x=\"gr\xc3\xbc\xc3\x9f\x65 \xe2\x82\xac \xf0\x9f\x99\x82\",y=\"z\"} 0.5\n");
 }
 
+#define FFFD "\xef\xbf\xbd"
+
 static void what_is_not_utf8_does_not_spoil_the_page(void **state)
 {
     static const char *const bad[] = {
@@ -70,11 +74,16 @@ static void what_is_not_utf8_does_not_spoil_the_page(void **state)
 
     (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(bad); i++) {
-        assert_label(string_of(bad[i]), "m{x=\"\xef\xbf\xbd\",y=\"z\"} 0.5\n");
+        char line[64];
+
+        snprintf(line, sizeof(line), "m{x=\"" FFFD "%02X\",y=\"z\"} 0.5\n", (uint8_t)bad[i][0]);
+        assert_label(string_of(bad[i]), line);
     }
     /* A surrogate and a long form: none of their bytes is a character. */
-    assert_label(STRING("\xed\xa0\x80"), "m{x=\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\",y=\"z\"} 0.5\n");
-    assert_label(STRING("\xe0\x80\x80"), "m{x=\"\xef\xbf\xbd\xef\xbf\xbd\xef\xbf\xbd\",y=\"z\"} 0.5\n");
+    assert_label(STRING("\xed\xa0\x80"), "m{x=\"" FFFD "ED" FFFD "A0" FFFD "80\",y=\"z\"} 0.5\n");
+    assert_label(STRING("\xe0\x80\x80"), "m{x=\"" FFFD "E0" FFFD "80" FFFD "80\",y=\"z\"} 0.5\n");
+    /* A valid name that reads like the escape of another name. */
+    assert_label(STRING(FFFD "FF"), "m{x=\"" FFFD FFFD "FF\",y=\"z\"} 0.5\n");
 }
 
 static void histograms_count_upwards(void **state)
