@@ -14,6 +14,8 @@
 /* Partitions in a request, and offsets whose times are asked for with each. */
 #define CALL_PARTITIONS 2000
 #define CALL_TIMES 64
+/* A request may name a partition only once, so one with more offsets is asked for in several passes, up to so many. */
+#define PASSES_MAX 64
 #define ANSWER_BYTES_MAX (16U << 20)
 #define TIME_LATEST (-1)
 
@@ -24,8 +26,15 @@ struct lag_peer {
     struct rpc_client *client; /* NULL: there is none */
     bool open;
     uint32_t owes;             /* answers, of whatever round */
-    uint64_t asked;            /* the last round in which it was asked */
     struct lag_call *draft;    /* the next request; NULL: none */
+};
+
+/* What a round asks about one partition. */
+struct lag_question {
+    struct lag_peer *peer;
+    const struct lag_row *row; /* the partition's first */
+    const int64_t *offsets;    /* whose times have not been asked for yet */
+    size_t offset_count;
 };
 
 /* A request and its answer. */
@@ -33,6 +42,7 @@ struct lag_call {
     struct rpc_call call;
     struct lag_peer *peer;
     uint64_t round;
+    int32_t pass;
     struct arena arena;
     struct list_offsets_request request;
     struct list_offsets_request_topics_partitions *partitions; /* of all topics */
@@ -120,16 +130,19 @@ static void asker_ended(void *context)
     }
 }
 
-static void take_answer(const struct lag_asker *asker, struct string topic,
+static void take_answer(const struct lag_asker *asker, int32_t pass, struct string topic,
                         const struct list_offsets_response_topics_partitions *answer)
 {
     size_t count;
     struct lag_row *rows = lag_table_find(asker->table, topic, answer->partition_index, &count);
 
     for (size_t i = 0; i < count && answer->error_code == ERROR_NONE; i++) {
-        const int32_t place = rows[i].asked - 1;
+        const int32_t place = rows[i].asked - 1 - pass * CALL_TIMES;
 
-        rows[i].end = answer->offset;
+        /* A row keeps the end that came with its time: by a later one it could have a lag and no time. */
+        if (rows[i].end < 0 || (place >= 0 && place < CALL_TIMES)) {
+            rows[i].end = answer->offset;
+        }
         if (place >= 0 && place < answer->read_times_count && answer->read_times[place] >= 0) {
             rows[i].time_ms = answer->read_times[place];
             rows[i].timed_ms = asker->table->now_ms;
@@ -147,7 +160,7 @@ static void call_done(struct rpc_call *base)
     if (call->round == asker->round && asker->table != NULL) {
         for (int32_t i = 0; base->status == STATUS_OK && i < response->topics_count; i++) {
             for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
-                take_answer(asker, response->topics[i].name, &response->topics[i].partitions[j]);
+                take_answer(asker, call->pass, response->topics[i].name, &response->topics[i].partitions[j]);
             }
         }
         asker->pending--;
@@ -171,7 +184,7 @@ static void peer_send(struct lag_peer *peer)
                     &call->request, CALL_TIMEOUT_MS);
 }
 
-static struct lag_call *peer_draft(struct lag_peer *peer)
+static struct lag_call *peer_draft(struct lag_peer *peer, int32_t pass)
 {
     struct lag_call *call = peer->draft;
 
@@ -180,6 +193,7 @@ static struct lag_call *peer_draft(struct lag_peer *peer)
         rpc_call_init(&call->call, call_done, call);
         call->peer = peer;
         call->round = peer->asker->round;
+        call->pass = pass;
         arena_init(&call->arena, SIZE_MAX / 2);
         list_offsets_request_init(&call->request);
         call->request.replica_id = -1;
@@ -190,29 +204,31 @@ static struct lag_call *peer_draft(struct lag_peer *peer)
     return call;
 }
 
-/* Adds a partition, of which these are the rows. */
-static void peer_ask(struct lag_peer *peer, struct lag_row *rows, size_t count)
+/* Adds the partition, with its next offsets, to its leader's request. */
+static void question_ask(struct lag_question *question, int32_t pass)
 {
-    struct lag_call *call = peer_draft(peer);
+    const size_t count = question->offset_count < CALL_TIMES ? question->offset_count : CALL_TIMES;
+    const struct lag_row *row = question->row;
+    struct lag_peer *peer = question->peer;
+    struct lag_call *call = peer_draft(peer, pass);
     struct list_offsets_request *request = &call->request;
     struct list_offsets_request_topics_partitions *partition = &call->partitions[call->count++];
     struct list_offsets_request_topics *topic =
         request->topics_count > 0 ? &request->topics[request->topics_count - 1] : NULL;
 
     list_offsets_request_topics_partitions_init(partition);
-    partition->partition_index = rows[0].partition;
+    partition->partition_index = row->partition;
     partition->timestamp = TIME_LATEST;
-    partition->read_from = arena_need(&call->arena, count < CALL_TIMES ? count : CALL_TIMES, sizeof(int64_t));
-    for (size_t i = 0; i < count && partition->read_from_count < CALL_TIMES; i++) {
-        if (rows[i].time_ms < 0) {
-            partition->read_from[partition->read_from_count++] = rows[i].committed;
-            rows[i].asked = partition->read_from_count;
-        }
+    partition->read_from = arena_need(&call->arena, count, sizeof(int64_t));
+    for (size_t i = 0; i < count; i++) {
+        partition->read_from[partition->read_from_count++] = question->offsets[i];
     }
-    if (topic == NULL || !string_equal(topic->name, rows[0].topic)) {
+    question->offsets += count;
+    question->offset_count -= count;
+    if (topic == NULL || !string_equal(topic->name, row->topic)) {
         topic = &request->topics[request->topics_count++];
         list_offsets_request_topics_init(topic);
-        topic->name = rows[0].topic;
+        topic->name = row->topic;
         topic->partitions = partition;
     }
     topic->partitions_count++;
@@ -234,21 +250,15 @@ static int32_t leader_of(const struct image *image, const struct lag_row *row)
     return partition.leader;
 }
 
-void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct lag_table *table)
+/* Asks all questions once; moves those with offsets left to the front, and returns how many they are. */
+static size_t asker_pass(struct lag_asker *asker, int32_t pass, struct lag_question *questions, size_t count)
 {
-    size_t count;
+    size_t left = 0;
 
-    asker->table = table;
-    asker->round++;
-    asker->pending = 0;
-    for (size_t i = 0; i < table->count; i += count) {
-        struct lag_row *rows = lag_table_find(table, table->rows[i].topic, table->rows[i].partition, &count);
-        const int32_t leader = leader_of(image, rows);
-        struct lag_peer *peer = leader >= 0 ? asker_peer(asker, image, leader) : NULL;
-
-        if (peer != NULL && peer->open && (peer->owes == 0 || peer->asked == asker->round)) {
-            peer->asked = asker->round;
-            peer_ask(peer, rows, count);
+    for (size_t i = 0; i < count; i++) {
+        question_ask(&questions[i], pass);
+        if (questions[i].offset_count > 0) {
+            questions[left++] = questions[i];
         }
     }
     LIST_EACH(link, &asker->peers)
@@ -259,6 +269,34 @@ void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct la
             peer_send(peer);
         }
     }
+    return left;
+}
+
+void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct lag_table *table)
+{
+    struct lag_question *questions = memory_alloc_zero(table->count + 1, sizeof(*questions));
+    int64_t *offsets = memory_alloc_zero(table->count + 1, sizeof(*offsets));
+    size_t question_count = 0;
+    size_t count;
+
+    asker->table = table;
+    asker->round++;
+    asker->pending = 0;
+    for (size_t i = 0; i < table->count; i += count) {
+        struct lag_row *rows = lag_table_find(table, table->rows[i].topic, table->rows[i].partition, &count);
+        const int32_t leader = leader_of(image, rows);
+        struct lag_peer *peer = leader >= 0 ? asker_peer(asker, image, leader) : NULL;
+
+        if (peer != NULL && peer->open && peer->owes == 0) {
+            questions[question_count++] = (struct lag_question){
+                peer, rows, &offsets[i], lag_rows_plan(rows, count, (size_t)PASSES_MAX * CALL_TIMES, &offsets[i])};
+        }
+    }
+    for (int32_t pass = 0; question_count > 0; pass++) {
+        question_count = asker_pass(asker, pass, questions, question_count);
+    }
+    memory_free(questions);
+    memory_free(offsets);
     env_timer_start(asker->env, &asker->timer, ROUND_NS);
     env_at_turn_end(asker->env, &asker->hook);
 }

@@ -119,6 +119,38 @@ struct lag_row *lag_table_find(const struct lag_table *table, struct string topi
     return end > low ? &table->rows[low] : NULL;
 }
 
+static int compare_offsets(const void *a, const void *b)
+{
+    const int64_t x = *(const int64_t *)a;
+    const int64_t y = *(const int64_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int64_t *offsets)
+{
+    size_t unknown = 0;
+    size_t wanted = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (rows[i].time_ms < 0) {
+            offsets[unknown++] = rows[i].committed;
+        }
+    }
+    qsort(offsets, unknown, sizeof(*offsets), compare_offsets);
+    for (size_t i = 0; i < unknown && wanted < wanted_max; i++) {
+        if (wanted == 0 || offsets[i] != offsets[wanted - 1]) {
+            offsets[wanted++] = offsets[i];
+        }
+    }
+    for (size_t i = 0; i < count; i++) {
+        const int64_t *found = bsearch(&rows[i].committed, offsets, wanted, sizeof(*offsets), compare_offsets);
+
+        rows[i].asked = found != NULL ? (int32_t)(found - offsets) + 1 : 0;
+    }
+    return wanted;
+}
+
 int64_t lag_row_records(const struct lag_row *row)
 {
     if (row->end < 0) {

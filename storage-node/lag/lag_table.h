@@ -21,7 +21,7 @@ struct lag_row {
     struct string topic;
     struct uuid topic_id;
     int32_t partition;
-    int32_t asked;     /* lag_ask.c's */
+    int32_t asked;     /* 1 + the index of `committed` in what lag_rows_plan gave; 0: it is not among them */
     int64_t committed; /* offset of the next record to be read */
     int64_t end;       /* high watermark; -1: not known */
     int64_t time_ms;   /* when the first record that was not read was written; -1: not known */
@@ -45,6 +45,10 @@ void lag_table_unref(struct lag_table *table); /* NULL is allowed */
 void lag_table_order(struct lag_table *table, const struct lag_table *before);
 /* The first row of a partition; *count gets how many there are. NULL: none. */
 struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count);
+/* The offsets whose times are to be asked for, of `count` rows of one partition: each once, ascending, and at most
+ * `wanted_max`, so that the groups that lag most come first. `offsets` has room for `count`. Sets the rows' `asked`;
+ * returns how many there are. */
+size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int64_t *offsets);
 /* Records left to read; -1: not known. */
 int64_t lag_row_records(const struct lag_row *row);
 /* For how long the first of them waits, in ms; 0 if there is none, -1: not known. */

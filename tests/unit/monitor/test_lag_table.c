@@ -107,6 +107,31 @@ static void what_is_not_known_is_not_zero(void **state)
     assert_int_equal(lag_row_records(&row), 0);
 }
 
+static void each_unknown_offset_is_asked_for_once_and_the_oldest_first(void **state)
+{
+    struct lag_table *table = make(0);
+    int64_t offsets[6];
+
+    (void)state;
+    add(table, "a", "t", 0, 50);
+    add(table, "b", "t", 0, 50);
+    add(table, "c", "t", 0, 50);
+    add(table, "d", "t", 0, 1);
+    add(table, "e", "t", 0, 20);
+    add(table, "f", "t", 0, 3);
+    table->rows[3].time_ms = 7;
+    assert_int_equal(lag_rows_plan(table->rows, 6, 64, offsets), 3);
+    assert_memory_equal(offsets, ((int64_t[]){3, 20, 50}), 3 * sizeof(int64_t));
+    assert_int_equal(table->rows[0].asked, 3);
+    assert_int_equal(table->rows[2].asked, 3);
+    assert_int_equal(table->rows[3].asked, 0);
+    assert_int_equal(lag_rows_plan(table->rows, 6, 2, offsets), 2);
+    assert_int_equal(table->rows[0].asked, 0);
+    assert_int_equal(table->rows[4].asked, 2);
+    assert_int_equal(table->rows[5].asked, 1);
+    lag_table_unref(table);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -114,6 +139,7 @@ int main(void)
         cmocka_unit_test(who_is_told_of_twice_counts_once),
         cmocka_unit_test(known_times_are_kept_for_a_while),
         cmocka_unit_test(what_is_not_known_is_not_zero),
+        cmocka_unit_test(each_unknown_offset_is_asked_for_once_and_the_oldest_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
