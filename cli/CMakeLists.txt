@@ -18,3 +18,4 @@ millrace_library(cli
     LINK base sasl wire batch env runtime rpc config)
 target_sources(cli PRIVATE generate_files.c generate_prometheus.c)
 millrace_program(millrace SOURCES main.c LINK cli)
+target_sources(cli PRIVATE client/group_measure.c)

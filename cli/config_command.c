@@ -65,6 +65,10 @@ static struct server *config_server(struct session *session, const struct resour
     struct reply reply;
     int64_t id;
 
+    /* What a group has not set comes from the nodes' files, which controllers do not know. */
+    if (resource->type == RESOURCE_GROUP) {
+        return session_node(session);
+    }
     if (resource->type != RESOURCE_NODE || resource->name[0] == '\0') {
         server = session_admin(session);
         return server == NULL || server_version(server, API_DESCRIBE_CONFIGS) >= 0 ? server : session_node(session);

@@ -42,6 +42,8 @@ struct consume {
     struct consumer consumer;
     struct consume_partition *partitions;
     size_t partition_count;
+    struct consume_partition **by_index; /* of `partitions`, by their numbers; NULL where a partition is not read */
+    size_t index_count;
     struct consume_group *group; /* that gives us the partitions; NULL: none */
     bool interrupted;
     bool by_hand;    /* by Ctrl-C, which the exit code tells */
@@ -59,6 +61,10 @@ struct consume {
     uint64_t progress_ns; /* when a fetch last succeeded, later by the time spent printing since; may lie ahead */
 };
 
+/* To be called whenever `partitions` are new: builds `by_index`. */
+void consume_index_partitions(struct consume *consume);
+/* NULL: the partition is not read. */
+struct consume_partition *consume_find_partition(const struct consume *consume, int32_t index);
 /* Starts fetches from every leader that has none under way. */
 void consume_fetch(struct consume *consume);
 /* Finds where to begin in partitions that have got a leader. Asks leaders, and waits. */

@@ -107,6 +107,7 @@ static bool take_partitions(struct consume *consume)
         consume->partitions[i].index = i;
     }
     consume->partition_count = consume->partition_count == 0 ? (size_t)count : consume->partition_count;
+    consume_index_partitions(consume);
     return true;
 }
 
@@ -265,6 +266,7 @@ static void consume_free(struct consume *consume)
     format_deinit(&consume->format);
     buffer_deinit(&consume->out);
     memory_free(consume->partitions);
+    memory_free(consume->by_index);
     memory_free(consume);
 }
 

@@ -45,9 +45,15 @@ void consume_flush(struct consume *consume)
     buffer_clear(&consume->out);
 }
 
+/* Whether the command ends, whatever is left in the partitions. */
+static bool consume_stopped(const struct consume *consume)
+{
+    return consume->left == 0 || consume->failed || consume->closed || consume->interrupted;
+}
+
 bool consume_done(const struct consume *consume)
 {
-    if (consume->left == 0 || consume->failed || consume->closed || consume->interrupted) {
+    if (consume_stopped(consume)) {
         return true;
     }
     if (consume->group != NULL && consume->partition_count == 0) {
@@ -188,14 +194,19 @@ static void partition_fetched(struct fetch_call *fetch, struct consume_partition
     partition->done = partition->offset >= partition->offset_stop || (consume->until_end && partition->offset >= end);
 }
 
-static struct consume_partition *find_partition(struct consume *consume, int32_t index)
+void consume_index_partitions(struct consume *consume)
 {
+    memory_free(consume->by_index);
+    consume->index_count = (size_t)consume->routes.partition_count;
+    consume->by_index = memory_alloc_zero(consume->index_count + 1, sizeof(struct consume_partition *));
     for (size_t i = 0; i < consume->partition_count; i++) {
-        if (consume->partitions[i].index == index) {
-            return &consume->partitions[i];
-        }
+        consume->by_index[consume->partitions[i].index] = &consume->partitions[i];
     }
-    return NULL;
+}
+
+struct consume_partition *consume_find_partition(const struct consume *consume, int32_t index)
+{
+    return index >= 0 && (size_t)index < consume->index_count ? consume->by_index[index] : NULL;
 }
 
 static void take_answer(struct fetch_call *fetch, const struct fetch_response *body)
@@ -204,9 +215,9 @@ static void take_answer(struct fetch_call *fetch, const struct fetch_response *b
     const uint64_t now_ns = env_now_ns(consume->session->env);
 
     for (int32_t t = 0; t < body->responses_count; t++) {
-        for (int32_t p = 0; p < body->responses[t].partitions_count && !consume_done(consume); p++) {
+        for (int32_t p = 0; p < body->responses[t].partitions_count && !consume_stopped(consume); p++) {
             const struct fetch_response_responses_partitions *answer = &body->responses[t].partitions[p];
-            struct consume_partition *partition = find_partition(consume, answer->partition_index);
+            struct consume_partition *partition = consume_find_partition(consume, answer->partition_index);
 
             if (partition == NULL || partition->fetch != fetch) {
                 continue;

@@ -180,6 +180,7 @@ static bool take_partitions(struct consume *consume, struct bytes assignment)
             consume->partitions[consume->partition_count++].index = partitions[i];
         }
     }
+    consume_index_partitions(consume);
     arena_deinit(&arena);
     return !consume->failed;
 }
@@ -229,6 +230,7 @@ bool consume_group_join(struct consume *consume, const char *name)
     consume->group->committed = NULL;
     consume->partitions = NULL;
     consume->partition_count = 0;
+    consume->index_count = 0;
     while (!consume->failed && !consume->closed && !join_once(consume)) {
         session_sleep(consume->session, 100);
     }
@@ -246,12 +248,11 @@ bool consume_group_resume(struct consume *consume)
     }
     for (size_t i = 0; i < positions.count; i++) {
         const struct group_position *row = &positions.rows[i];
+        struct consume_partition *partition = consume_find_partition(consume, row->partition);
 
-        for (size_t k = 0; k < consume->partition_count && string_equal(row->topic, consume->routes.topic); k++) {
-            if (consume->partitions[k].index == row->partition && row->committed >= 0) {
-                consume->partitions[k].offset = row->committed;
-                consume->group->committed[k] = row->committed;
-            }
+        if (partition != NULL && row->committed >= 0 && string_equal(row->topic, consume->routes.topic)) {
+            partition->offset = row->committed;
+            consume->group->committed[partition - consume->partitions] = row->committed;
         }
     }
     group_positions_free(&positions);

@@ -151,34 +151,41 @@ static bool group_is_there(struct cli *cli, const char *name)
 /* One table: of the named groups by partition, of all groups one row each. */
 static bool show_lag(struct cli *cli, const char *const *names, size_t count, bool sums)
 {
-    struct session *session = cli_session(cli);
+    struct group_positions *positions = memory_alloc_zero(count + 1, sizeof(*positions));
+    struct string *groups = memory_alloc_zero(count + 1, sizeof(*groups));
     struct table table;
-    bool done = true;
+    bool done;
 
+    for (size_t i = 0; i < count; i++) {
+        groups[i] = string_of(names[i]);
+    }
+    done = group_positions_ask_many(cli_session(cli), groups, count, true, positions);
     cli_rows_begin(cli, "groups",
                    sums ? "GROUP PARTITIONS> LAG> BEHIND>"
                         : "GROUP TOPIC PARTITION> COMMITTED> END> LAG> BEHIND>",
                    &table);
-    for (size_t i = 0; i < count && done; i++) {
-        struct group_positions positions;
-
-        done = group_positions_ask(session, string_of(names[i]), true, &positions) &&
-               (sums || positions.count > 0 || group_is_there(cli, names[i]));
+    for (size_t i = 0; i < count; i++) {
+        done = done && (sums || positions[i].count > 0 || group_is_there(cli, names[i]));
         if (done && sums) {
-            sum_row(cli, &table, names[i], &positions);
+            sum_row(cli, &table, names[i], &positions[i]);
         }
-        for (size_t k = 0; k < positions.count && !sums; k++) {
-            position_row(cli, &table, names[i], &positions.rows[k]);
+        for (size_t k = 0; k < positions[i].count && !sums; k++) {
+            position_row(cli, &table, names[i], &positions[i].rows[k]);
         }
-        group_positions_free(&positions);
+        group_positions_free(&positions[i]);
     }
+    memory_free(positions);
+    memory_free(groups);
     cli_rows_end(cli, &table, done);
     return done;
 }
 
-int group_lag_command(struct cli *cli)
+/* `watches`: groups without a coordinator get their error line, and are no reason to end. */
+static int show_groups(struct cli *cli, bool watches)
 {
     struct names all = {0};
+    struct server *node;
+    bool complete;
     bool done;
 
     if (cli_session(cli) == NULL) {
@@ -188,12 +195,22 @@ int group_lag_command(struct cli *cli)
         return show_lag(cli, cli->arguments.values, (size_t)cli->arguments.value_count, false) ? EXIT_DONE
                                                                                                : EXIT_FAILED;
     }
+    node = session_node(cli->session);
+    if (node == NULL) {
+        return EXIT_FAILED;
+    }
+    complete = groups_all_coordinated(node);
     done = groups_each(cli, add_name, &all) && show_lag(cli, (const char *const *)all.items, all.count, true);
     for (size_t i = 0; i < all.count; i++) {
         memory_free(all.items[i]);
     }
     memory_free(all.items);
-    return done ? EXIT_DONE : EXIT_FAILED;
+    return done && (complete || watches) ? EXIT_DONE : EXIT_FAILED;
+}
+
+int group_lag_command(struct cli *cli)
+{
+    return show_groups(cli, false);
 }
 
 int group_watch_command(struct cli *cli)
@@ -202,7 +219,7 @@ int group_watch_command(struct cli *cli)
         if (isatty(STDOUT_FILENO) && !cli->json) {
             (void)cli_print(bytes_of("\033[H\033[2J", 7));
         }
-        if (group_lag_command(cli) != EXIT_DONE) {
+        if (show_groups(cli, true) != EXIT_DONE) {
             return EXIT_FAILED;
         }
         if (ferror(stdout)) {

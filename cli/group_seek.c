@@ -74,11 +74,13 @@ static bool seek_find_present(struct seek *seek)
     }
     for (size_t i = 0; i < seek->count; i++) {
         seek->from[i] = -1;
-        for (size_t k = 0; k < positions.count; k++) {
-            if (string_equal(positions.rows[k].topic, seek->routes.topic) &&
-                positions.rows[k].partition == seek->partitions[i]) {
-                seek->from[i] = positions.rows[k].committed;
-            }
+    }
+    for (size_t k = 0; k < positions.count; k++) {
+        /* The chosen partitions are consecutive. */
+        const int64_t index = (int64_t)positions.rows[k].partition - seek->partitions[0];
+
+        if (string_equal(positions.rows[k].topic, seek->routes.topic) && index >= 0 && index < (int64_t)seek->count) {
+            seek->from[index] = positions.rows[k].committed;
         }
     }
     group_positions_free(&positions);

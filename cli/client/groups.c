@@ -1,11 +1,9 @@
 /* See groups.h. */
 #include "cli/client/groups.h"
 
-#include "cli/client/consumer.h"
-#include "cli/client/offsets.h"
+#include "cli/client/group_measure.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "wire/fetch.h"
 #include "wire/find_coordinator.h"
 #include "wire/offset_commit.h"
 
@@ -16,7 +14,10 @@
 /* With one key and names of topics, which every server has. */
 #define FIND_VERSION 3
 #define OFFSETS_VERSION 7
-#define FETCH_VERSION 12
+/* The first versions that take many groups; this OffsetFetch still has names of topics. */
+#define FIND_MANY_VERSION 4
+#define OFFSETS_MANY_VERSION 8
+#define GROUPS_PER_REQUEST 500
 
 static int16_t found_error(const void *response)
 {
@@ -148,6 +149,19 @@ static int compare_positions(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
+/* `rows` has room. */
+static void add_position(struct group_positions *positions, struct string topic, int32_t partition, int64_t committed)
+{
+    positions->rows[positions->count++] =
+        (struct group_position){.topic = {memory_copy_text(topic.data, topic.size), topic.size},
+                                .partition = partition,
+                                .committed = committed,
+                                .start = -1,
+                                .end = -1,
+                                .lag = -1,
+                                .lag_ms = -1};
+}
+
 static void take_positions(const struct offset_fetch_response *body, struct group_positions *positions)
 {
     size_t count = 0;
@@ -160,130 +174,38 @@ static void take_positions(const struct offset_fetch_response *body, struct grou
         const struct offset_fetch_response_topics *topic = &body->topics[i];
 
         for (int32_t k = 0; k < topic->partitions_count; k++) {
-            positions->rows[positions->count++] = (struct group_position){
-                .topic = {memory_copy_text(topic->name.data, topic->name.size), topic->name.size},
-                .partition = topic->partitions[k].partition_index,
-                .committed = topic->partitions[k].committed_offset,
-                .start = -1,
-                .end = -1,
-                .lag = -1,
-                .lag_ms = -1};
+            add_position(positions, topic->name, topic->partitions[k].partition_index,
+                         topic->partitions[k].committed_offset);
         }
     }
-    if (positions->count > 1) {
-        qsort(positions->rows, positions->count, sizeof(*positions->rows), compare_positions);
-    }
 }
 
-static enum consumer_verdict take_time(void *context, const struct batch_header *batch, const struct record *record)
+/* One group of a response about many, whose rows are of other types. */
+static void take_group_positions(const struct offset_fetch_response_groups *group, struct group_positions *positions)
 {
-    (void)batch;
-    *(int64_t *)context = record->timestamp;
-    return CONSUMER_ENOUGH;
-}
+    size_t count = 0;
 
-/* When the first record that is left to read was written; -1: not to be had. */
-static int64_t ask_time(struct session *session, const struct routes *routes, const struct group_position *position)
-{
-    struct server *server = routes_server(session, routes, routes->leaders[position->partition]);
-    struct fetch_request_topics_partitions row;
-    struct fetch_request_topics topic;
-    struct fetch_request request;
-    struct reply reply;
-    int64_t time_ms = -1;
-
-    if (server == NULL || !server_wait(server, session->cli->timeout_ms)) {
-        return -1;
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        count += (size_t)group->topics[i].partitions_count;
     }
-    fetch_request_init(&request);
-    fetch_request_topics_init(&topic);
-    fetch_request_topics_partitions_init(&row);
-    request.max_bytes = 1; /* the first batch comes whole */
-    request.topics = &topic;
-    request.topics_count = 1;
-    topic.topic = position->topic;
-    topic.partitions = &row;
-    topic.partitions_count = 1;
-    row.partition = position->partition;
-    row.fetch_offset = position->committed;
-    row.partition_max_bytes = 1;
-    if (server_call(server, API_FETCH, FETCH_VERSION, &request, &reply) == STATUS_OK) {
-        const struct fetch_response *body = reply_body(&reply);
-        const struct consumer_limits limits = {.offset_stop = INT64_MAX};
-        int64_t offset = position->committed;
-        struct consumer consumer;
+    positions->rows = memory_alloc_zero(count + 1, sizeof(*positions->rows));
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        const struct offset_fetch_response_groups_topics *topic = &group->topics[i];
 
-        consumer_init(&consumer);
-        if (body->responses_count == 1 && body->responses[0].partitions_count == 1) {
-            const struct records records = body->responses[0].partitions[0].records;
-
-            if (consumer_read(&consumer, bytes_of(records.data, records.size), &limits, &offset, take_time,
-                              &time_ms) != STATUS_OK) {
-                time_ms = -1;
-            }
-        }
-        consumer_deinit(&consumer);
-    }
-    reply_deinit(&reply);
-    return time_ms;
-}
-
-static void measure_lag(struct session *session, const struct routes *routes, bool times,
-                        struct group_position *position)
-{
-    if (position->committed < 0 || position->end < position->committed) {
-        return; /* nothing was committed, or the topic was made anew */
-    }
-    position->lag = position->end - (position->committed > position->start ? position->committed : position->start);
-    if (position->lag == 0) {
-        position->lag_ms = 0;
-    } else if (times) {
-        const int64_t time_ms = ask_time(session, routes, position);
-        const int64_t now_ms = env_wall_ms(session->env);
-
-        position->lag_ms = time_ms < 0 ? -1 : now_ms > time_ms ? now_ms - time_ms : 0;
-    }
-}
-
-/* The next `count` rows are of one topic. */
-static bool compare_with_topic(struct session *session, bool times, struct group_position *rows, size_t count)
-{
-    int32_t *partitions = memory_alloc_zero(count, sizeof(*partitions));
-    int64_t *offsets = memory_alloc_zero(2 * count, sizeof(*offsets));
-    struct routes routes;
-    bool done;
-
-    routes_init(&routes, rows[0].topic);
-    for (size_t i = 0; i < count; i++) {
-        partitions[i] = rows[i].partition;
-    }
-    done = routes_learn(session, &routes, session->cli->timeout_ms) &&
-           rows[count - 1].partition < routes.partition_count;
-    if (done) {
-        offsets_list_now(session, &routes, partitions, count, OFFSETS_BEGINNING, offsets);
-        offsets_list_now(session, &routes, partitions, count, OFFSETS_END, offsets + count);
-    }
-    for (size_t i = 0; i < count && done; i++) {
-        /* Nobody leads some partitions: those have no lag that could be told. */
-        if (offsets[i] != OFFSETS_UNKNOWN && offsets[count + i] != OFFSETS_UNKNOWN) {
-            rows[i].start = offsets[i];
-            rows[i].end = offsets[count + i];
-            measure_lag(session, &routes, times, &rows[i]);
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            add_position(positions, topic->name, topic->partitions[k].partition_index,
+                         topic->partitions[k].committed_offset);
         }
     }
-    routes_deinit(&routes);
-    memory_free(partitions);
-    memory_free(offsets);
-    return done;
 }
 
-bool group_positions_ask(struct session *session, struct string group, bool times, struct group_positions *positions)
+/* Follows the group's coordinator until the command's timeout. False after an error line. */
+static bool ask_committed(struct session *session, struct string group, struct group_positions *positions)
 {
     struct offset_fetch_request request;
     struct reply reply;
     bool done;
 
-    *positions = (struct group_positions){0};
     offset_fetch_request_init(&request);
     request.group_id = group;
     request.topics_count = -1;
@@ -293,16 +215,137 @@ bool group_positions_ask(struct session *session, struct string group, bool time
         take_positions(reply_body(&reply), positions);
     }
     reply_deinit(&reply);
-    for (size_t i = 0, next; i < positions->count && done; i = next) {
-        for (next = i + 1;
-             next < positions->count && string_equal(positions->rows[next].topic, positions->rows[i].topic); next++) {
+    return done;
+}
+
+/* Groups that are asked for together. Those without `rows` afterwards have to be asked for alone. */
+struct group_batch {
+    const struct string *names;
+    struct group_positions *positions;
+    int32_t count;
+    struct server *coordinators[GROUPS_PER_REQUEST]; /* NULL: not found, or asked already */
+};
+
+/* Responses need not have the order of the request, but as a rule do: the search begins at `expected`. -1: the name is
+ * not in the batch. */
+static int32_t batch_index(const struct group_batch *batch, struct string name, int32_t expected)
+{
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (string_equal(batch->names[(expected + i) % batch->count], name)) {
+            return (expected + i) % batch->count;
         }
-        done = compare_with_topic(session, times, &positions->rows[i], next - i);
     }
-    if (!done) {
-        group_positions_free(positions);
+    return -1;
+}
+
+static void batch_find_coordinators(struct server *node, struct group_batch *batch)
+{
+    struct string keys[GROUPS_PER_REQUEST];
+    struct find_coordinator_request request;
+    struct reply reply;
+
+    memcpy(keys, batch->names, (size_t)batch->count * sizeof(*keys));
+    find_coordinator_request_init(&request);
+    request.key_type = KEY_GROUP;
+    request.coordinator_keys = keys;
+    request.coordinator_keys_count = batch->count;
+    if (server_call(node, API_FIND_COORDINATOR, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        const struct find_coordinator_response *body = reply_body(&reply);
+
+        for (int32_t i = 0; i < body->coordinators_count; i++) {
+            const struct find_coordinator_response_coordinators *row = &body->coordinators[i];
+            const int32_t index = batch_index(batch, row->key, i);
+
+            if (index >= 0 && row->error_code == ERROR_NONE) {
+                batch->coordinators[index] = server_at_host(node->session, row->host, row->port);
+            }
+        }
+    }
+    reply_deinit(&reply);
+}
+
+static void batch_ask_coordinator(struct server *coordinator, struct group_batch *batch)
+{
+    struct offset_fetch_request_groups groups[GROUPS_PER_REQUEST];
+    struct offset_fetch_request request;
+    struct reply reply;
+    int32_t index = -1;
+
+    offset_fetch_request_init(&request);
+    request.groups = groups;
+    for (int32_t i = 0; i < batch->count; i++) {
+        if (batch->coordinators[i] == coordinator) {
+            batch->coordinators[i] = NULL;
+            offset_fetch_request_groups_init(&groups[request.groups_count]);
+            groups[request.groups_count].group_id = batch->names[i];
+            groups[request.groups_count++].topics_count = -1;
+        }
+    }
+    if (!server_wait(coordinator, coordinator->session->cli->timeout_ms) ||
+        server_version(coordinator, API_OFFSET_FETCH) < OFFSETS_MANY_VERSION) {
+        return;
+    }
+    if (server_call(coordinator, API_OFFSET_FETCH, OFFSETS_MANY_VERSION, &request, &reply) == STATUS_OK) {
+        const struct offset_fetch_response *body = reply_body(&reply);
+
+        for (int32_t i = 0; i < body->groups_count; i++) {
+            index = batch_index(batch, body->groups[i].group_id, index + 1);
+            if (index >= 0 && body->groups[i].error_code == ERROR_NONE && batch->positions[index].rows == NULL) {
+                take_group_positions(&body->groups[i], &batch->positions[index]);
+            }
+        }
+    }
+    reply_deinit(&reply);
+}
+
+/* A group that gets an error here, because its coordinator moves or loads, is then asked for alone, with retries and an
+ * error line. So are the groups of servers that know no batches. */
+static bool batch_ask(struct session *session, struct group_batch *batch)
+{
+    struct server *node = session_node(session);
+    bool done = node != NULL;
+
+    if (done && batch->count > 1 && server_version(node, API_FIND_COORDINATOR) >= FIND_MANY_VERSION) {
+        batch_find_coordinators(node, batch);
+    }
+    for (int32_t i = 0; i < batch->count && done; i++) {
+        struct group_positions *positions = &batch->positions[i];
+
+        if (batch->coordinators[i] != NULL) {
+            batch_ask_coordinator(batch->coordinators[i], batch);
+        }
+        done = positions->rows != NULL || ask_committed(session, batch->names[i], positions);
+        if (done) {
+            qsort(positions->rows, positions->count, sizeof(*positions->rows), compare_positions);
+        }
     }
     return done;
+}
+
+bool group_positions_ask_many(struct session *session, const struct string *groups, size_t count, bool times,
+                              struct group_positions *positions)
+{
+    bool done = true;
+
+    memset(positions, 0, count * sizeof(*positions));
+    for (size_t at = 0; at < count && done; at += GROUPS_PER_REQUEST) {
+        struct group_batch batch = {
+            .names = &groups[at],
+            .positions = &positions[at],
+            .count = (int32_t)(count - at < GROUPS_PER_REQUEST ? count - at : GROUPS_PER_REQUEST)};
+
+        done = batch_ask(session, &batch);
+    }
+    done = done && group_positions_measure(session, positions, count, times);
+    for (size_t i = 0; i < count && !done; i++) {
+        group_positions_free(&positions[i]);
+    }
+    return done;
+}
+
+bool group_positions_ask(struct session *session, struct string group, bool times, struct group_positions *positions)
+{
+    return group_positions_ask_many(session, &group, 1, times, positions);
 }
 
 void group_positions_free(struct group_positions *positions)

@@ -6,11 +6,18 @@
 #include "wire/list_offsets.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define POLL_MS 100
 #define UNASKED OFFSETS_UNKNOWN
 /* How long offsets_list_now waits for leaders that are known and do not answer. */
 #define NOW_PATIENCE_MS 1000
+
+/* A partition that is asked for, and its index in the question. */
+struct asked {
+    int32_t partition;
+    size_t index;
+};
 
 struct question {
     struct session *session;
@@ -25,22 +32,29 @@ struct question {
     char where[ADDRESS_TEXT_MAX];
 };
 
-static void take_answers(struct question *question, const struct list_offsets_response *body)
+static int compare_asked(const void *a, const void *b)
+{
+    const int32_t x = ((const struct asked *)a)->partition;
+    const int32_t y = ((const struct asked *)b)->partition;
+
+    return (x > y) - (x < y);
+}
+
+/* `asked`: the request's partitions, ascending. */
+static void take_answers(struct question *question, const struct asked *asked, size_t count,
+                         const struct list_offsets_response *body)
 {
     for (int32_t t = 0; t < body->topics_count; t++) {
         for (int32_t p = 0; p < body->topics[t].partitions_count; p++) {
             const struct list_offsets_response_topics_partitions *answer = &body->topics[t].partitions[p];
+            const struct asked key = {.partition = answer->partition_index};
+            const struct asked *found = bsearch(&key, asked, count, sizeof(key), compare_asked);
 
-            for (size_t i = 0; i < question->count; i++) {
-                if (question->partitions[i] != answer->partition_index) {
-                    continue;
-                }
-                if (answer->error_code == ERROR_NONE) {
-                    question->offsets[i] = answer->offset;
-                } else {
-                    question->code = answer->error_code;
-                    question->failed_partition = answer->partition_index;
-                }
+            if (found != NULL && answer->error_code == ERROR_NONE) {
+                question->offsets[found->index] = answer->offset;
+            } else if (found != NULL) {
+                question->code = answer->error_code;
+                question->failed_partition = answer->partition_index;
             }
         }
     }
@@ -52,6 +66,7 @@ static void ask_leader(struct question *question, int32_t leader_id)
     struct server *server = routes_server(question->session, question->routes, leader_id);
     struct list_offsets_request request;
     struct list_offsets_request_topics topic;
+    struct asked *sent;
     struct reply reply;
 
     if (server == NULL || !server_wait(server, question->session->cli->timeout_ms)) {
@@ -67,12 +82,14 @@ static void ask_leader(struct question *question, int32_t leader_id)
     request.topics_count = 1;
     topic.name = question->routes->topic;
     topic.partitions = memory_alloc_zero(question->count, sizeof(*topic.partitions));
+    sent = memory_alloc_zero(question->count, sizeof(*sent));
     for (size_t i = 0; i < question->count; i++) {
         const int32_t index = question->partitions[i];
 
         if (question->offsets[i] == UNASKED && question->routes->leaders[index] == leader_id) {
             struct list_offsets_request_topics_partitions *asked = &topic.partitions[topic.partitions_count++];
 
+            sent[topic.partitions_count - 1] = (struct asked){index, i};
             list_offsets_request_topics_partitions_init(asked);
             asked->partition_index = index;
             asked->timestamp = question->timestamp_ms;
@@ -83,7 +100,8 @@ static void ask_leader(struct question *question, int32_t leader_id)
         const enum status status = server_call(server, API_LIST_OFFSETS, VERSION_ANY, &request, &reply);
 
         if (status == STATUS_OK) {
-            take_answers(question, reply_body(&reply));
+            qsort(sent, (size_t)topic.partitions_count, sizeof(*sent), compare_asked);
+            take_answers(question, sent, (size_t)topic.partitions_count, reply_body(&reply));
         } else {
             question->code =
                 status == STATUS_UNSUPPORTED ? (int16_t)ERROR_UNSUPPORTED_VERSION : (int16_t)ERROR_NETWORK_EXCEPTION;
@@ -91,6 +109,7 @@ static void ask_leader(struct question *question, int32_t leader_id)
         reply_deinit(&reply);
     }
     memory_free(topic.partitions);
+    memory_free(sent);
 }
 
 static bool all_answered(struct question *question)

@@ -1,0 +1,111 @@
+"""The millrace commands for groups, and the lag metrics, with many groups and without a coordinator."""
+import json
+import os
+import pathlib
+import random
+import re
+import socket
+import subprocess
+import tempfile
+import urllib.request
+
+import wire
+from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from suite import BUILD, command, expect, expect_in
+
+SECONDS = 30
+# Group number N has committed offset N, so all but the last lag, each at another record.
+GROUPS = 600
+RECORDS = GROUPS - 1
+REQUESTS_MAX = 60
+
+
+class GroupCommands:
+    """A cluster of two nodes; the groups are spread over both, without replicas."""
+
+    def __init__(self, folder):
+        self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        with socket.create_server(('127.0.0.1', 0)) as free:
+            self.http_port = free.getsockname()[1]
+
+    def start(self):
+        command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
+                 '--port', str(random.randrange(*PORTS)), '--set', 'offsets.topic.replication.factor=1',
+                 '--set', 'offsets.topic.num.partitions=2', '--set', 'group.consumer.session.timeout.ms=50000'],
+                UP_SECONDS)
+        path = pathlib.Path(self.cluster.directory, 'node-1.properties')
+        path.write_text(re.sub(r'(?m)^http.port=.*$', '', path.read_text()) + f'\nhttp.port={self.http_port}\n')
+        self.cluster.restart('node', 1)
+        self.call('topic', 'create', 'orders', '--partitions', '1')
+        self.call('produce', 'orders', text='a\n' * RECORDS)
+        wait_until('all groups have committed', SECONDS, self.commit)
+
+    def commit(self):
+        """Sends every commit to both nodes; one of them is the coordinator."""
+        accepted = set()
+        for address in self.cluster.bootstrap.split(','):
+            with wire.Connection(address) as connection:
+                connection.ask('FindCoordinator', 3, key='any', key_type=0)
+                for number in range(GROUPS):
+                    connection.send('OffsetCommit', 8, group_id=f'g{number}', generation_id_or_member_epoch=-1, topics=[
+                        {'name': 'orders', 'partitions': [{'partition_index': 0, 'committed_offset': number}]}])
+                accepted |= {number for number in range(GROUPS)
+                             if connection.receive()['topics'][0]['partitions'][0]['error_code'] == 0}
+        return len(accepted) == GROUPS
+
+    def call(self, *words, text='', code=0):
+        done = subprocess.run([MILLRACE, *words, '--bootstrap', self.cluster.bootstrap, '--controllers',
+                               self.cluster.controllers, '--output', 'json'],
+                              input=text, capture_output=True, text=True, timeout=SECONDS, check=False)
+        if code is not None:
+            expect(f'exit code of {words}: {done.stderr[-500:]}', code, done.returncode)
+        return done
+
+    def lag_is_asked_for_in_batches(self):
+        done = self.call('group', 'lag', '--trace')
+        rows = json.loads(done.stdout)['groups']
+        expect('lag', {f'g{number}': RECORDS - number for number in range(GROUPS)},
+               {row['group']: row['lag'] for row in rows})
+        expect('groups without a time', [], [row['group'] for row in rows if row['lag_ms'] is None])
+        requests = done.stderr.count('trace: ')
+        expect(f'whether {requests} requests are few', True, 0 < requests <= REQUESTS_MAX)
+
+    def every_group_has_a_lag_in_seconds(self):
+        def complete():
+            with urllib.request.urlopen(f'http://127.0.0.1:{self.http_port}/metrics', timeout=SECONDS) as page:
+                text = page.read().decode()
+            counts = [text.count(f'\nkafka_consumergroup_group_{name}{{') for name in ('sum_lag', 'max_lag_seconds')]
+            return counts[0] == counts[1] > GROUPS // 4
+
+        wait_until('as many lags in seconds as in records', SECONDS, complete)
+
+    def delete_prints_json(self):
+        result = json.loads(self.call('group', 'delete', 'g0', 'missing', '--yes', code=1).stdout)
+        expect('results', [('g0', None), ('missing', 'GROUP_ID_NOT_FOUND')],
+               [(row['name'], row['error']) for row in result['groups']])
+
+    def settings_come_from_a_node(self):
+        rows = json.loads(self.call('config', 'get', 'group', 'g1', '--all').stdout)['configs']
+        expect('session timeout', ['50000'],
+               [row['value'] for row in rows if row['key'] == 'consumer.session.timeout.ms'])
+
+    def missing_coordinator_fails(self):
+        self.call('group', 'ls')
+        self.cluster.kill('node', 2)
+        wait_until('the node is fenced', SECONDS,
+                   lambda: json.loads(self.call('group', 'ls', '--timeout', '2', code=None).stdout or '{}'))
+        for words in (('group', 'ls'), ('group', 'lag')):
+            expect_in('error', 'no coordinator', self.call(*words, code=1).stderr)
+
+
+def run(suite):
+    with tempfile.TemporaryDirectory(prefix='group-commands-', dir=BUILD) as folder:
+        commands = GroupCommands(folder)
+        try:
+            commands.start()
+            for test in (commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
+                         commands.delete_prints_json, commands.settings_come_from_a_node,
+                         commands.missing_coordinator_fails):
+                suite.test(test.__name__, test)
+        finally:
+            commands.cluster.dev('down')
