@@ -1,6 +1,7 @@
 /* Groups and offsets go: because somebody says so, or because they have been kept for long enough. What is taken back
  * is written down in parts: a group may have a hundred thousand offsets. */
 #include "common/base/memory.h"
+#include "common/metadata/removals.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group_coordinator_private.h"
@@ -11,8 +12,6 @@
 #define ERASED_PER_BATCH 1024
 /* Offsets that are looked at in a microsecond. */
 #define OFFSETS_PER_COST 5
-/* So old a commit is for a topic that this loop would know if it still was there. */
-#define GONE_MS (5 * 60 * 1000)
 /* Topics that are deleted within this share a round, and so long after it the next one begins. */
 #define GONE_PAUSE_NS (200 * NS_PER_MS)
 
@@ -259,13 +258,19 @@ void group_coordinator_delete_offsets(struct group_coordinator *groups, const st
 
 /* --- what has been kept for long enough --- */
 
-/* The offset's topic was deleted. `present` is the topic that has its name now, or NULL. */
+/* Whether the offset's topic was deleted. `present` is the topic that has its name now, or NULL. Absence alone proves
+ * nothing, because the metadata may have been restored from a backup. The record of a commit with its own retention
+ * time has no topic id; it counts if its topic is absent in the round that follows a deletion and it precedes that. */
 static bool topic_is_gone(const struct group_coordinator *groups, const struct topic_image *present,
                           const struct committed_offset *offset, int64_t wall_ms)
 {
+    if (uuid_is_zero(offset->topic_id)) {
+        return present == NULL && groups->gone.ids.count > 0 &&
+               offset->commit_ms <= wall_ms - (int64_t)(GONE_PAUSE_NS / NS_PER_MS);
+    }
     return gone_topics_has(&groups->gone, offset->topic_id) ||
            ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
-            offset->commit_ms < wall_ms - GONE_MS);
+            image_topic_was_deleted(*groups->service->image, offset->topic_id));
 }
 
 static void expiry_written(void *context, int16_t error)

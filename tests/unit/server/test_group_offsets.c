@@ -448,6 +448,28 @@ static void retention_survives_a_change_of_the_protocol(void **state)
     assert_one_more_week(*state);
 }
 
+static void offsets_go_with_a_deleted_topic_and_not_with_an_unknown_one(void **state)
+{
+    struct fixture *fixture = *state;
+    struct image_maker restored;
+    struct image *const *image = service(fixture)->image;
+    const struct partition *partition = box_partition(&fixture->box, GROUPS, 0);
+
+    commit(fixture, 0, 5);
+    image_maker_init(&restored);
+    maker_add_topic(&restored, GROUP_TOPIC, GROUPS, 1, BOX_NODE);
+    maker_apply(&restored);
+    service(fixture)->image = &restored.image;
+    world_sleep(&fixture->box.world, HOUR_NS);
+    service(fixture)->image = image;
+    image_maker_deinit(&restored);
+    assert_int_equal(committed(fixture, 0), 5);
+    assert_int_equal(partition_log_end_offset(partition->log), 1);
+    recreate_topic(fixture);
+    world_sleep(&fixture->box.world, HOUR_NS);
+    assert_int_equal(delete_group(fixture), ERROR_GROUP_ID_NOT_FOUND);
+}
+
 static void retention_counts_from_a_commit_to_an_empty_group(void **state)
 {
     struct fixture *fixture = *state;
@@ -551,6 +573,7 @@ int main(void)
         TEST(a_transaction_commits_between_join_and_sync),
         TEST(retention_of_a_consumer_group_counts_from_its_last_member),
         TEST(retention_survives_a_change_of_the_protocol),
+        TEST(offsets_go_with_a_deleted_topic_and_not_with_an_unknown_one),
         TEST(retention_counts_from_a_commit_to_an_empty_group),
         TEST(a_fetch_sees_the_commit_before_it_and_not_the_next),
         TEST(a_small_commit_does_not_overtake_a_large_one),
