@@ -16,6 +16,9 @@
 #define MARKERS_RETRY_NS (50 * NS_PER_MS)
 /* A topic that the metadata do not have is gone, unless they are late: for so long it is looked for. */
 #define TOPIC_PATIENCE_NS (2 * NS_PER_SECOND)
+/* Elections and restarts delay markers routinely. One that is not written after this time is logged, and again at this
+ * interval. */
+#define MARKERS_OVERDUE_NS (10 * NS_PER_SECOND)
 
 /* A marker for one partition. */
 struct marker {
@@ -26,7 +29,9 @@ struct marker {
     int32_t partition;
     int32_t leader_epoch; /* of the leader that it was routed to */
     uint64_t given_ns;
+    uint64_t reported_ns; /* when it was last logged as overdue, or given */
     bool under_way;
+    bool refused; /* an error that is not retriable was logged */
 };
 
 struct marker_sender {
@@ -50,13 +55,30 @@ static void marker_done(struct marker *marker)
     struct marker_order *order = marker->order;
 
     marker_free(marker);
-    if (order != NULL && list_empty(&order->markers)) {
+    if (list_empty(&order->markers)) {
         order->done(order);
     }
 }
 
-static void marker_pause(struct marker_sender *sender, struct marker *marker)
+static void marker_report(const struct marker *marker, const char *event, int16_t error)
 {
+    trace_warn(event, T_STRING("topic", marker->topic), T_INT("partition", marker->partition),
+               T_TEXT("error", kafka_error_name(error)), T_INT("producer", marker->order->producer_id),
+               T_INT("epoch", marker->order->producer_epoch));
+}
+
+/* Retries the marker later, whatever the error: read_committed consumers of its partition wait for it. */
+static void marker_pause(struct marker_sender *sender, struct marker *marker, int16_t error)
+{
+    const uint64_t now_ns = env_now_ns(sender->env);
+
+    if (!kafka_error_retriable(error) && !marker->refused) {
+        marker->refused = true;
+        marker_report(marker, "marker_refused", error);
+    } else if (now_ns - marker->reported_ns >= MARKERS_OVERDUE_NS) {
+        marker->reported_ns = now_ns;
+        marker_report(marker, "marker_overdue", error);
+    }
     list_remove(&marker->errand.link);
     list_append(&sender->paused, &marker->errand.link);
     if (!env_timer_active(&sender->timer)) {
@@ -79,7 +101,7 @@ static void marker_route(struct marker_sender *sender, struct marker *marker)
         marker_done(marker);
         return;
     }
-    marker_pause(sender, marker);
+    marker_pause(sender, marker, ERROR_LEADER_NOT_AVAILABLE);
 }
 
 static void markers_again(void *context)
@@ -159,23 +181,22 @@ static void markers_answered(void *context, struct list *errands, const void *re
         const int16_t error = markers_error(response, index++);
 
         marker->under_way = false;
+        if (marker->order == NULL) {
+            marker_free(marker);
+            continue;
+        }
         switch (error) {
         case ERROR_INVALID_PRODUCER_EPOCH:
         case ERROR_TRANSACTION_COORDINATOR_FENCED:
             /* A newer one of the producer, or of the coordinator, was there: what this one is to end has ended. */
-            trace_warn("marker_refused", T_STRING("topic", marker->order != NULL ? marker->topic : STRING("")),
-                       T_INT("partition", marker->partition), T_TEXT("error", kafka_error_name(error)));
+            marker_report(marker, "marker_refused", error);
             marker_done(marker);
             break;
         case ERROR_NONE:
             marker_done(marker);
             break;
         default:
-            if (marker->order == NULL) {
-                marker_free(marker);
-            } else {
-                marker_pause(sender, marker);
-            }
+            marker_pause(sender, marker, error);
             break;
         }
     }
@@ -196,6 +217,7 @@ static void sender_give(void *context, struct marker_order *order)
             marker->topic = order->topics[i].topic;
             marker->partition = order->topics[i].partition_ids[j];
             marker->given_ns = env_now_ns(sender->env);
+            marker->reported_ns = marker->given_ns;
             list_init(&marker->errand.link);
             list_init(&marker->link);
             list_append(&order->markers, &marker->link);

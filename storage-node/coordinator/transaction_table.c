@@ -130,6 +130,11 @@ static bool replay_value(struct transaction_table *table, struct string id, int6
         value.transaction_status > TRANSACTION_COMPLETE_ABORT) {
         return false;
     }
+    if (value.producer_epoch < 0 && value.producer_id >= 0) {
+        /* Earlier releases counted past INT16_MAX. No leader accepts such a marker, so the transaction is still open in
+         * that epoch. */
+        value.producer_epoch = INT16_MAX;
+    }
     transaction = transaction_table_find(table, id);
     if (transaction == NULL) {
         transaction = transaction_table_make(table, id);

@@ -19,6 +19,12 @@ const char *transaction_state_name(int8_t state)
     return state >= 0 && state < (int8_t)ARRAY_COUNT(NAMES) ? NAMES[state] : "Unknown";
 }
 
+/* The epoch of the markers that end a transaction and fence its epoch. Earlier releases gave INT16_MAX to producers. */
+static int16_t epoch_after(int16_t epoch)
+{
+    return epoch < INT16_MAX ? (int16_t)(epoch + 1) : epoch;
+}
+
 /* The next value begins as the present one. */
 static struct transaction_log_value *step_write(struct transaction_step *step, const struct transaction_view *present)
 {
@@ -218,6 +224,9 @@ int16_t transaction_join(const struct transaction_view *present, struct transact
     if (error != ERROR_NONE) {
         return error;
     }
+    if (producer.epoch > EPOCH_LAST && present->value.transaction_status != TRANSACTION_ONGOING) {
+        return ERROR_PRODUCER_FENCED; /* no epoch would be left for its markers; an abort gives a new producer id */
+    }
     topics_before = present->value.transaction_status == TRANSACTION_ONGOING
                         ? present->value.transaction_partitions_count
                         : 0;
@@ -283,7 +292,7 @@ void transaction_fence(const struct transaction_view *present, struct transactio
 {
     struct transaction_log_value *next = step_prepare(present, false, step);
 
-    next->producer_epoch = (int16_t)(next->producer_epoch + 1);
+    next->producer_epoch = epoch_after(next->producer_epoch);
     step->next.last_epoch = EPOCH_NONE;
 }
 
@@ -304,7 +313,7 @@ static bool is_sent_again(const struct transaction_log_value *value, struct tran
     }
     return value->producer_id == producer.id
                ? value->producer_epoch == producer.epoch + 1
-               : value->previous_producer_id == producer.id && producer.epoch == EPOCH_LAST &&
+               : value->previous_producer_id == producer.id && producer.epoch >= EPOCH_LAST &&
                      value->producer_epoch == 0;
 }
 
@@ -331,10 +340,27 @@ static int16_t end_with_next_epoch(const struct transaction_view *present, bool 
         next->transaction_partitions_count = 0;
     }
     next->next_producer_id = exhausted ? step->fresh_id : ID_NONE;
-    next->producer_epoch = (int16_t)(next->producer_epoch + 1);
+    next->producer_epoch = epoch_after(next->producer_epoch);
     next->client_transaction_version = 2;
     step->next.last_epoch = present->value.producer_epoch;
     return ERROR_NONE;
+}
+
+/* A timeout or another producer has aborted the transaction at the last epoch, and now its producer aborts too. The
+ * response tells it how to go on, which cannot be with the epoch that fenced it: it gets a new id. */
+static void end_with_fresh_id(const struct transaction_view *present, struct transaction_step *step)
+{
+    struct transaction_log_value *next;
+
+    if (step->fresh_id < 0) {
+        step->lacks_id = true;
+        return;
+    }
+    next = step_write(step, present);
+    next->previous_producer_id = next->producer_id;
+    next->producer_id = step->fresh_id;
+    next->producer_epoch = 0;
+    step->next.last_epoch = EPOCH_LAST;
 }
 
 static int16_t end_of_version_2(const struct transaction_view *present, struct transaction_producer producer,
@@ -343,7 +369,11 @@ static int16_t end_of_version_2(const struct transaction_view *present, struct t
     int16_t error;
 
     if (!present->busy && is_sent_again(&present->value, producer)) {
-        return end_again(present->value.transaction_status, commit);
+        error = end_again(present->value.transaction_status, commit);
+        if (error == ERROR_NONE && present->value.producer_epoch > EPOCH_LAST) {
+            end_with_fresh_id(present, step);
+        }
+        return error;
     }
     error = check_producer(present, producer);
     if (error != ERROR_NONE) {

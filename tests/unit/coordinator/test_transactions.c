@@ -258,6 +258,101 @@ static void who_has_used_up_his_epochs_gets_another_id(void **state)
     assert_int_equal(end(fixture, 70, LAST_EPOCH, true, 2), ERROR_INVALID_PRODUCER_ID_MAPPING);
 }
 
+/* Producer 70 has a transaction open at its last epoch, and the next fresh id is 71. */
+static void open_at_last_epoch(struct fixture *fixture, int16_t version)
+{
+    struct transaction_log_value value;
+
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    value = view(fixture)->value;
+    value.producer_epoch = LAST_EPOCH;
+    replay(fixture, &value);
+    assert_int_equal(join(fixture, 70, LAST_EPOCH, "a", 0, version), ERROR_NONE);
+    fixture->fresh_id = 71;
+}
+
+static void time_out(struct fixture *fixture)
+{
+    transaction_fence(view(fixture), step(fixture));
+    settle(fixture);
+    expect_state(fixture, 70, INT16_MAX, TRANSACTION_PREPARE_ABORT);
+    complete(fixture);
+}
+
+/* Changes the stored epoch and state to what an earlier release could write. */
+static void store_as(struct fixture *fixture, int16_t epoch, int8_t state)
+{
+    struct transaction_log_value value = view(fixture)->value;
+
+    value.producer_epoch = epoch;
+    value.transaction_status = state;
+    replay(fixture, &value);
+}
+
+static void an_abort_after_a_timeout_at_the_last_epoch_gives_a_new_id(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_at_last_epoch(fixture, 2);
+    time_out(fixture);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, true, 2), ERROR_INVALID_TXN_STATE);
+    assert_int_equal(join(fixture, 70, INT16_MAX, "a", 0, 2), ERROR_PRODUCER_FENCED);
+    fixture->fresh_id = -1;
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_NONE);
+    assert_true(fixture->step.lacks_id);
+    fixture->fresh_id = 71;
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_NONE);
+    expect_state(fixture, 71, 0, TRANSACTION_COMPLETE_ABORT);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_NONE); /* a retry */
+    assert_false(fixture->step.write);
+    assert_int_equal(join(fixture, 71, 0, "a", 0, 2), ERROR_NONE);
+    assert_int_equal(end(fixture, 71, 0, true, 2), ERROR_NONE);
+    expect_state(fixture, 71, 1, TRANSACTION_PREPARE_COMMIT);
+}
+
+static void a_new_producer_fences_one_at_the_last_epoch(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_at_last_epoch(fixture, 2);
+    assert_int_equal(begin(fixture), ERROR_CONCURRENT_TRANSACTIONS);
+    complete(fixture);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_NONE); /* before the new producer's retry */
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    expect_state(fixture, 71, 1, TRANSACTION_EMPTY);
+    assert_int_equal(join(fixture, 71, 0, "a", 0, 2), ERROR_PRODUCER_FENCED);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 2), ERROR_INVALID_PRODUCER_ID_MAPPING);
+    assert_int_equal(begin_as(fixture, 70, LAST_EPOCH), ERROR_PRODUCER_FENCED);
+}
+
+static void a_timeout_at_the_last_epoch_of_version_1_leads_to_a_new_id(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_at_last_epoch(fixture, 1);
+    time_out(fixture);
+    assert_int_equal(end(fixture, 70, LAST_EPOCH, false, 1), ERROR_PRODUCER_FENCED);
+    assert_int_equal(begin(fixture), ERROR_NONE);
+    expect_state(fixture, 71, 0, TRANSACTION_EMPTY);
+}
+
+static void the_epoch_of_a_transaction_from_an_earlier_release_does_not_overflow(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_at_last_epoch(fixture, 2);
+    store_as(fixture, INT16_MAX, TRANSACTION_ONGOING);
+    transaction_fence(view(fixture), step(fixture));
+    assert_int_equal(fixture->step.next.value.producer_epoch, INT16_MAX);
+    assert_int_equal(end(fixture, 70, INT16_MAX, true, 2), ERROR_NONE);
+    assert_int_equal(fixture->step.next.value.producer_epoch, INT16_MAX);
+    store_as(fixture, INT16_MIN, TRANSACTION_PREPARE_COMMIT);
+    expect_state(fixture, 70, INT16_MAX, TRANSACTION_PREPARE_COMMIT);
+    complete(fixture);
+    assert_int_equal(end(fixture, 70, INT16_MAX, true, 2), ERROR_NONE); /* a retry */
+    expect_state(fixture, 71, 0, TRANSACTION_COMPLETE_COMMIT);
+}
+
 /* Two who share an epoch would end each other's transactions, and lose records of them. */
 static void nobody_is_given_what_another_one_began_with(void **state)
 {
@@ -358,6 +453,10 @@ int test_transactions(void)
         TEST(each_end_of_version_2_gives_the_next_epoch),
         TEST(an_end_that_keeps_the_epoch_has_markers_of_version_1),
         TEST(who_has_used_up_his_epochs_gets_another_id),
+        TEST(an_abort_after_a_timeout_at_the_last_epoch_gives_a_new_id),
+        TEST(a_new_producer_fences_one_at_the_last_epoch),
+        TEST(a_timeout_at_the_last_epoch_of_version_1_leads_to_a_new_id),
+        TEST(the_epoch_of_a_transaction_from_an_earlier_release_does_not_overflow),
         TEST(nobody_is_given_what_another_one_began_with),
         TEST(what_goes_on_for_too_long_is_due),
         TEST(who_takes_over_goes_on_with_what_was_there),

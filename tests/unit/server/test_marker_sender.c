@@ -8,11 +8,15 @@
 
 #include "storage-node/cluster/marker_sender.h"
 
+#include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/errands.h"
 #include "tests/unit/server/images.h"
 #include "tests/unit/server/peer.h"
 #include "wire/write_txn_markers.h"
+
+#include <stdio.h>
+#include <string.h>
 
 #define OWN_ID 1
 #define LEADER_ID 2
@@ -210,6 +214,34 @@ static void a_fenced_marker_is_not_sent_again(void **state)
     assert_int_equal(order->done, 1);
 }
 
+static bool keep_line(void *context, const char *line, size_t size)
+{
+    (void)snprintf(context, TRACE_LINE_MAX, "%.*s", (int)size, line);
+    return true;
+}
+
+static void a_marker_that_is_refused_or_overdue_is_logged(void **state)
+{
+    static char line[TRACE_LINE_MAX];
+    struct fixture *fixture = *state;
+    const struct trace_options options = {.level = TRACE_WARN, .write = keep_line, .context = line};
+    struct trace *trace = trace_create(&options);
+    const struct order *order = give_first(fixture);
+
+    trace_install(trace);
+    tell(fixture, &fixture->leader, ERROR_INVALID_REQUEST, ERROR_NONE);
+    assert_non_null(strstr(line, "event=marker_refused topic=events partition=0 error=INVALID_REQUEST"));
+    for (int second = 0; second < 11; second++) {
+        world_sleep(&fixture->world, NS_PER_SECOND);
+        assert_true(take(fixture, &fixture->leader));
+        tell(fixture, &fixture->leader, ERROR_NOT_ENOUGH_REPLICAS, ERROR_NONE);
+    }
+    assert_non_null(strstr(line, "event=marker_overdue topic=events partition=0 error=NOT_ENOUGH_REPLICAS"));
+    assert_int_equal(order->done, 0);
+    trace_install(NULL);
+    trace_destroy(trace);
+}
+
 static void a_lost_connection_loses_no_marker(void **state)
 {
     struct fixture *fixture = *state;
@@ -280,6 +312,7 @@ int main(void)
         SENDS(a_marker_goes_to_whoever_leads_now),
         SENDS(a_marker_of_version_1_names_its_decision_and_the_current_leader_epoch),
         SENDS(a_fenced_marker_is_not_sent_again),
+        SENDS(a_marker_that_is_refused_or_overdue_is_logged),
         SENDS(a_lost_connection_loses_no_marker),
         SENDS(what_is_taken_back_is_not_told_and_not_sent_again),
         SENDS(a_topic_that_is_gone_needs_no_marker),
