@@ -14,7 +14,7 @@ millrace_library(cli
         consume_group.c consume_place.c dev_command.c dev_make.c dev_report.c dev_run.c group_command.c group_describe.c
         group_lag.c group_seek.c
         log_command.c password.c produce_age.c produce_command.c produce_send.c produce_source.c segment_file.c status_command.c
-        status_problems.c topic_command.c topic_trim.c topic_view.c txn_command.c user_command.c
+        status_problems.c topic_command.c topic_trim.c topic_view.c txn_command.c txn_hanging.c user_command.c
     LINK base sasl wire batch env runtime rpc config)
 target_sources(cli PRIVATE generate_files.c generate_prometheus.c)
 millrace_program(millrace SOURCES main.c LINK cli)

@@ -4,6 +4,7 @@
 #include "cli/commands.h"
 #include "cli/confirm.h"
 #include "cli/text/text.h"
+#include "cli/txn_hanging.h"
 #include "common/wire/error.h"
 #include "wire/describe_transactions.h"
 #include "wire/init_producer_id.h"
@@ -211,10 +212,11 @@ static bool abort_one(struct session *session, struct string id)
     return true;
 }
 
-/* An id that nobody knows is not to be made by this, and who has nothing open is left alone. */
-static bool is_open(struct session *session, struct string id)
+/* An id that nobody knows is not to be made by this, and a producer that has nothing open is left alone. */
+static bool abort_if_open(struct session *session, struct string id)
 {
     const struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
+    struct open_partitions hanging = {0};
     struct reply reply;
     bool open = transaction_call(session, id, "find the transaction", API_DESCRIBE_TRANSACTIONS, VERSION_ANY, &request,
                                  described_error, &reply);
@@ -224,11 +226,17 @@ static bool is_open(struct session *session, struct string id)
         const struct string state = body->transaction_states[0].transaction_state;
 
         open = string_is(state, "Ongoing") || string_is(state, "PrepareAbort");
+        if (!open && !string_is(state, "PrepareCommit")) {
+            open_partitions_find(session, body->transaction_states[0].producer_id, &hanging);
+            open = hanging.count > 0;
+        }
         if (!open) {
             cli_error("%.*s has no open transaction: its state is %.*s", STRING_ARGS(id), STRING_ARGS(state));
         }
     }
     reply_deinit(&reply);
+    open = open && abort_one(session, id) && open_partitions_abort(&hanging) && !hanging.incomplete;
+    open_partitions_free(&hanging);
     return open;
 }
 
@@ -248,7 +256,7 @@ int txn_abort_command(struct cli *cli)
     }
     for (int i = 0; i < cli->arguments.value_count; i++) {
         const struct string id = string_of(cli->arguments.values[i]);
-        const bool aborted = is_open(session, id) && abort_one(session, id);
+        const bool aborted = abort_if_open(session, id);
 
         if (cli->json) {
             json_begin_object(&cli->writer);

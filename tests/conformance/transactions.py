@@ -4,11 +4,13 @@ import json
 import subprocess
 import time
 
+import batch
 import clients
 import topics
 import wire
 from cluster import MILLRACE, wait_until
 from suite import Failure, command, expect, expect_in
+from trap_support import Topic
 
 PARTITIONS = 3
 WORDS = ('a', '-b', 'c', '-d', 'end')  # those with "-" are aborted
@@ -17,6 +19,7 @@ COPIES_SMALL, COPIES_FULL = 6000, 60000
 KILLS_SMALL, KILLS_FULL = 3, 30
 KILL_SECONDS = 5
 SECONDS = 240
+TRANSACTIONAL = 16  # in the attributes of a batch
 COPIER = 'org.apache.kafka.tools.TransactionalMessageCopier'
 TRANSACTIONS = 'org.apache.kafka.tools.TransactionsCommand'
 
@@ -161,6 +164,33 @@ def found_by_kafkas_tool(suite):
         runner.stop()
 
 
+def hanging_is_aborted(suite):
+    """A marker with a coordinator epoch from the future makes the partition refuse the real coordinator's marker."""
+    with Topic(suite) as topic, wire.Connection(suite.cluster.bootstrap.split(',')[0]) as any_node:
+        def coordinator():
+            found = any_node.ask('FindCoordinator', 3, key=topic.name, key_type=1)
+            return found['error_code'] == 0 and f"{found['host']}:{found['port']}"
+
+        def is_stable():
+            got = topic.fetch(0)
+            return got['last_stable_offset'] == got['high_watermark']
+
+        with wire.Connection(wait_until('a coordinator', SECONDS, coordinator)) as connection:
+            started = wait_until('a producer id', SECONDS, lambda: begun(connection, topic.name))
+            producer = {key: started[key] for key in ('producer_id', 'producer_epoch')}
+            topic.connection.ask('WriteTxnMarkers', 1, markers=[{
+                **producer, 'transaction_result': False, 'coordinator_epoch': 1 << 30,
+                'topics': [{'name': topic.name, 'partition_indexes': [0]}]}])
+            data = batch.build([b'hangs'], producer_id=started['producer_id'], epoch=started['producer_epoch'],
+                               sequence=0, attributes=TRANSACTIONAL)
+            topic.connection.ask('Produce', 12, transactional_id=topic.name, **topic.produce_request({0: data}))
+            connection.ask('EndTxn', 5, transactional_id=topic.name, **producer, committed=False)
+            wait_until('the end at the coordinator', SECONDS, lambda: begun(connection, topic.name))
+        expect('stable before', False, is_stable())
+        command([MILLRACE, '--bootstrap', suite.cluster.bootstrap, 'txn', 'abort', '--yes', topic.name], SECONDS)
+        expect('stable afterwards', True, is_stable())
+
+
 def begun(connection, name):
     answer = connection.ask('InitProducerId', 4, transactional_id=name, transaction_timeout_ms=60000)
     return answer if answer['error_code'] == 0 else None
@@ -171,6 +201,7 @@ def run(suite):
     for client in CLIENTS:
         suite.test(f'all or nothing, by {client}', all_or_nothing, suite, client)
     suite.test("listed and ended by Kafka's tool", found_by_kafkas_tool, suite)
+    suite.test('a hanging transaction is aborted', hanging_is_aborted, suite)
     suite.test("copied once by Kafka's copier", copied_by_kafkas_copier, suite)
     suite.test('copied once, by java in a consumer group', copied_once, suite, 'java', 'consumer')
     if suite.full:
