@@ -3,6 +3,7 @@
  * end twice is one end. A copy that the network has delayed must not end the producer's next transaction: see
  * marker_check. */
 #include "common/batch/control_record.h"
+#include "common/rpc/access.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"
@@ -236,8 +237,10 @@ static void markers_add(struct markers *markers, const struct write_txn_markers_
                                                 .producer_id = marker->producer_id,
                                                 .producer_epoch = marker->producer_epoch,
                                                 .coordinator_epoch = marker->coordinator_epoch};
-    write->origin = (struct marker_origin){.transaction_version = marker->transaction_version,
-                                           .decision_offset = marker->decision_offset};
+    /* A client may abort, but a decision offset from it would turn the coordinator's next markers into duplicates. */
+    write->origin = (struct marker_origin){
+        .transaction_version = marker->transaction_version,
+        .decision_offset = rpc_request_is_from_member(markers->request) ? marker->decision_offset : -1};
     write->leader_epoch = marker->leader_epoch;
     write->error = error;
     part = &markers->parts[shard_of(home, write->topic_id, index)];

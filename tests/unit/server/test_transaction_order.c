@@ -3,6 +3,7 @@
 #include "tests/unit/server/talk.h"
 
 #include "common/base/memory.h"
+#include "common/rpc/connection.h"
 #include "common/wire/error.h"
 #include "tests/unit/server/peer.h"
 #include "wire/add_partitions_to_txn.h"
@@ -237,6 +238,22 @@ static void a_late_marker_of_version_1_does_not_end_the_next_transaction(void **
     assert_false(partition_log_in_transaction(log_of(fixture, EVENTS), PRODUCER, 0));
 }
 
+static void the_decision_offset_of_a_client_is_ignored(void **state)
+{
+    struct fixture *fixture = *state;
+    struct write_txn_markers_request_markers marker = marker_of(1, 0);
+    struct rpc_connection *client = fixture->other->context;
+
+    client->role = CALLER_CLIENT;
+    marker.decision_offset = INT64_MAX;
+    assert_int_equal(write_marker(fixture, "events", marker), ERROR_NONE);
+    assert_int_equal(open_with(fixture, PRODUCE_1, 0, 0), ERROR_NONE);
+    fixture->other = box_connect(&fixture->box, 0);
+    marker.decision_offset = 40;
+    assert_int_equal(write_marker(fixture, "events", marker), ERROR_NONE);
+    assert_false(partition_log_in_transaction(log_of(fixture, EVENTS), PRODUCER, 0));
+}
+
 static void a_transaction_in_the_greatest_epoch_is_ended_by_that_epoch(void **state)
 {
     struct fixture *fixture = *state;
@@ -344,6 +361,19 @@ static void a_first_batch_that_came_before_the_election_stays_the_first(void **s
     expect_first_batch_first(fixture);
 }
 
+static void a_first_batch_that_came_while_the_log_was_opened_stays_the_first(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, EVENTS, 0);
+
+    partition->state = PARTITION_LOADING;
+    send_batch(fixture, PRODUCE_2, 0, 0, 1);
+    world_sleep(&fixture->box.world, SHARD_LOAD_PATIENCE_NS + NS_PER_MS);
+    partition->state = PARTITION_ONLINE;
+    assert_int_equal(batch_result(fixture, PRODUCE_2), ERROR_NOT_LEADER_OR_FOLLOWER);
+    expect_first_batch_first(fixture);
+}
+
 static void an_idempotent_batch_does_not_fence_the_marker_of_an_open_transaction(void **state)
 {
     struct fixture *fixture = *state;
@@ -366,6 +396,7 @@ int main(void)
         TEST(a_late_marker_of_version_2_does_not_end_the_next_transaction),
         TEST(a_late_marker_does_not_end_the_offsets_of_the_next_transaction),
         TEST(a_late_marker_of_version_1_does_not_end_the_next_transaction),
+        TEST(the_decision_offset_of_a_client_is_ignored),
         TEST(a_transaction_in_the_greatest_epoch_is_ended_by_that_epoch),
         TEST(a_batch_at_a_worker_is_not_appended_after_its_marker),
         TEST(a_batch_that_waits_for_a_gap_is_not_appended_after_its_marker),
@@ -373,6 +404,7 @@ int main(void)
         TEST(the_rest_of_a_large_offset_commit_is_not_appended_after_its_marker),
         TEST(a_first_batch_that_could_not_be_verified_stays_the_first),
         TEST(a_first_batch_that_came_before_the_election_stays_the_first),
+        TEST(a_first_batch_that_came_while_the_log_was_opened_stays_the_first),
         TEST(an_idempotent_batch_does_not_fence_the_marker_of_an_open_transaction),
     };
 
