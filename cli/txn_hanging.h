@@ -17,8 +17,8 @@ struct open_partitions {
 
 /* Asks the leaders of all partitions. *found is for open_partitions_free. */
 void open_partitions_find(struct session *session, int64_t producer_id, struct open_partitions *found);
-/* Writes an abort marker to each. The producer must have been fenced since they were found, or a marker could end a part
- * of a transaction that the coordinator commits. False after an error line. */
+/* Writes an abort marker to each. The producer must have been fenced since they were found, or a marker could end
+ * a part of a transaction that the coordinator commits. False after an error line. */
 bool open_partitions_abort(const struct open_partitions *found);
 void open_partitions_free(struct open_partitions *found);
 
