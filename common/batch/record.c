@@ -237,6 +237,46 @@ enum batch_error batch_validate_records(struct bytes batch, const struct batch_h
     return error;
 }
 
+static bool is_timestamp_error(enum batch_error error)
+{
+    return error == BATCH_ERROR_TIMESTAMP || error == BATCH_ERROR_TIMESTAMP_TYPE;
+}
+
+bool batch_error_is_of_records(enum batch_error error)
+{
+    return is_timestamp_error(error) || error == BATCH_ERROR_RECORD_KEY || error == BATCH_ERROR_RECORD_OFFSET;
+}
+
+size_t batch_find_invalid_records(const struct batch_header *header, struct bytes records,
+                                  const struct batch_limits *limits, struct invalid_record *found, size_t capacity,
+                                  enum batch_error *error)
+{
+    enum batch_error overall = BATCH_ERROR_NONE;
+    struct record_iterator iterator;
+    struct record record;
+    enum status status;
+    size_t count = 0;
+
+    record_iterator_init(&iterator, header, records);
+    for (int32_t index = 0; (status = record_next(&iterator, &record)) == STATUS_OK; index++) {
+        const enum batch_error own = header->timestamp_type == TIMESTAMP_LOG_APPEND_TIME
+                                         ? BATCH_ERROR_TIMESTAMP_TYPE
+                                         : record_error(&record, header, limits, index);
+
+        if (own != BATCH_ERROR_NONE && count < capacity) {
+            found[count++] = (struct invalid_record){.index = index, .error = own};
+        }
+        if (overall == BATCH_ERROR_NONE || is_timestamp_error(own)) {
+            overall = own;
+        }
+    }
+    if (status != STATUS_END || count == 0) {
+        return 0;
+    }
+    *error = overall;
+    return count;
+}
+
 static size_t varint_signed_size(int64_t value)
 {
     return varint_size(zigzag_encode(value));

@@ -73,6 +73,21 @@ MUST_USE enum batch_error batch_validate_records(struct bytes batch, const struc
                                                  const struct batch_limits *limits, struct compression_context *context,
                                                  struct buffer *scratch, struct records_summary *summary);
 
+/* One record that makes its batch invalid (KIP-467). */
+struct invalid_record {
+    int32_t index; /* in the batch, from 0 */
+    enum batch_error error;
+};
+
+/* Whether `error` may be the fault of single records, which batch_find_invalid_records can name. */
+bool batch_error_is_of_records(enum batch_error error);
+/* Lists the invalid records of a client's batch in order; `records` is what batch_records gave. Returns how many were
+ * written to `found`, at most `capacity`; 0 if there are none or a record is malformed. Unless it returns 0, *error
+ * becomes the error of the batch: as in Kafka, that of a timestamp if any record has one, listed or not. */
+size_t batch_find_invalid_records(const struct batch_header *header, struct bytes records,
+                                  const struct batch_limits *limits, struct invalid_record *found, size_t capacity,
+                                  enum batch_error *error);
+
 /* Writing, for whoever builds batches. */
 
 /* What added to `base` gives `timestamp`. */

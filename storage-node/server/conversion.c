@@ -69,6 +69,13 @@ bool conversion_under_way(const struct conversions *conversions, struct uuid top
     return queue_find(conversions, topic_id, partition) != NULL;
 }
 
+static size_t invalid_size(const struct conversion *conversion)
+{
+    return conversion->invalid.count * sizeof(*conversion->invalid.rows);
+}
+
+static void conversions_go_on(struct conversions *conversions);
+
 /* Those at the head that are ready: behind a slow one there may be ten thousands. A `done` may start new ones for the
  * same partition: they queue behind. */
 static void queue_drain(struct env_step *step)
@@ -84,7 +91,9 @@ static void queue_drain(struct env_step *step)
         const uint32_t cost = append_cost(first->copy.data != NULL ? first->copy.size : first->batch.size);
 
         list_remove(&first->link);
+        queue->conversions->copied -= invalid_size(first);
         first->done(first);
+        conversions_go_on(queue->conversions);
         if (!list_empty(&queue->batches) && env_step_spend(queue->conversions->env, step, cost)) {
             return;
         }
@@ -97,8 +106,15 @@ static void conversion_work(struct env_job *job)
 {
     struct conversion *conversion = CONTAINER_OF(job, struct conversion, job);
 
-    conversion->error = batch_convert(&conversion->config, conversion->now_ms, &conversion->header, conversion->batch,
-                                      &conversion->copy);
+    if (conversion->error == BATCH_ERROR_NONE) {
+        conversion->error = batch_convert(&conversion->config, conversion->now_ms, &conversion->header,
+                                          conversion->batch, &conversion->copy);
+    }
+    if (batch_error_is_of_records(conversion->error)) {
+        conversion->invalid =
+            batch_list_invalid(&conversion->config, conversion->now_ms, &conversion->header,
+                               bytes_of(conversion->batch.data, conversion->batch.size), &conversion->error);
+    }
 }
 
 static void conversion_done(struct env_job *job);
@@ -123,7 +139,7 @@ static void conversion_done(struct env_job *job)
     struct conversions *conversions = conversion->conversions;
 
     conversions->working--;
-    conversions->copied += conversion->copy.size;
+    conversions->copied += conversion->copy.size + invalid_size(conversion);
     conversion->ready = true;
     if (list_empty(&conversion->queue->step.link)) {
         queue_drain(&conversion->queue->step);

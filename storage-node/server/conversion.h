@@ -22,7 +22,7 @@ struct conversions {
     struct map queues; /* of struct conversion_queue; only those with batches */
     struct list waiting; /* for a worker, in the order in which they came */
     size_t working;      /* that workers have */
-    size_t copied;       /* bytes of copies that nobody has dropped */
+    size_t copied;       /* bytes of copies that nobody has dropped, and of lists of invalid records before `done` */
 };
 
 /* One batch on its way. Embedded in its owner, which fills the first part and keeps it until `done`. */
@@ -33,13 +33,14 @@ struct conversion {
     int64_t now_ms;             /* likewise */
     struct batch_header header; /* of the batch, judged good */
     struct space batch;         /* borrowed until `done` */
-    /* On the loop, in the order of conversion_start for each partition. `error` and `copy` are set; the owner ends the
-     * copy's life with conversion_drop_copy. Never from inside conversion_start. */
+    /* On the loop, in the order of conversion_start for each partition. `error`, `copy` and `invalid` are set; the
+     * owner ends the copy's life with conversion_drop_copy, and frees `invalid`. Never inside conversion_start. */
     void (*done)(struct conversion *conversion);
     void *owner;
 
-    enum batch_error error;
+    enum batch_error error; /* if the owner sets it, the batch is refused already and only `invalid` is made */
     struct batch_copy copy;
+    struct invalid_records invalid;
 
     struct list link; /* the rest is private */
     struct list turn; /* while it waits for a worker */

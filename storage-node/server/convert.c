@@ -4,7 +4,6 @@
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
 #include "common/batch/compression.h"
-#include "common/batch/record.h"
 #include "common/env/env.h"
 
 /* Measured: a record takes some forty nanoseconds to look at, a kilobyte of gzip four microseconds. */
@@ -156,6 +155,30 @@ bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms, co
         batch_stamp(config, now_ms, max_timestamp, batch);
     }
     return true;
+}
+
+struct invalid_records batch_list_invalid(const struct topic_config *config, int64_t now_ms,
+                                          const struct batch_header *header, struct bytes batch,
+                                          enum batch_error *error)
+{
+    const struct batch_limits limits = topic_batch_limits(config, now_ms);
+    const size_t capacity =
+        header->record_count < INVALID_RECORDS_MAX ? (size_t)header->record_count : INVALID_RECORDS_MAX;
+    struct invalid_record *found = memory_resize(NULL, capacity, sizeof(*found));
+    struct invalid_records list = {0};
+    struct buffer scratch;
+    struct bytes records;
+
+    buffer_init(&scratch);
+    if (batch_records(batch, header, NULL, limits.decompressed_size_max, &scratch, &records) == STATUS_OK) {
+        list.count = batch_find_invalid_records(header, records, &limits, found, capacity, error);
+    }
+    if (list.count > 0) {
+        list.rows = memory_copy(found, list.count * sizeof(*found));
+    }
+    buffer_deinit(&scratch);
+    memory_free(found);
+    return list;
 }
 
 void batch_copy_free(struct batch_copy *copy)

@@ -5,7 +5,7 @@
 #define SERVER_CONVERT_H
 
 #include "common/base/buffer.h"
-#include "common/batch/record_batch.h"
+#include "common/batch/record.h"
 #include "common/config/topic_config.h"
 
 /* A stored form that needed memory of its own; data NULL: none. */
@@ -14,7 +14,14 @@ struct batch_copy {
     size_t size;
 };
 
-struct compression_context;
+/* Invalid records that one Produce response names at most: more than clients put into a batch by default. */
+#define INVALID_RECORDS_MAX 16384
+
+/* The records for which a batch is refused, in its order. */
+struct invalid_records {
+    struct invalid_record *rows; /* owned (memory_free); NULL: none */
+    size_t count;
+};
 
 /* Memory for looking into batches, of one thread. Zero at first. */
 struct batch_lens {
@@ -33,6 +40,11 @@ void batch_copy_free(struct batch_copy *copy);
 MUST_USE bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms,
                                     const struct batch_header *header, struct space batch, struct batch_lens *lens,
                                     enum batch_error *error);
+/* Lists the records of a batch that is refused with *error, which batch_error_is_of_records; may change *error as
+ * batch_find_invalid_records does. The list is empty if no single record is to blame. May take long. */
+struct invalid_records batch_list_invalid(const struct topic_config *config, int64_t now_ms,
+                                          const struct batch_header *header, struct bytes batch,
+                                          enum batch_error *error);
 void batch_lens_deinit(struct batch_lens *lens);
 
 #endif

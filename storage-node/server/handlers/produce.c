@@ -52,6 +52,7 @@ struct produce_item {
     struct produce_response_responses_partition_responses *answer;
     struct partition *partition;   /* while `waiting` or `parked` */
     struct conversion *conversion; /* NULL: the producer's bytes are stored */
+    struct invalid_records invalid; /* until the response is made */
     bool waiting;
     bool parked; /* its partition is loading */
     bool crc_checked; /* it matches; false: not known */
@@ -71,6 +72,7 @@ struct produce_part {
     struct produce_item *last;
     uint32_t count;
     uint32_t turn_count;       /* of those that start in one turn with the last */
+    size_t invalid_count;      /* records in the lists of its items */
     size_t turn_size;          /* of their batches */
     struct produce_item *next; /* where the start goes on */
     struct env_step step;      /* does that in a later turn */
@@ -171,6 +173,33 @@ static int32_t produce_next_leader(const struct produce *produce)
     return count == 0 ? leader : -1;
 }
 
+/* Moves the lists of invalid records into the response (KIP-467), whose arena only the home loop may use. A client
+ * fails the records that are not listed too, but not as invalid. */
+static void produce_name_invalid_records(const struct produce *produce)
+{
+    size_t left = INVALID_RECORDS_MAX;
+
+    for (uint32_t i = 0; i < produce->home->count; i++) {
+        const struct produce_part *part = &produce->parts[i];
+
+        for (struct produce_item *item = part->items; part->invalid_count > 0 && item != NULL; item = item->next) {
+            struct produce_response_responses_partition_responses *answer = item->answer;
+            const size_t count = item->invalid.count < left ? item->invalid.count : left;
+
+            answer->record_errors = arena_alloc_array(&produce->request->arena, count, sizeof(*answer->record_errors));
+            answer->record_errors_count = answer->record_errors != NULL ? (int32_t)count : 0;
+            for (int32_t k = 0; k < answer->record_errors_count; k++) {
+                const struct invalid_record *row = &item->invalid.rows[k];
+
+                answer->record_errors[k].batch_index = row->index;
+                answer->record_errors[k].batch_index_error_message = string_of(batch_error_text(row->error));
+            }
+            left -= count;
+            memory_free(item->invalid.rows);
+        }
+    }
+}
+
 static void produce_finish(struct produce *produce)
 {
     struct rpc_request *request = produce->request;
@@ -181,6 +210,7 @@ static void produce_finish(struct produce *produce)
     for (int32_t i = 0; i < response->responses_count; i++) {
         failed |= produce_failures(produce, &response->responses[i]) > 0;
     }
+    produce_name_invalid_records(produce);
     if (produce->acks == 0) {
         /* Nobody reads an answer; closing the connection is the only way to say that something failed. */
         if (failed) {
@@ -415,19 +445,23 @@ static int16_t produce_verdict_error(enum append_verdict verdict)
     return ERROR_UNKNOWN_SERVER_ERROR;
 }
 
-/* Why the batch may not be stored, as its header tells, or 0. */
+/* Why the batch may not be stored, as its header tells, or 0. If single records may be to blame, the result is 0 and
+ * the error is in *error. */
 static int16_t produce_judge(struct produce_item *item, const struct topic_config *config, int64_t now_ms,
-                             struct batch_header *header, const char **text)
+                             struct batch_header *header, enum batch_error *error, const char **text)
 {
     const struct produce_request *body = item->part->produce->request->body;
+    const struct bytes batch = bytes_of(item->batch.data, item->batch.size);
     struct batch_limits limits = topic_batch_limits(config, now_ms);
-    enum batch_error error;
 
     limits.crc_checked = item->crc_checked;
-    error = batch_validate(bytes_of(item->batch.data, item->batch.size), &limits, header);
-    if (error != BATCH_ERROR_NONE) {
-        *text = batch_error_text(error);
-        return batch_error_code(error);
+    *error = batch_validate(batch, &limits, header);
+    if (batch_error_is_of_records(*error) && batch_header_read(batch, header) == STATUS_OK) {
+        return ERROR_NONE;
+    }
+    if (*error != BATCH_ERROR_NONE) {
+        *text = batch_error_text(*error);
+        return batch_error_code(*error);
     }
     if (header->compression == COMPRESSION_ZSTD && item->part->produce->request->version < 7) {
         *text = "zstd needs produce version 7 or newer";
@@ -545,7 +579,13 @@ static void produce_item_converted(struct conversion *conversion)
     if (answer->error_code == ERROR_NONE && conversion->error != BATCH_ERROR_NONE) {
         answer->error_code = batch_error_code(conversion->error);
         answer->error_message = string_of(batch_error_text(conversion->error));
+        if (part->invalid_count < INVALID_RECORDS_MAX) {
+            part->invalid_count += conversion->invalid.count;
+            item->invalid = conversion->invalid;
+            conversion->invalid.rows = NULL;
+        }
     }
+    memory_free(conversion->invalid.rows);
     if (answer->error_code == ERROR_NONE) {
         if (conversion->copy.data != NULL) {
             item->batch = (struct space){conversion->copy.data, conversion->copy.size};
@@ -563,7 +603,7 @@ static void produce_item_converted(struct conversion *conversion)
 }
 
 static void produce_item_convert(struct produce_item *item, const struct topic_config *config, int64_t now_ms,
-                                 const struct batch_header *header)
+                                 const struct batch_header *header, enum batch_error error)
 {
     /* Not of the request's arena: that is the home loop's. */
     struct conversion *conversion = memory_alloc(sizeof(*conversion));
@@ -575,6 +615,7 @@ static void produce_item_convert(struct produce_item *item, const struct topic_c
         .now_ms = now_ms,
         .header = *header,
         .batch = item->batch,
+        .error = error,
         .owner = item,
         .done = produce_item_converted,
     };
@@ -688,12 +729,12 @@ static void produce_item_start(struct produce_item *item)
     struct batch_header header;
     struct partition *partition;
     const char *text = NULL;
-    enum batch_error error;
+    enum batch_error error = BATCH_ERROR_NONE;
 
     traffic_of(&shard->traffic, item->topic_id)->produces++;
     answer->error_code = shard_partition(shard, item->topic_id, answer->index, &partition);
     if (answer->error_code == ERROR_NONE) {
-        answer->error_code = produce_judge(item, &partition->topic->config, now_ms, &header, &text);
+        answer->error_code = produce_judge(item, &partition->topic->config, now_ms, &header, &error, &text);
     }
     if (answer->error_code != ERROR_NONE) {
         answer->error_message = string_of(text);
@@ -701,13 +742,18 @@ static void produce_item_start(struct produce_item *item)
         produce_item_name_leader(item, partition);
         return;
     }
+    config = &partition->topic->config;
+    if (error != BATCH_ERROR_NONE) {
+        produce_item_convert(item, config, now_ms, &header, error); /* a worker lists the invalid records */
+        return;
+    }
     if (produce_item_enter(item, partition, &header)) {
         return;
     }
-    config = &partition->topic->config;
     if (conversion_under_way(&shard->conversions, item->topic_id, answer->index) ||
-        !batch_convert_quickly(config, now_ms, &header, item->batch, &shard->conversions.lens, &error)) {
-        produce_item_convert(item, config, now_ms, &header);
+        !batch_convert_quickly(config, now_ms, &header, item->batch, &shard->conversions.lens, &error) ||
+        batch_error_is_of_records(error)) {
+        produce_item_convert(item, config, now_ms, &header, BATCH_ERROR_NONE);
         return;
     }
     if (error != BATCH_ERROR_NONE) {
