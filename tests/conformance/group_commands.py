@@ -14,9 +14,10 @@ from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
 from suite import BUILD, command, expect, expect_in
 
 SECONDS = 30
-# Group number N has committed offset N, so all but the last lag, each at another record.
 GROUPS = 600
-RECORDS = GROUPS - 1
+RECORDS = GROUPS // 2
+# The groups whose names come first have no lag; each of the others stands at another record.
+OFFSETS = [min(RECORDS, GROUPS - 1 - number) for number in range(GROUPS)]
 REQUESTS_MAX = 60
 
 
@@ -46,9 +47,9 @@ class GroupCommands:
         for address in self.cluster.bootstrap.split(','):
             with wire.Connection(address) as connection:
                 connection.ask('FindCoordinator', 3, key='any', key_type=0)
-                for number in range(GROUPS):
+                for number, offset in enumerate(OFFSETS):
                     connection.send('OffsetCommit', 8, group_id=f'g{number}', generation_id_or_member_epoch=-1, topics=[
-                        {'name': 'orders', 'partitions': [{'partition_index': 0, 'committed_offset': number}]}])
+                        {'name': 'orders', 'partitions': [{'partition_index': 0, 'committed_offset': offset}]}])
                 accepted |= {number for number in range(GROUPS)
                              if connection.receive()['topics'][0]['partitions'][0]['error_code'] == 0}
         return len(accepted) == GROUPS
@@ -64,7 +65,7 @@ class GroupCommands:
     def lag_is_asked_for_in_batches(self):
         done = self.call('group', 'lag', '--trace')
         rows = json.loads(done.stdout)['groups']
-        expect('lag', {f'g{number}': RECORDS - number for number in range(GROUPS)},
+        expect('lag', {f'g{number}': RECORDS - offset for number, offset in enumerate(OFFSETS)},
                {row['group']: row['lag'] for row in rows})
         expect('groups without a time', [], [row['group'] for row in rows if row['lag_ms'] is None])
         requests = done.stderr.count('trace: ')
