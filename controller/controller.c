@@ -1,6 +1,6 @@
 /* A controller put together, and its stopping:
  *
- *     RUNNING --controller_stop--> HANDING_OVER --no longer active, or time is up--> CLOSING --all gone--> done
+ *     RUNNING --controller_stop--> HANDING_OVER --another one leads, or time is up--> CLOSING --all gone--> done
  *
  * CLOSING ends when the server with its connections and the machine with its way to the active controller are
  * closed. */
@@ -97,7 +97,10 @@ static void on_role(void *context)
 {
     struct controller *controller = context;
 
-    if (controller->stopping && !controller->closing && !controller->machine->active) {
+    /* Not as soon as it steps down: its vote has yet to leave, and the successor needs it while another voter is fresh
+     * or down. */
+    if (controller->stopping && !controller->closing && !controller->machine->active &&
+        controller->machine->leader_id != QUORUM_ID_UNKNOWN) {
         env_at_turn_end(controller->env, &controller->close_hook);
     }
 }

@@ -90,9 +90,12 @@ static void controller_health(void *context, enum health_question question, stru
                monitor->last->known ? "its metadata is loaded" : "it has not begun to serve");
     if (question == HEALTH_READY) {
         const int32_t leader = monitor->last->known ? monitor->last->quorum.leader_id : QUORUM_ID_UNKNOWN;
+        const bool caught_up = monitor->last->known && monitor->last->quorum.caught_up;
 
         health_add(health, "quorum", leader >= 0, leader >= 0 ? "controller %d is active" : "no controller is active",
                    leader);
+        health_add(health, "metadata", caught_up, "%s",
+                   caught_up ? "it has all committed metadata" : "it has not caught up with the active controller");
     }
 }
 

@@ -5,9 +5,18 @@
 
 static void check_quorum(const struct machine *machine, struct problems *problems)
 {
+    struct quorum_status status;
+
+    if (machine->quorum == NULL) {
+        return;
+    }
+    quorum_status_get(machine->quorum, &status);
     if (machine->orphaned) {
         problems_add(problems, PROBLEM_UNHEALTHY, "no_quorum",
                      "it has no contact with an active controller, its log says why");
+    } else if (!status.caught_up) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "controller_behind",
+                     "it has not caught up with the active controller, so do not stop another one yet");
     }
 }
 

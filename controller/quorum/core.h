@@ -100,6 +100,12 @@ struct core_ballot {
     uint32_t fresh; /* those of them whose directory is new */
 };
 
+/* A commit index, and the term of the leader that sent it. */
+struct core_goal {
+    uint64_t term; /* 0: there is no goal yet */
+    uint64_t index;
+};
+
 struct core {
     struct raft raft;
     struct raft_tracer tracer;
@@ -110,8 +116,8 @@ struct core {
     uint64_t hard_term;          /* as last queued for the disk */
     uint64_t hard_vote;
     bool fresh;                  /* the directory is new: core_fresh.c */
-    uint64_t goal_index;         /* fresh: a commit index, and who told it, */
-    uint64_t goal_term;          /* the leader of this term */
+    struct core_goal fresh_goal; /* fresh: what the disk must have to end that */
+    struct core_goal contact;    /* the first commit index since contact with the present leader began */
     struct core_ballot ballot;   /* candidate */
     uint64_t commit_index;       /* highest seen */
     uint64_t applied_index;
@@ -207,6 +213,10 @@ static inline bool core_has_peers(const struct core *core)
 /* What `id` is known to have on disk, if leader; else 0. */
 uint64_t core_match_index(const struct core *core, int32_t id);
 int32_t core_leader_id(const struct core *core);
+/* As quorum_status.caught_up. */
+bool core_caught_up(const struct core *core);
+/* True if a majority has voted for this candidate in the present round, and too many of them are fresh. */
+bool core_ballot_withheld(const struct core *core);
 
 /* Raft ids begin at 1, node ids at 0. */
 static inline raft_id core_raft_id(int32_t id)

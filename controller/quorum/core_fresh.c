@@ -4,8 +4,10 @@
  *
  *     1. The vote of a fresh voter, also a candidate's own, is held back until the votes that came suffice without
  *        trusting it (core_ballot_counts).
- *     2. A voter is fresh no more when its disk reaches a commit index that a leader told since the voter's start,
- *        and whose entry is of that leader's own term: what was acknowledged before is committed and below.
+ *     2. A voter is fresh no more when its disk reaches a commit index that a leader sent since the voter's start, and
+ *        has an entry of that leader's term or a later one. What that leader had committed is at or below the index,
+ *        and what earlier leaders had committed precedes its first entry. The voter need not hear that this entry is
+ *        committed: the leader may die before it says so, and a fresh voter beside one that is not elects nobody.
  *
  * Whether it is fresh stands beside term and vote in the log, so there is no crash between formatting and marking. */
 #include "controller/quorum/core.h"
@@ -53,15 +55,29 @@ bool core_ballot_take(struct core *core, int voter, const struct edge_message *m
     return core_ballot_counts(core);
 }
 
+bool core_ballot_withheld(const struct core *core)
+{
+    return core->raft.state == RAFT_CANDIDATE &&
+           __builtin_popcount(core->ballot.granted) > core->options.voter_count / 2 && !core_ballot_counts(core);
+}
+
+/* Whether the log up to `index` has all that the goal stands for. */
+static bool core_goal_met(const struct core *core, struct core_goal goal, uint64_t index)
+{
+    return goal.term != 0 && goal.index <= index && log_term(&core->log, index) >= goal.term;
+}
+
 void core_hear_commit(struct core *core, uint64_t term, uint64_t index)
 {
-    const bool reached = core->goal_index <= log_last(&core->log);
+    const struct core_goal goal = {term, index};
 
-    /* The first that will do stays: of a busy leader the disk never reaches the last. */
-    if (core->fresh &&
-        (core->goal_term != term || (reached && log_term(&core->log, core->goal_index) != core->goal_term))) {
-        core->goal_term = term;
-        core->goal_index = index;
+    /* A leader's first commit index stays the goal, because a disk never reaches the last one of a busy leader. The
+     * next leader's replaces it, unless only the disk has yet to finish. */
+    if (core->fresh && core->fresh_goal.term != term && !core_goal_met(core, core->fresh_goal, log_last(&core->log))) {
+        core->fresh_goal = goal;
+    }
+    if (core->contact.term != term) {
+        core->contact = goal;
     }
 }
 
@@ -71,11 +87,21 @@ void core_settle_fresh(struct core *core)
 
     if (core->leading) {
         core_hear_commit(core, raft_current_term(raft), raft_commit_index(raft));
+    } else if (core_leader_id(core) == QUORUM_ID_UNKNOWN) {
+        core->contact = (struct core_goal){0}; /* the same leader may be far ahead when it is heard again */
     }
     /* The leader may be gone by now: a slow disk must not keep the voters that are left from electing another. */
-    if (core->fresh && !raft->snapshot.installing && core->goal_term != 0 && core->goal_index <= raft->last_stored &&
-        log_term(&core->log, core->goal_index) == core->goal_term) {
+    if (core->fresh && !raft->snapshot.installing && core_goal_met(core, core->fresh_goal, raft->last_stored)) {
         core->fresh = false;
         core_hard_state(core, core->hard_term, core->hard_vote);
     }
+}
+
+bool core_caught_up(const struct core *core)
+{
+    const struct raft *raft = &core->raft;
+
+    return !core->fresh && !raft->snapshot.installing && core->role_leader_id != QUORUM_ID_UNKNOWN &&
+           core->contact.term == raft_current_term(raft) && core->contact.index <= core->applied_index &&
+           core_goal_met(core, core->contact, raft->last_stored);
 }

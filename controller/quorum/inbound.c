@@ -87,6 +87,7 @@ static bool quorum_inbound_identify(struct quorum_inbound *inbound, int32_t send
         inbound->sender = sender;
         older = peer->inbound;
         peer->inbound = inbound;
+        link_retry_now(&peer->link);
         if (older != NULL && quorum->options.rules.q11_one_connection) {
             quorum_inbound_shut(older);
         }

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/rpc/entrance.h"
+#include "common/trace/trace.h"
 
 /* So long the receiver of a snapshot has to write it before it gets another. */
 #define LINK_INSTALL_NS NS_PER_SECOND
@@ -12,6 +13,11 @@
 /* Connecting, not getting rid of any byte, or hearing nothing, for this long: the connection is given up. */
 #define LINK_PATIENCE_NS (5 * NS_PER_SECOND)
 #define LINK_CHECK_NS NS_PER_SECOND
+/* When the log first says that connections fail, and how often after that. */
+#define LINK_WARN_FIRST_NS (3 * NS_PER_SECOND)
+#define LINK_WARN_AGAIN_NS (30 * NS_PER_SECOND)
+/* A connection that lasted this long has worked, even if nothing was sent: a silent voter is given up sooner. */
+#define LINK_WORKED_NS (2 * LINK_PATIENCE_NS)
 #define LINK_QUEUE_BYTES_MAX ((size_t)32 * 1024 * 1024)
 /* A snapshot that takes longer is overtaken by a newer one: meanwhile the log grows. */
 #define LINK_SNAPSHOT_PATIENCE_NS (300 * NS_PER_SECOND)
@@ -24,6 +30,7 @@ const uint8_t quorum_preamble[QUORUM_PREAMBLE_SIZE] = {'M', 'L', 'R', 'A', 'F', 
 struct link_stream {
     struct link *link; /* NULL: the link went away */
     struct stream *stream;
+    bool timed_out;    /* we closed it because nothing moved */
     uint8_t byte;      /* nothing is ever received here */
 };
 
@@ -174,6 +181,16 @@ void link_send(struct link *link, struct buffer *frame, uint64_t ticket)
 void link_heard(struct link *link)
 {
     link->unanswered_ns = 0;
+    if (link->open) {
+        link->failing_ns = 0;
+    }
+}
+
+void link_retry_now(struct link *link)
+{
+    if (link->stream == NULL && !link->closed) {
+        env_timer_start(link->env, &link->timer, 1);
+    }
 }
 
 void link_durable(struct link *link, uint64_t ticket)
@@ -244,13 +261,33 @@ static void link_wait(struct link *link)
     link->backoff_ns = link->backoff_ns * 2 < LINK_BACKOFF_MAX_NS ? link->backoff_ns * 2 : LINK_BACKOFF_MAX_NS;
 }
 
+static void link_note_failure(struct link *link, enum status why)
+{
+    const uint64_t now_ns = env_now_ns(link->env);
+    const bool connected = link->opened_ns != 0;
+
+    if (link->failing_ns == 0 || (connected && now_ns - link->opened_ns >= LINK_WORKED_NS)) {
+        link->failing_ns = connected ? now_ns : link->sent_ns;
+    }
+    if (now_ns - link->failing_ns < LINK_WARN_FIRST_NS || now_ns < link->warn_ns) {
+        return;
+    }
+    trace_warn("controller_unreachable", T_INT("controller", link->voter->id), T_TEXT("host", link->voter->host),
+               T_UINT("port", link->voter->port), T_UINT("seconds", (now_ns - link->failing_ns) / NS_PER_SECOND),
+               T_STATUS("why", why),
+               T_TEXT("to_do", connected ? "it accepts connections and does not respond: check its log, and that "
+                                           "cluster.id and controller.quorum.voters are the same there"
+                                         : "see whether it runs, and check controller.quorum.voters"));
+    link->warn_ns = now_ns + LINK_WARN_AGAIN_NS;
+}
+
 static void link_stream_closed(void *context, enum status why)
 {
     struct link_stream *stream = context;
     struct link *link = stream->link;
 
-    (void)why;
     if (link != NULL) {
+        link_note_failure(link, stream->timed_out ? STATUS_TIMEOUT : why);
         /* What was on its way is lost; what the receiver has of a snapshot too. */
         if (link->opened_ns != 0 && env_now_ns(link->env) - link->opened_ns >= LINK_BACKOFF_MAX_NS) {
             link->backoff_ns = LINK_BACKOFF_MIN_NS;
@@ -296,6 +333,7 @@ static void link_connect(void *context)
         link->stream->stream = rpc_connect(link->env, link->voter->host, link->voter->port, link->voter->tls,
                                            link->voter->identity, &link_handler, link->stream);
     } else if (link_is_stuck(link, env_now_ns(link->env))) {
+        link->stream->timed_out = true;
         link_shut(link->stream);
         return;
     }

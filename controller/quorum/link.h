@@ -7,6 +7,7 @@
  *
  * A connection on which nothing moves, or whose voter says nothing although it was sent something, is given up after a
  * few seconds: the other machine may be gone without a word, and the system would try to reach it for minutes.
+ * Connections that keep failing are logged with address and cause, twice a minute at most.
  *
  * A snapshot is sent in chunks beside the other frames, the next when the one before has left. */
 #ifndef QUORUM_LINK_H
@@ -33,6 +34,8 @@ struct link {
     uint64_t opened_ns;
     uint64_t sent_ns;         /* when the queue last moved or was empty */
     uint64_t unanswered_ns;   /* when something was sent to the voter that nothing came back for; 0: all is well */
+    uint64_t failing_ns;      /* since when connections fail; 0: they do not */
+    uint64_t warn_ns;         /* the log says so no sooner than this */
     struct list held;         /* of struct link_frame, ascending tickets */
     size_t queued_bytes;      /* held and given to the stream */
     uint64_t bytes_out;       /* given to streams since the start */
@@ -58,6 +61,8 @@ void link_deinit(struct link *link);
 void link_send(struct link *link, struct buffer *frame, uint64_t ticket);
 /* A frame came from the voter. */
 void link_heard(struct link *link);
+/* The voter has connected to us, so it runs: ends the back-off. */
+void link_retry_now(struct link *link);
 void link_durable(struct link *link, uint64_t ticket);
 /* Sends `snapshot` for the leader of `term` unless it is on its way or has just left. Shares it. */
 void link_send_snapshot(struct link *link, struct snapshot *snapshot, uint64_t term);

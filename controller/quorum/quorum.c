@@ -18,6 +18,8 @@
 
 #include <stdio.h>
 
+#define QUORUM_WARN_INTERVAL_NS (30 * NS_PER_SECOND)
+
 void quorum_options_init(struct quorum_options *options)
 {
     *options = (struct quorum_options){
@@ -289,6 +291,19 @@ void quorum_enter(struct quorum *quorum)
 
 /* Events. */
 
+/* A majority runs and elects nobody: without this line nothing tells the operator why. */
+static void quorum_warn_of_withheld_votes(struct quorum *quorum)
+{
+    const uint64_t now_ns = env_now_ns(quorum->env);
+
+    if (core_ballot_withheld(&quorum->core) && quorum->core.hurry_end_ms == 0 && now_ns >= quorum->warn_ns) {
+        trace_warn("election_waits", T_TEXT("why", "a controller with a new volume has never caught up, so a majority "
+                                                   "that includes it might lack committed metadata"),
+                   T_TEXT("to_do", "start the controllers that are down, with their volumes"));
+        quorum->warn_ns = now_ns + QUORUM_WARN_INTERVAL_NS;
+    }
+}
+
 static void quorum_timer(void *context)
 {
     struct quorum *quorum = context;
@@ -303,6 +318,7 @@ static void quorum_timer(void *context)
     }
     /* Else it was for a snapshot. */
     if (quorum_now_ms(quorum) >= core_deadline_ms(&quorum->core)) {
+        quorum_warn_of_withheld_votes(quorum);
         core_timeout(&quorum->core, quorum_now_ms(quorum));
     }
     quorum_perform(quorum);
@@ -656,6 +672,7 @@ void quorum_status_get(const struct quorum *quorum, struct quorum_status *status
         .leader_id = core->role_leader_id,
         .vote = core->hard_vote != 0 ? core_node_id(core->hard_vote) : QUORUM_ID_UNKNOWN,
         .is_leader = core->role_leader,
+        .caught_up = core_caught_up(core),
         .last_index = log_last(&core->log),
         .commit_index = core->commit_index,
         .applied_index = core->applied_index,

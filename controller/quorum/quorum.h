@@ -165,6 +165,9 @@ struct quorum_status {
     int32_t leader_id; /* QUORUM_ID_UNKNOWN if unknown */
     int32_t vote;      /* whom it has voted for in this term; QUORUM_ID_UNKNOWN: nobody */
     bool is_leader;    /* as reported by `role` */
+    /* It leads, or has stored and applied what its leader had committed when they made contact. Its vote and its
+     * acknowledgements then count in full, so the quorum can do without another voter. */
+    bool caught_up;
     uint64_t last_index;
     uint64_t commit_index;
     uint64_t applied_index;

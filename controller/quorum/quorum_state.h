@@ -61,6 +61,7 @@ struct quorum {
     uint64_t snapshot_wal_bytes;    /* wal.bytes at the last snapshot */
     uint64_t news_ms;               /* when the first entry behind the last snapshot was applied; 0: there is none */
     uint64_t hard_ticket;           /* of the last term and vote */
+    uint64_t warn_ns;               /* the log warns of withheld votes no sooner than this */
     bool fresh;                     /* the core's, as last performed */
 };
 

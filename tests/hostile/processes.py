@@ -150,6 +150,9 @@ class Cluster:
         for server in self.servers:
             server.start()
         self.wait_ready()
+        if len(self.controller_servers) > 1:  # the quorum cannot do without its leader before all have joined
+            wait_until('all controllers to catch up', READY_SECONDS,
+                       lambda: all(server.says('voter_caught_up') for server in self.controller_servers))
         return self
 
     def wait_ready(self):
