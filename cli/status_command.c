@@ -6,8 +6,10 @@
 #include "cli/status_problems.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
+#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/describe_log_dirs.h"
+#include "wire/describe_quorum.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -182,6 +184,27 @@ static void look_at_topics(struct server *server, struct health *health)
     reply_deinit(&reply);
 }
 
+/* The voters as the active controller sees them, asked through a node: the command line may name only some
+ * controllers, or none. */
+static void look_at_quorum(struct server *server, struct health *health)
+{
+    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
+    struct describe_quorum_request_topics topic = {
+        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
+    struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
+    struct reply reply;
+
+    if (server_version(server, API_DESCRIBE_QUORUM) < 1) {
+        return;
+    }
+    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        quorum_reasons(reply_body(&reply), &health->reasons);
+    } else {
+        reason(health, "%s does not describe the controllers (%s)", server->name, status_text(reply.call.status));
+    }
+    reply_deinit(&reply);
+}
+
 static void look_at_nodes(struct session *session, struct health *health)
 {
     struct server *server = session_find_node(session);
@@ -216,6 +239,10 @@ static void look_at_nodes(struct session *session, struct health *health)
     }
     reply_deinit(&reply);
     look_at_topics(server, health);
+    /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
+    if (health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
+        look_at_quorum(server, health);
+    }
 }
 
 static void print_health(struct cli *cli, const struct health *health)

@@ -4,6 +4,7 @@
 
 #include "cli/text/json.h"
 #include "wire/describe_cluster.h"
+#include "wire/describe_quorum.h"
 
 struct reported_problem;
 
@@ -17,11 +18,16 @@ void problem_list_deinit(struct problem_list *list);
 /* Copies the problems of one response. `server` names its sender, as in "node 1". A problem that equals an earlier one
  * in name, severity and message only adds the server to that one. An unknown severity counts as unhealthy. */
 void problem_list_add(struct problem_list *list, const char *server, const struct describe_cluster_response *response);
+bool problem_list_unhealthy(const struct problem_list *list);
 /* Appends the unhealthy problems to `reasons`, a list separated by "; ". The text is not yet safe for a terminal. */
 void problem_list_reasons(const struct problem_list *list, struct buffer *reasons);
 /* Appends one line for each notice, safe for a terminal. */
 void problem_list_notices(const struct problem_list *list, struct buffer *text);
 /* Writes the member "problems": an array of {name, severity, message, servers}. */
 void problem_list_json(const struct problem_list *list, struct json_writer *json);
+
+/* Appends to `reasons` what a DescribeQuorum response (version 1 or later) shows: no active controller, or voters that
+ * have been silent or behind for some seconds. */
+void quorum_reasons(const struct describe_quorum_response *response, struct buffer *reasons);
 
 #endif

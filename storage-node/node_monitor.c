@@ -48,6 +48,7 @@ static void node_look(void *context, struct node_facts *facts)
     facts->image = image_ref(node->image);
     facts->ready = node->ready;
     facts->fenced = node->fenced;
+    facts->unheard = node->ready && node_is_unheard(node, env_now_ns(node->env));
     facts->stopping = node->state >= NODE_STOPPING;
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         facts->failed |= (uint64_t)directories_failed(node->service.directories, i) << i;
@@ -92,6 +93,18 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     }
 }
 
+static void check_replicas(const struct node_facts *facts, int32_t node_id, struct health *health)
+{
+    const size_t lagging = facts->image != NULL ? node_replicas_out_of_sync(facts->image, node_id) : 0;
+
+    if (lagging == 0) {
+        health_add(health, "replicas", true, "it is in sync wherever a partition has a leader");
+    } else {
+        health_add(health, "replicas", false, "%zu of its replicas %s not in sync yet", lagging,
+                   lagging == 1 ? "is" : "are");
+    }
+}
+
 static void node_health(void *context, enum health_question question, struct health *health)
 {
     struct node_monitor *monitor = context;
@@ -109,11 +122,13 @@ static void node_health(void *context, enum health_question question, struct hea
     if (question == HEALTH_STARTED) {
         return;
     }
-    health_add(health, "serving", facts->ready && !facts->stopping && !facts->fenced, "%s",
-               facts->stopping ? "it stops"
-               : facts->fenced ? "the controllers have fenced it: they do not hear its heartbeats"
-               : facts->ready  ? "clients are served"
-                               : "clients wait until it has started");
+    health_add(health, "serving", facts->ready && !facts->stopping && !facts->fenced && !facts->unheard, "%s",
+               facts->stopping  ? "it stops"
+               : facts->fenced  ? "the controllers have fenced it: they do not hear its heartbeats"
+               : facts->unheard ? "no controller accepts its heartbeats: it is fenced, or no controller is active"
+               : facts->ready   ? "clients are served"
+                                : "clients wait until it has started");
+    check_replicas(facts, monitor->node->id, health);
     health_add(health, "disks", facts->failed == 0, "%s",
                facts->failed == 0 ? "all log directories work" : "a log directory is out of service");
 }

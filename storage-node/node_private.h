@@ -110,8 +110,16 @@ void node_drop_strays(struct node *node);
  * process, or that does not say whose it is, since somebody may still be busy there. */
 void node_free_name(struct node *node, const char *path, bool late);
 
+/* node_readiness.c: whether no controller has accepted a heartbeat for about a session. A node that is cut off is
+ * fenced and never told. After the node has started. */
+bool node_is_unheard(const struct node *node, uint64_t now_ns);
+/* The node's replicas that are outside the ISR and that it could bring back by catching up. On any thread. */
+size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id);
+
 /* node_problems.c: service.find_problems. */
 void node_find_problems(struct service *service, struct problems *problems);
+/* Reports features that the cluster uses at a lower level than all its nodes support. */
+void node_check_upgrade(const struct image *image, struct problems *problems);
 
 /* node_care.c */
 void node_checkpoint_init(struct node *node);

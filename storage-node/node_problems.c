@@ -3,6 +3,7 @@
 #include "common/config/members.h"
 #include "common/rpc/problems.h"
 #include "storage-node/node_private.h"
+#include "storage-node/server/features.h"
 
 static void check_controllers(const struct node *node, struct problems *problems)
 {
@@ -16,12 +17,58 @@ static void check_controllers(const struct node *node, struct problems *problems
     }
 }
 
+/* The highest level of a feature that this node and all registered ones support. */
+static int16_t common_level(const struct image *image, const struct rpc_feature *feature)
+{
+    int16_t level = feature->level_max;
+
+    for (size_t i = 0; i < image_broker_count(image); i++) {
+        const struct broker_image *broker = image_broker_at(image, i);
+        int16_t supported = 0;
+
+        for (int32_t j = 0; j < broker->feature_count; j++) {
+            if (string_is(broker->features[j].name, feature->name)) {
+                supported = broker->features[j].level_max;
+            }
+        }
+        if (supported < level) {
+            level = supported;
+        }
+    }
+    return level;
+}
+
+void node_check_upgrade(const struct image *image, struct problems *problems)
+{
+    size_t count;
+    const struct rpc_feature *features = node_features(&count);
+    struct buffer pending;
+
+    buffer_init(&pending);
+    for (size_t i = 0; i < count; i++) {
+        const int16_t level = image_feature(image, string_of(features[i].name));
+        const int16_t possible = common_level(image, &features[i]);
+
+        if (level < possible) {
+            buffer_append_format(&pending, "%s%s %d to %d", pending.size > 0 ? ", " : "", features[i].name, level,
+                                 possible);
+        }
+    }
+    if (pending.size > 0) {
+        problems_add(problems, PROBLEM_NOTICE, "upgrade_pending",
+                     "an upgrade is pending (%.*s): once all controllers run this release, run: millrace upgrade",
+                     (int)pending.size, (const char *)pending.data);
+    }
+    buffer_deinit(&pending);
+}
+
 void node_find_problems(struct service *service, struct problems *problems)
 {
     struct node *node = CONTAINER_OF(service, struct node, service);
 
     check_controllers(node, problems);
     node_report_strays(node, problems);
+    node_check_upgrade(node->image, problems);
     for (const char **notice = members_notices(node->options.config, problems->arena); *notice != NULL; notice++) {
         problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *notice);
     }

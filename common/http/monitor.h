@@ -4,7 +4,7 @@
  *     /metrics/partitions   a line for each partition; large
  *     /livez                it works: if not, start it anew
  *     /startupz             it has started
- *     /readyz, /health      clients are served
+ *     /readyz, /health      clients are served, and the next member may be taken down
  *
  * Health is 200 or 503; `?verbose` tells why, as JSON. */
 #ifndef HTTP_MONITOR_H

@@ -54,6 +54,9 @@ struct controller_link {
     uint64_t retry_ns;
     uint64_t alone_ns;    /* since when no controller takes us; 0: one does */
     uint64_t complain_ns; /* when the log says so next */
+    size_t complaints;    /* made so far in this round: one for each controller, as their causes may differ */
+    enum status left;     /* why we close the control connection; STATUS_OK: we do not */
+    uint64_t heard_ns;    /* when a heartbeat was last accepted */
     char *cluster_id;
     int64_t broker_epoch;
     int64_t told_offset; /* of the metadata, in the last heartbeat */
@@ -122,7 +125,8 @@ static void link_complain(struct controller_link *link, enum status why)
                    T_UINT("controllers", link->options.controller_count), T_STRING("last", last->host),
                    T_INT("port", last->port), T_STATUS("why", why),
                    T_TEXT("to_do", "see whether the controllers run, and check controller.quorum.voters"));
-        link->complain_ns = now_ns + LINK_COMPLAIN_AGAIN_NS;
+        link->complaints = (link->complaints + 1) % link->options.controller_count;
+        link->complain_ns = link->complaints == 0 ? now_ns + LINK_COMPLAIN_AGAIN_NS : link->complain_ns;
     }
 }
 
@@ -245,7 +249,8 @@ static void link_closed(void *context, struct rpc_client *client, enum status wh
     }
     trace_debug("controller_link_closed", T_STRING("host", link->options.controllers[link->current].host),
                 T_INT("port", link->options.controllers[link->current].port), T_STATUS("why", why));
-    link_complain(link, why);
+    link_complain(link, link->left != STATUS_OK ? link->left : why);
+    link->left = STATUS_OK;
     link->again = link->heard && why != STATUS_TIMEOUT;
     link->heard = false;
     if (!link->again) {
@@ -283,9 +288,10 @@ static void link_timer(void *context)
 }
 
 /* This controller cannot help now: to the next one. */
-static void link_leave(struct controller_link *link)
+static void link_leave(struct controller_link *link, enum status why)
 {
     if (link->control != NULL) {
+        link->left = why;
         rpc_client_close(link->control);
     }
 }
@@ -308,7 +314,7 @@ static void link_call_start(struct controller_link *link, void (*done)(struct rp
     if (version < 0) {
         trace_warn("controller_lacks_api", T_TEXT("api", api_find(key)->name), T_TEXT("peer",
                                                                                       rpc_client_peer(link->control)));
-        link_leave(link);
+        link_leave(link, STATUS_UNSUPPORTED);
         return;
     }
     link->calling = true;
@@ -390,7 +396,7 @@ static void link_registered(struct rpc_call *call)
         return;
     case ERROR_OFFSET_OUT_OF_RANGE:
     case ERROR_NOT_CONTROLLER:
-        link_leave(link);
+        link_leave(link, link->history_differs ? STATUS_OUT_OF_RANGE : STATUS_NOT_LEADER);
         return;
     default:
         trace_warn("registration_refused", T_TEXT("error", kafka_error_name(error)), T_INT("node",
@@ -503,6 +509,7 @@ static void link_heard(struct rpc_call *call)
     switch (response.error_code) {
     case ERROR_NONE:
         link->alone_ns = 0;
+        link->heard_ns = env_now_ns(link->env);
         link->retry_ns = link_retry_min_ns(link);
         link_took_heartbeat(link, response.is_fenced, response.should_shut_down);
         return;
@@ -513,7 +520,7 @@ static void link_heard(struct rpc_call *call)
         link_retry(link);
         return;
     case ERROR_NOT_CONTROLLER:
-        link_leave(link);
+        link_leave(link, STATUS_NOT_LEADER);
         return;
     default:
         link_later(link, link_retry_max_ns(link));
@@ -569,7 +576,7 @@ static void link_feed_lost(void *context, enum status why)
     struct controller_link *link = context;
 
     link->heard = link->heard && why != STATUS_OK && why != STATUS_TIMEOUT;
-    link_leave(link);
+    link_leave(link, why != STATUS_OK ? why : STATUS_NOT_LEADER);
 }
 
 static void link_feed_idle(void *context)
@@ -661,6 +668,11 @@ struct rpc_client *controller_link_client(struct controller_link *link)
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)
 {
     return link->control_open && link->state == LINK_REGISTERED ? &link->options.controllers[link->current] : NULL;
+}
+
+uint64_t controller_link_heard_ns(const struct controller_link *link)
+{
+    return link->heard_ns;
 }
 
 bool controller_link_history_differs(const struct controller_link *link)

@@ -80,6 +80,8 @@ void controller_link_tell_end(struct controller_link *link, const struct told_en
 struct rpc_client *controller_link_client(struct controller_link *link);
 /* The controller that takes our heartbeats: the active one. NULL: none does now. */
 const struct controller_link_listener *controller_link_active(const struct controller_link *link);
+/* The env time at which a controller last accepted a heartbeat; 0: never. */
+uint64_t controller_link_heard_ns(const struct controller_link *link);
 /* True while the controllers refuse the node because it has replayed metadata that they have lost. */
 bool controller_link_history_differs(const struct controller_link *link);
 int64_t controller_link_broker_epoch(const struct controller_link *link);

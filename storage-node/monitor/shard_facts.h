@@ -31,6 +31,7 @@ struct node_facts {
     struct image *image; /* a reference, or NULL */
     bool ready;          /* it has been registered, caught up and in service */
     bool fenced;
+    bool unheard; /* no heartbeat was accepted for so long that it may be fenced without knowing */
     bool stopping;
     uint64_t failed; /* a bit for each log directory that is out of service */
 };

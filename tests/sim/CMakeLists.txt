@@ -10,6 +10,7 @@ millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.
     tally.c transactor.c transfers.c wakeups.c watch.c workload.c workload_chatter.c workload_cluster.c workload_majority.c workload_orders.c workload_retention.c LINK sim controller node config rpc batch wire env base)
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)
+millrace_test(test_sim_trouble SOURCES test_sim_trouble.c ../unit/server/images.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_cluster sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.

@@ -8,6 +8,7 @@
 
 #include "cli/status_problems.h"
 #include "common/rpc/problems.h"
+#include "common/wire/error.h"
 
 static void assert_text(struct buffer *text, const char *expected)
 {
@@ -74,11 +75,37 @@ static void a_list_full_of_notices_still_takes_an_unhealthy_problem(void **state
     arena_deinit(&arena);
 }
 
+static void silent_and_lagging_voters_are_reasons(void **state)
+{
+    struct describe_quorum_response_topics_partitions_current_voters voters[] = {
+        {.replica_id = 1, .log_end_offset = 50, .last_fetch_timestamp = 90000, .last_caught_up_timestamp = 90000},
+        {.replica_id = 2, .log_end_offset = 49, .last_fetch_timestamp = 89900, .last_caught_up_timestamp = 89900},
+        {.replica_id = 3, .log_end_offset = 50, .last_fetch_timestamp = 80000, .last_caught_up_timestamp = 80000},
+        {.replica_id = 4, .log_end_offset = 7, .last_fetch_timestamp = 89900, .last_caught_up_timestamp = -1},
+    };
+    struct describe_quorum_response_topics_partitions quorum = {
+        .leader_id = 1, .high_watermark = 50, .current_voters_count = 4, .current_voters = voters};
+    struct describe_quorum_response_topics topic = {.partitions_count = 1, .partitions = &quorum};
+    struct describe_quorum_response response = {.topics_count = 1, .topics = &topic};
+    struct buffer text;
+
+    (void)state;
+    buffer_init(&text);
+    quorum_reasons(&response, &text);
+    assert_text(&text, "controller 3 does not respond to the active one; "
+                       "controller 4 has not caught up with the active one");
+    response.error_code = ERROR_NOT_CONTROLLER;
+    quorum_reasons(&response, &text);
+    assert_text(&text, "no active controller responds (NOT_CONTROLLER)");
+    buffer_deinit(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(equal_problems_are_merged_and_notices_are_no_reasons),
         cmocka_unit_test(a_list_full_of_notices_still_takes_an_unhealthy_problem),
+        cmocka_unit_test(silent_and_lagging_voters_are_reasons),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
