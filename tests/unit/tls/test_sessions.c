@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "common/tls/context.h"
 #include "common/tls/session.h"
 
 #include <openssl/pem.h>
@@ -372,6 +373,23 @@ static void a_request_for_new_keys_ends_a_session_that_the_kernel_encrypts(void 
     assert_non_null(strstr(tls_session_problem(fixture->session), "KeyUpdate"));
 }
 
+static void kernel_tls_can_be_switched_off(void **state)
+{
+    struct fixture *fixture = *state;
+
+    for (int off = 0; off < 2; off++) {
+        SSL *ssl;
+
+        fixture->settings.no_kernel = off != 0;
+        assert_int_equal(serve(fixture, fixture->root, fixture->root), STATUS_OK);
+        ssl = tls_new_session(fixture->tls, true);
+        assert_int_equal((SSL_get_options(ssl) & SSL_OP_ENABLE_KTLS) == 0, off);
+        SSL_free(ssl);
+        assert_true(connects(fixture, false));
+        assert_server_sends(fixture);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -384,6 +402,7 @@ int main(void)
         TEST(a_ticket_expires_with_the_clients_chain),
         TEST(the_smallest_records_fit_the_output),
         TEST(both_sides_change_their_keys_on_request),
+        TEST(kernel_tls_can_be_switched_off),
         TEST(a_request_for_new_keys_ends_a_session_that_the_kernel_encrypts),
     };
 
