@@ -107,7 +107,7 @@ enum kafka_error assignment_check(const struct decision *decision, const struct 
     }
     if (assignment->manual == NULL &&
         (size_t)assignment->replication > placement_open_count(placement, assignment->replication)) {
-        *text = arena_format(decision->arena, "%d replicas need as many active nodes%s; there are %zu.",
+        *text = arena_format(decision->arena, "%d replicas need as many nodes%s, one of them active; there are %zu.",
                              assignment->replication, assignment->replication > 1 ? " of this version" : "",
                              placement_open_count(placement, assignment->replication));
         return ERROR_INVALID_REPLICATION_FACTOR;
@@ -137,6 +137,7 @@ static void set_isr(const struct decision *decision, const struct placement *pla
 void assignment_add(const struct decision *decision, struct placement *placement, const struct assignment *assignment,
                     struct uuid topic_id)
 {
+    placement->partitions_left = assignment->count;
     for (int32_t i = 0; i < assignment->count; i++) {
         struct partition_record *record = record_list_add(decision->records, METADATA_PARTITION_RECORD);
         const size_t count = (size_t)assignment->replication;

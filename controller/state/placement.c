@@ -2,7 +2,6 @@
 #include "controller/state/placement.h"
 
 #include "common/base/assert.h"
-#include "common/base/prng.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/ids.h"
 
@@ -61,12 +60,10 @@ static void nodes_find(struct placement *placement, const struct image *image, s
         const struct broker_image *broker = image_broker_at(image, i);
         const struct holdings_image *holdings = image_holdings(image, broker->id);
 
-        if (broker->fenced || broker->in_controlled_shutdown) {
-            continue;
-        }
         placement->nodes[placement->node_count++] = (struct placement_node){
             .id = broker->id,
             .rack = broker->rack,
+            .active = !broker->fenced && !broker->in_controlled_shutdown,
             .leaders = (uint32_t)holdings->preferred,
             .replicas = (uint32_t)holdings->replicas,
             .log_dir_count = broker->log_dir_count,
@@ -78,32 +75,18 @@ static void nodes_find(struct placement *placement, const struct image *image, s
     }
 }
 
-/* Ties go to the node that comes first: the seed decides who that is. */
-static void nodes_shuffle(struct placement *placement, uint64_t seed)
-{
-    struct prng prng;
-
-    prng_init(&prng, seed);
-    for (size_t i = placement->node_count; i > 1; i--) {
-        const size_t j = prng_below(&prng, i);
-        const struct placement_node node = placement->nodes[i - 1];
-
-        placement->nodes[i - 1] = placement->nodes[j];
-        placement->nodes[j] = node;
-    }
-}
-
 void placement_init(struct placement *placement, const struct image *image, uint64_t seed, struct arena *arena)
 {
     *placement = (struct placement){0};
     nodes_find(placement, image, arena);
-    nodes_shuffle(placement, seed);
+    prng_init(&placement->prng, seed);
 }
 
 void placement_begin_topic(struct placement *placement, const struct topic_image *topic)
 {
     struct partition_image partition;
 
+    placement->partitions_left = 0;
     for (size_t i = 0; i < placement->node_count; i++) {
         placement->nodes[i].topic_leaders = 0;
         placement->nodes[i].topic_replicas = 0;
@@ -134,7 +117,7 @@ static bool rack_taken(const struct placement *placement, const struct placement
     return false;
 }
 
-#define RANKS 5
+#define RANKS 8
 
 /* True if `a` is a better place than `b`; ranks count in their order, less is better. */
 static bool ranks_before(const uint32_t a[RANKS], const uint32_t b[RANKS])
@@ -152,10 +135,13 @@ static bool is_open(const struct placement_node *node, int16_t replication)
     return !node->cordoned && (replication == 1 || !node->alone);
 }
 
-/* The best node for replica number `position` of `replication`; the leader is number 0. */
-static struct placement_node *node_choose(const struct placement *placement, const int32_t *replicas, int16_t position,
-                                          int16_t replication)
+/* The best node for replica number `position` of `replication`; the leader is number 0. NULL if there is none. */
+static struct placement_node *node_choose(struct placement *placement, const int32_t *replicas, int16_t position,
+                                          int16_t replication, bool active_only)
 {
+    /* Every node gets its share of a large topic anyway, so load only decides who gets the remainder. Before that it
+     * would repeat one order of the nodes, and with it the same replica sets. */
+    const bool by_load = (size_t)placement->partitions_left <= placement->node_count;
     struct placement_node *best = NULL;
     uint32_t best_ranks[RANKS] = {0};
 
@@ -163,13 +149,17 @@ static struct placement_node *node_choose(const struct placement *placement, con
         struct placement_node *node = &placement->nodes[i];
         const uint32_t ranks[RANKS] = {
             position > 0 && rack_taken(placement, node, replicas, position),
+            !node->active,
             position == 0 ? node->topic_leaders : 0,
             node->topic_replicas,
-            position == 0 ? node->leaders : 0,
-            node->replicas,
+            /* The nodes that are due to lead are saved for that, or they would end with a replica too many. */
+            position > 0 ? UINT32_MAX - node->topic_leaders : 0,
+            by_load && position == 0 ? node->leaders : 0,
+            by_load ? node->replicas : 0,
+            (uint32_t)prng_next(&placement->prng),
         };
 
-        if (!is_open(node, replication) || ids_have(replicas, position, node->id)) {
+        if (!is_open(node, replication) || (active_only && !node->active) || ids_have(replicas, position, node->id)) {
             continue;
         }
         if (best == NULL || ranks_before(ranks, best_ranks)) {
@@ -189,7 +179,7 @@ static struct uuid node_take(struct placement_node *node, int16_t position)
     node->topic_leaders += position == 0;
     node->replicas++;
     node->topic_replicas++;
-    if (node->log_dir_count == 0) {
+    if (!node->active || node->log_dir_count == 0) {
         return UUID_ZERO;
     }
     for (int32_t i = 1; i < node->log_dir_count; i++) {
@@ -201,6 +191,21 @@ static struct uuid node_take(struct placement_node *node, int16_t position)
     return node->log_dirs[best];
 }
 
+/* The first follower takes over when the leader fails: that must not always be the least loaded node. */
+static void followers_shuffle(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories)
+{
+    for (size_t i = (size_t)count - 1; i > 1; i--) {
+        const size_t j = 1 + prng_below(&placement->prng, i);
+        const int32_t id = replicas[i];
+        const struct uuid directory = directories[i];
+
+        replicas[i] = replicas[j];
+        directories[i] = directories[j];
+        replicas[j] = id;
+        directories[j] = directory;
+    }
+}
+
 bool placement_choose(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories)
 {
     ASSERT(count >= 1);
@@ -208,13 +213,26 @@ bool placement_choose(struct placement *placement, int16_t count, int32_t *repli
         return false;
     }
     for (int16_t i = 0; i < count; i++) {
-        struct placement_node *node = node_choose(placement, replicas, i, count);
+        struct placement_node *node = node_choose(placement, replicas, i, count, i == 0);
 
         ASSERT(node != NULL);
         replicas[i] = node->id;
         directories[i] = node_take(node, i);
     }
+    followers_shuffle(placement, count, replicas, directories);
+    placement->partitions_left -= placement->partitions_left > 0;
     return true;
+}
+
+bool placement_add(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories)
+{
+    struct placement_node *node = node_choose(placement, replicas, count, (int16_t)(count + 1), true);
+
+    if (node != NULL) {
+        replicas[count] = node->id;
+        directories[count] = node_take(node, count);
+    }
+    return node != NULL;
 }
 
 void placement_assign(struct placement *placement, int16_t count, const int32_t *replicas, struct uuid *directories)
@@ -229,11 +247,15 @@ void placement_assign(struct placement *placement, int16_t count, const int32_t 
 size_t placement_open_count(const struct placement *placement, int16_t replication)
 {
     size_t count = 0;
+    bool can_lead = false;
 
     for (size_t i = 0; i < placement->node_count; i++) {
-        count += is_open(&placement->nodes[i], replication);
+        if (is_open(&placement->nodes[i], replication)) {
+            count++;
+            can_lead = can_lead || placement->nodes[i].active;
+        }
     }
-    return count;
+    return can_lead ? count : 0;
 }
 
 bool placement_can_follow(const struct placement *placement, int32_t id)
@@ -245,5 +267,7 @@ bool placement_can_follow(const struct placement *placement, int32_t id)
 
 bool placement_has_node(const struct placement *placement, int32_t id)
 {
-    return node_find(placement, id) != NULL;
+    const struct placement_node *node = node_find(placement, id);
+
+    return node != NULL && node->active;
 }

@@ -3,16 +3,22 @@
  * The partitions of one topic are dealt out evenly over the active nodes, the less loaded nodes first; the replicas of
  * one partition go to different racks as long as there are any. (Load comes second, so that a node that joined empty
  * does not get a whole new topic, and its traffic, alone.) On each node the directory with the fewest replicas is
- * taken. */
+ * taken.
+ *
+ * A node that is fenced or shutting down never gets the first replica, and gets another one only if the partition
+ * would otherwise lack a replica or a rack. Ties are broken at random, so the partitions of one leader have different
+ * followers and its failure spreads over the cluster. */
 #ifndef STATE_PLACEMENT_H
 #define STATE_PLACEMENT_H
 
 #include "common/base/arena.h"
+#include "common/base/prng.h"
 #include "common/metadata/image.h"
 
 struct placement_node {
     int32_t id;
     struct string rack; /* null if none */
+    bool active;        /* neither fenced nor shutting down */
     bool cordoned;      /* gets nothing that could go elsewhere (KIP-1066) */
     bool alone;         /* of the first release: it leads what it has, and follows nobody */
     uint32_t leaders;
@@ -26,19 +32,24 @@ struct placement_node {
 
 struct placement {
     size_t node_count;
-    struct placement_node *nodes; /* in an order that the seed decides */
+    struct placement_node *nodes;
+    struct prng prng;
+    int32_t partitions_left; /* of the topic, still to be chosen; the caller may set it. 0: few or unknown */
 };
 
-/* Finds the active nodes of the image, which is borrowed, and what they hold. Memory is the arena's. */
+/* Finds the registered nodes of the image, which is borrowed, and what they hold. Memory is the arena's. */
 void placement_init(struct placement *placement, const struct image *image, uint64_t seed, struct arena *arena);
 /* The next partitions belong to `topic`, or to a new topic if NULL. */
 void placement_begin_topic(struct placement *placement, const struct topic_image *topic);
-/* Chooses `count` different nodes, the leader first, and a directory on each, and counts them. False if there are
- * fewer nodes that are not cordoned. */
+/* Chooses `count` different nodes, the leader first, and a directory on each, and counts them. False if
+ * placement_open_count is less. The directory is zero on a node that is not active. */
 bool placement_choose(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories);
-/* The same for replicas that somebody else chose: gives their directories (zero on nodes that are not active). */
+/* Chooses one more follower, on an active node, for a partition with `count` replicas, and stores it at index `count`
+ * of both arrays. False if there is no such node. */
+bool placement_add(struct placement *placement, int16_t count, int32_t *replicas, struct uuid *directories);
+/* Counts replicas that somebody else chose: gives their directories (zero on nodes that are not active). */
 void placement_assign(struct placement *placement, int16_t count, const int32_t *replicas, struct uuid *directories);
-/* How many nodes may be given partitions of `replication` replicas. */
+/* How many nodes may be given partitions of `replication` replicas; 0 if none of them is active. */
 size_t placement_open_count(const struct placement *placement, int16_t replication);
 /* True if partitions of several replicas may lie on the node. */
 bool placement_can_follow(const struct placement *placement, int32_t id);

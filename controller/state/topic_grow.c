@@ -62,7 +62,8 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
         return;
     }
     assignment.count = wanted->count - before;
-    assignment.replication = topic_image_partition(topic, 0, &partition) ? partition.replica_count : 1;
+    assignment.replication =
+        (int16_t)(topic_image_partition(topic, 0, &partition) ? partition.replica_count - partition.removing_count : 1);
     if (assignment.count > growth->partitions_left || !decision_has_room(decision, assignment_room(&assignment))) {
         fail(result, ERROR_INVALID_PARTITIONS, assignment_partitions_text(decision));
         return;

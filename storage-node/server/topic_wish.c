@@ -163,6 +163,9 @@ static void topic_wish_send(struct topic_wish *wish, struct rpc_client *client, 
         /* As with Kafka's brokers; where the node's file says nothing, the controllers' does. */
         topic.num_partitions = config_is_given(config, "num.partitions") ? config_int32(config, "num.partitions") : -1;
         topic.replication_factor = -1;
+        if (config_is_given(config, "default.replication.factor")) {
+            topic.replication_factor = config_int16(config, "default.replication.factor");
+        }
     }
     request.topics_count = 1;
     request.topics = &topic;

@@ -210,17 +210,38 @@ static void a_leader_goes_where_few_lead_and_replicas_where_few_of_the_topic_are
     assert_int_equal(replicas[1], 2);
 }
 
-static void fenced_and_leaving_nodes_are_left_out(void **state)
+static void a_fenced_node_follows_where_it_is_needed_and_never_leads(void **state)
 {
     struct fixture *fixture = *state;
-    struct placement placement;
+    struct create_partitions_request_topics more = {.name = STRING("three"), .count = 6, .assignments_count = -1};
+    struct create_partitions_response response;
 
     start_nodes(fixture, 3);
     heartbeat(fixture, 1, true, false);
-    placement_init(&placement, fixture->image, 1, &fixture->arena);
-    assert_int_equal(placement.node_count, 2);
-    assert_false(placement_has_node(&placement, 1));
-    assert_true(placement_has_node(&placement, 2));
+    must_create_replicated(fixture, "two", 6, 2);
+    assert_int_equal(image_holdings(fixture->image, 1)->replicas, 0);
+    must_create_replicated(fixture, "three", 3, 3);
+    topic_table_grow(decide(fixture), &(struct create_partitions_request){.topics_count = 1, .topics = &more},
+                     &response);
+    commit(fixture);
+    assert_int_equal(image_holdings(fixture->image, 1)->replicas, 6);
+    assert_int_equal(image_holdings(fixture->image, 1)->preferred, 0);
+    assert_int_equal(image_holdings(fixture->image, 1)->in_sync, 0);
+}
+
+static void the_partitions_of_a_failed_node_go_to_many(void **state)
+{
+    enum { MANY = 9, EACH = 80 };
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, MANY);
+    must_create_replicated(fixture, "uneven", 1, 2);
+    must_create_replicated(fixture, "wide", MANY * EACH, 3);
+    heartbeat(fixture, 5, true, false);
+    for (int32_t id = 1; id <= MANY; id++) {
+        assert_in_range(image_holdings(fixture->image, id)->leading, 0, EACH + EACH / 3);
+        assert_in_range(image_holdings(fixture->image, id)->replicas, 3 * EACH, 3 * EACH + 1);
+    }
 }
 
 static void directories_of_a_node_are_used_evenly(void **state)
@@ -269,7 +290,9 @@ int run_placement_tests(void)
         cmocka_unit_test_setup_teardown(less_loaded_nodes_come_first, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_leader_goes_where_few_lead_and_replicas_where_few_of_the_topic_are,
                                         fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(fenced_and_leaving_nodes_are_left_out, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_fenced_node_follows_where_it_is_needed_and_never_leads, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_partitions_of_a_failed_node_go_to_many, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(directories_of_a_node_are_used_evenly, fixture_setup, fixture_teardown),
     };
 
