@@ -220,6 +220,19 @@ static void node_set_limits(struct node *node, const struct image *image)
                    node_config_number(&sources, "max.connections.per.ip"));
 }
 
+/* Notes the nodes that `image` fences, before any loop serves by it. */
+static void node_note_fenced(struct node *node, const struct image *image)
+{
+    for (size_t i = 0; node->ready && i < image_broker_count(node->image); i++) {
+        const struct broker_image *before = image_broker_at(node->image, i);
+        const struct broker_image *after = image_broker(image, before->id);
+
+        if (!before->fenced && after != NULL && after->fenced) {
+            lost_nodes_add_fenced(&node->service.lost, before->id, node->env);
+        }
+    }
+}
+
 /* If there is more to publish. */
 static void node_publish_later(struct node *node)
 {
@@ -297,6 +310,7 @@ static void node_publish_on(struct env_step *step)
     if (node->publication == NULL) {
         node->publication = publication_create(node, node->next_image);
         node_set_limits(node, node->next_image);
+        node_note_fenced(node, node->next_image);
         image_unref(node->image);
         node->image = node->next_image;
         node->next_image = NULL;

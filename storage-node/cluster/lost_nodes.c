@@ -2,6 +2,7 @@
 #include "storage-node/cluster/lost_nodes.h"
 
 #define LOST_NS NS_PER_SECOND
+#define FENCED_LISTED_NS (3 * NS_PER_SECOND)
 
 void lost_nodes_add(struct lost_nodes *lost, int64_t epoch, struct env *env)
 {
@@ -23,4 +24,19 @@ bool lost_nodes_has(const struct lost_nodes *lost, int64_t epoch, struct env *en
     const struct lost_node *place = &lost->places[(uint64_t)epoch % LOST_NODES_PLACES];
 
     return epoch > 0 && atomic_load(&place->epoch) == epoch && env_clock_ns(env) < atomic_load(&place->until_ns);
+}
+
+void lost_nodes_add_fenced(struct lost_nodes *lost, int32_t id, struct env *env)
+{
+    struct fenced_node *slot = &lost->fenced[(uint32_t)id % LOST_NODES_PLACES];
+
+    atomic_store(&slot->id, id);
+    atomic_store(&slot->until_ns, env_clock_ns(env) + FENCED_LISTED_NS);
+}
+
+bool lost_nodes_just_fenced(const struct lost_nodes *lost, int32_t id, struct env *env)
+{
+    const struct fenced_node *slot = &lost->fenced[(uint32_t)id % LOST_NODES_PLACES];
+
+    return atomic_load(&slot->id) == id && env_clock_ns(env) < atomic_load(&slot->until_ns);
 }

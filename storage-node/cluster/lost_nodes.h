@@ -19,6 +19,10 @@ struct lost_nodes {
         _Atomic int64_t epoch; /* of its registration, which no other node ever has; 0: none */
         _Atomic uint64_t until_ns;
     } places[LOST_NODES_PLACES];
+    struct fenced_node {
+        _Atomic int32_t id;
+        _Atomic uint64_t until_ns;
+    } fenced[LOST_NODES_PLACES];
 };
 
 void lost_nodes_add(struct lost_nodes *lost, int64_t epoch, struct env *env);
@@ -26,5 +30,11 @@ void lost_nodes_add(struct lost_nodes *lost, int64_t epoch, struct env *env);
 void lost_nodes_remove(struct lost_nodes *lost, int64_t epoch);
 /* False a second later too: if the controllers still reach it, it leads on. On a loop, or a worker of `env`. */
 bool lost_nodes_has(const struct lost_nodes *lost, int64_t epoch, struct env *env);
+
+/* Node `id` was in service and is fenced now. Metadata responses list it for three more seconds: librdkafka looks for
+ * another coordinator only while it still tries to reach the old one, and stops trying when that is not listed. */
+void lost_nodes_add_fenced(struct lost_nodes *lost, int32_t id, struct env *env);
+/* Whether those seconds are still running, also if the node has registered again. Called like lost_nodes_has. */
+bool lost_nodes_just_fenced(const struct lost_nodes *lost, int32_t id, struct env *env);
 
 #endif

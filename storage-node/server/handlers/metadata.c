@@ -28,15 +28,17 @@ static void metadata_brokers(struct rpc_request *request, const struct image *im
     for (size_t i = 0; i < count; i++) {
         const struct broker_image *broker = image_broker_at(image, i);
         const struct endpoint_image *endpoint = describe_endpoint(shard, broker, request->listener);
+        const bool in_service = describe_in_service(shard, image, broker);
 
-        if (endpoint == NULL || !describe_in_service(shard, image, broker)) {
+        if (endpoint == NULL ||
+            !(in_service || lost_nodes_just_fenced(&shard->service->lost, broker->id, shard->env))) {
             continue;
         }
         metadata_response_brokers_init(&response->brokers[response->brokers_count]);
         response->brokers[response->brokers_count++] = (struct metadata_response_brokers){
             .node_id = broker->id, .host = endpoint->host, .port = endpoint->port, .rack = broker->rack};
         /* Clients may send administration to any node: as in Kafka some live one is named. */
-        if (response->controller_id < 0 || broker->id == shard->node_id) {
+        if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
             response->controller_id = broker->id;
         }
     }

@@ -179,6 +179,20 @@ static void metadata_tells_addresses_of_the_clients_listener(void **state)
     assert_int_equal(topic_of(&response, "events")->partitions[0].offline_replicas_count, 1);
 }
 
+static void metadata_still_lists_a_broker_that_was_just_fenced(void **state)
+{
+    struct fixture *fixture = *state;
+    struct metadata_request request;
+    struct metadata_response response;
+
+    lost_nodes_add_fenced(&fixture->box.service.lost, 3, fixture->box.shards[0].env);
+    metadata_request_init(&request);
+    request.topics_count = -1;
+    ask(fixture, API_METADATA, 12, &request, &response);
+    assert_int_equal(response.brokers_count, 3);
+    assert_int_equal(topic_of(&response, "lost")->partitions[0].error_code, ERROR_LEADER_NOT_AVAILABLE);
+}
+
 /* Broker 2 leads "theirs", and its connection to this node has just broken. */
 static void who_leads_now_is_told_as_soon_as_it_is_known(void **state)
 {
@@ -958,6 +972,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(metadata_tells_the_cluster_in_every_version),
         TEST(metadata_tells_addresses_of_the_clients_listener),
+        TEST(metadata_still_lists_a_broker_that_was_just_fenced),
         TEST(who_leads_now_is_told_as_soon_as_it_is_known),
         TEST(metadata_tells_replicas_in_failed_directories),
         TEST(a_node_that_is_alone_and_fenced_names_itself),
