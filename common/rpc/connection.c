@@ -93,7 +93,7 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
     list_append(&server->connections, &connection->link);
     server->connection_count++;
     server->by_listener[rpc_listener_place(listener)]++;
-    server->connections_total++;
+    connection->serial = ++server->connections_total;
 }
 
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal)

@@ -113,6 +113,7 @@ struct rpc_connection {
     struct list pipeline;     /* of struct rpc_request, oldest first */
     struct env_hook resume_hook; /* continues after back-pressure, outside of whatever ended it */
     struct rpc_place *place;  /* NULL: not counted */
+    uint64_t serial;          /* rpc_request_connection_serial */
     uint32_t listener;
     enum security_protocol protocol;
     struct rpc_login *login;  /* NULL: nobody has to sign in */

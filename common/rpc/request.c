@@ -529,6 +529,11 @@ bool rpc_request_sign_in(struct rpc_request *request, struct string principal)
     return true;
 }
 
+uint64_t rpc_request_connection_serial(const struct rpc_request *request)
+{
+    return request->connection->serial;
+}
+
 void **rpc_request_session(struct rpc_request *request, void (*gone)(void *session))
 {
     request->connection->session_gone = gone;

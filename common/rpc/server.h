@@ -210,6 +210,8 @@ void rpc_request_complete_by_closing(struct rpc_request *request);
 bool rpc_request_is_deserted(const struct rpc_request *request);
 /* "address:port" of the client. */
 const char *rpc_request_peer(const struct rpc_request *request);
+/* The server numbers its connections from 1, in the order in which it accepts them. */
+uint64_t rpc_request_connection_serial(const struct rpc_request *request);
 /* From now on the connection is `principal`, "User:alice"; the request itself, too. Once: false if it is somebody else
  * already. On the request's own loop. */
 bool rpc_request_sign_in(struct rpc_request *request, struct string principal);

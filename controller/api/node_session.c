@@ -9,13 +9,14 @@
 struct node_session {
     struct machine *machine;
     int32_t broker_id;
+    uint64_t serial; /* of the connection */
 };
 
 static void node_session_gone(void *context)
 {
     struct node_session *session = context;
 
-    sessions_lost(session->machine, session->broker_id, session);
+    sessions_lost(session->machine, session->broker_id, session->serial);
     memory_free(session);
 }
 
@@ -30,7 +31,8 @@ void api_bind_node(struct rpc_request *request, int32_t broker_id)
         *place = session;
     }
     session->broker_id = broker_id;
-    heartbeat_table_bind(&session->machine->heartbeats, broker_id, session);
+    session->serial = rpc_request_connection_serial(request);
+    heartbeat_table_bind(&session->machine->heartbeats, broker_id, session->serial);
 }
 
 bool api_is_server_certificate(void *service, uint32_t listener, struct string subject)

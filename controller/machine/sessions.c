@@ -102,7 +102,7 @@ void sessions_restart(struct machine *machine)
     sessions_arm(machine);
 }
 
-void sessions_lost(struct machine *machine, int32_t broker_id, const void *connection)
+void sessions_lost(struct machine *machine, int32_t broker_id, uint64_t connection)
 {
     if (heartbeat_table_lose(&machine->heartbeats, broker_id, connection, env_now_ns(machine->env))) {
         /* Its end may have come nearer than what the timer waits for. */

@@ -3,6 +3,10 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/env/env.h"
+
+/* How much later than promised a heartbeat comes before the network is suspected. */
+#define OVERDUE_NS (500 * NS_PER_MS)
 
 void heartbeat_table_init(struct heartbeat_table *table, uint64_t session_timeout_ns)
 {
@@ -77,6 +81,8 @@ void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int
     }
     if (row->epoch != epoch) {
         *row = (struct heartbeat){.broker_id = broker_id, .epoch = epoch, .metadata_offset = -1, .shutdown_offset = -1};
+    } else {
+        row->pause_ns = now_ns - row->contact_ns;
     }
     row->contact_ns = now_ns;
     row->lost_ns = 0;
@@ -86,22 +92,45 @@ void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int
     }
 }
 
-void heartbeat_table_bind(struct heartbeat_table *table, int32_t broker_id, const void *connection)
+void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms)
 {
     struct heartbeat *row = row_find(table, broker_id);
 
     ASSERT(row != NULL);
-    row->connection = connection;
+    row->interval_ns = interval_ms > 0 ? (uint64_t)interval_ms * NS_PER_MS : 0;
 }
 
-bool heartbeat_table_lose(struct heartbeat_table *table, int32_t broker_id, const void *connection, uint64_t now_ns)
+void heartbeat_table_bind(struct heartbeat_table *table, int32_t broker_id, uint64_t connection)
+{
+    struct heartbeat *row = row_find(table, broker_id);
+
+    ASSERT(row != NULL);
+    /* TCP may deliver the last request of a connection that the node has given up, and then its end, after the node
+     * has connected again. That end must not count as the node's. */
+    if (connection > row->connection) {
+        row->connection = connection;
+    }
+}
+
+/* A node gives up a connection when the network swallows its heartbeats. Once the network is back, the overdue
+ * heartbeat and the end of that connection may also arrive before the node's next attempt to connect. */
+static bool row_is_overdue(const struct heartbeat *row, uint64_t now_ns)
+{
+    const uint64_t limit_ns = row->interval_ns + OVERDUE_NS;
+    const uint64_t silence_ns = now_ns - row->contact_ns;
+
+    return row->interval_ns > 0 && (silence_ns > limit_ns || (row->pause_ns > limit_ns && silence_ns < OVERDUE_NS));
+}
+
+bool heartbeat_table_lose(struct heartbeat_table *table, int32_t broker_id, uint64_t connection, uint64_t now_ns)
 {
     struct heartbeat *row = row_find(table, broker_id);
 
     if (row == NULL || row->connection != connection) {
         return false;
     }
-    row->connection = NULL;
+    row->connection = 0;
+    row->abandoned = row_is_overdue(row, now_ns);
     row->lost_ns = now_ns;
     return true;
 }
@@ -111,7 +140,10 @@ static uint64_t row_end_ns(const struct heartbeat_table *table, const struct hea
 {
     const uint64_t end_ns = row->contact_ns + table->session_timeout_ns;
 
-    return row->lost_ns > 0 && row->lost_ns + HEARTBEAT_GRACE_NS < end_ns ? row->lost_ns + HEARTBEAT_GRACE_NS : end_ns;
+    if (row->lost_ns == 0 || row->abandoned) {
+        return end_ns;
+    }
+    return row->lost_ns + HEARTBEAT_GRACE_NS < end_ns ? row->lost_ns + HEARTBEAT_GRACE_NS : end_ns;
 }
 
 void heartbeat_table_leave(struct heartbeat_table *table, int32_t broker_id, int64_t offset)

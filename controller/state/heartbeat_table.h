@@ -15,7 +15,10 @@ struct heartbeat {
     int64_t epoch;
     uint64_t contact_ns;      /* of env_now_ns */
     uint64_t lost_ns;         /* when its connection broke; 0: it stands */
-    const void *connection;   /* that it was last heard on; only compared */
+    uint64_t connection;      /* serial of the newest one that it was heard on; 0: none */
+    uint64_t pause_ns;        /* between the last two contacts */
+    uint64_t interval_ns;     /* of its heartbeats, as it reports; 0: unknown */
+    bool abandoned;           /* with lost_ns: the node has probably closed the connection itself, and still runs */
     int64_t metadata_offset;  /* last one it said it has read, -1 if it has not said */
     int64_t shutdown_offset;  /* what others must have read before it may go; -1: not leaving */
     bool assumed;             /* it was there when this controller became active, which has not heard of it yet */
@@ -37,10 +40,12 @@ void heartbeat_table_restart(struct heartbeat_table *table, const struct image *
 /* The node was heard of. A new epoch starts a new row. */
 void heartbeat_table_touch(struct heartbeat_table *table, int32_t broker_id, int64_t epoch, int64_t metadata_offset,
                            uint64_t now_ns);
-/* The node was heard on this connection; the row must exist. */
-void heartbeat_table_bind(struct heartbeat_table *table, int32_t broker_id, const void *connection);
+/* The node promises a heartbeat at least every `interval_ms`; 0 or less: it does not say. The row must exist. */
+void heartbeat_table_expect(struct heartbeat_table *table, int32_t broker_id, int32_t interval_ms);
+/* The node was heard on the connection with this serial, which is higher for newer ones. The row must exist. */
+void heartbeat_table_bind(struct heartbeat_table *table, int32_t broker_id, uint64_t connection);
 /* This connection broke. False if the node has another one, or is unknown. */
-bool heartbeat_table_lose(struct heartbeat_table *table, int32_t broker_id, const void *connection, uint64_t now_ns);
+bool heartbeat_table_lose(struct heartbeat_table *table, int32_t broker_id, uint64_t connection, uint64_t now_ns);
 /* The node leaves: it may go when every active node has read `offset`. Keeps the first offset. The row must exist. */
 void heartbeat_table_leave(struct heartbeat_table *table, int32_t broker_id, int64_t offset);
 /* Allowed if there is none. */
