@@ -637,6 +637,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
     node->link_options = (struct controller_link_options){
         .env = node->env,
         .node_id = node->id,
+        .config = config,
         .cluster_id = node->service.cluster_id[0] != '\0' ? string_of(node->service.cluster_id) : STRING_NULL,
         .incarnation_id = node->incarnation_id,
         .rack = config_string(config, "broker.rack"),

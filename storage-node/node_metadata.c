@@ -249,6 +249,7 @@ static void publication_part_finish(struct round *round)
     if (part->last) {
         node_published(node, part->publication->image);
         node_judge_strays(node);
+        node_sync_check(node, part->publication->image);
     }
     publication_release(part->publication);
     round_destroy(round);
@@ -340,6 +341,7 @@ void node_publish_init(struct node *node)
 void node_publish_end(struct node *node)
 {
     env_step_cancel(&node->publish_step);
+    node_sync_check_cancel(node);
     image_unref(node->next_image);
     node->next_image = NULL;
     if (node->publication != NULL) {

@@ -56,6 +56,7 @@ struct node {
     bool set_aside_listed; /* `strays` includes all that were renamed for the operator */
     struct place_reports *place_reports; /* as the next */
     struct isr_reports *isr_reports; /* NULL before the node starts, and when it has stopped */
+    struct sync_check *sync_check;   /* of the unsynced mark that the metadata has; NULL: there is none */
     struct env_timer stop_timer;
     bool stop_round_started;
     void (*stopped)(void *context);
@@ -120,6 +121,11 @@ size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id);
 void node_find_problems(struct service *service, struct problems *problems);
 /* Reports features that the cluster uses at a lower level than all its nodes support. */
 void node_check_upgrade(const struct image *image, struct problems *problems);
+
+/* node_sync_check.c: every loop has applied `image`. If it has an unsynced mark for this node, confirms the mark to
+ * the controllers as soon as the logs of class fsync are durable. */
+void node_sync_check(struct node *node, const struct image *image);
+void node_sync_check_cancel(struct node *node);
 
 /* node_care.c */
 void node_checkpoint_init(struct node *node);

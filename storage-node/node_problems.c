@@ -1,5 +1,6 @@
 /* The problems that a node reports to `millrace status` (common/rpc/problems.h). Each check reads the node's current
  * state on the first loop and must be cheap: it runs for every `status`. */
+#include "common/config/internal_topics.h"
 #include "common/config/members.h"
 #include "common/rpc/problems.h"
 #include "storage-node/node_private.h"
@@ -62,6 +63,27 @@ void node_check_upgrade(const struct image *image, struct problems *problems)
     buffer_deinit(&pending);
 }
 
+static void check_internal_topics(const struct image *image, struct problems *problems)
+{
+    struct internal_strength strength;
+
+    for (size_t i = 0; i < INTERNAL_TOPIC_COUNT; i++) {
+        if (!internal_topic_strength(image, i, &strength)) {
+            continue;
+        }
+        if (strength.replicas < strength.replicas_wanted) {
+            problems_add(problems, PROBLEM_UNHEALTHY, "weak_internal_topic",
+                         "%.*s has %d of the %d replicas of %s and grows when enough nodes are in service",
+                         STRING_ARGS(topic_image_name(strength.topic)), strength.replicas, strength.replicas_wanted,
+                         strength.factor_key);
+        } else if (strength.minimum < strength.minimum_wanted) {
+            problems_add(problems, PROBLEM_UNHEALTHY, "weak_internal_topic",
+                         "%.*s has min.insync.replicas %d until %d replicas are in sync",
+                         STRING_ARGS(topic_image_name(strength.topic)), strength.minimum, strength.minimum_wanted);
+        }
+    }
+}
+
 void node_find_problems(struct service *service, struct problems *problems)
 {
     struct node *node = CONTAINER_OF(service, struct node, service);
@@ -72,4 +94,5 @@ void node_find_problems(struct service *service, struct problems *problems)
     for (const char **notice = members_notices(node->options.config, problems->arena); *notice != NULL; notice++) {
         problems_add(problems, PROBLEM_NOTICE, "members_not_verified", "%s", *notice);
     }
+    check_internal_topics(node->image, problems);
 }

@@ -6,5 +6,5 @@ target_sources(config PRIVATE group_config.c members.c)
 
 # Configs of topics, whose values come from the metadata image too.
 millrace_library(topic_config
-    SOURCES config_describe.c topic_config.c topic_config_values.c
+    SOURCES config_describe.c internal_topics.c reported_settings.c topic_config.c topic_config_values.c
     LINK config metadata wire)

@@ -77,7 +77,7 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("offsets.topic.num.partitions", PLAIN, NONE, "50", 1, 100000,
                  "Partitions of __consumer_offsets when it is made, which is when the first group comes."),
     CONFIG_INT16("offsets.topic.replication.factor", NONE, "3", 1, 32,
-                 "Replicas of __consumer_offsets when it is made; no more than there are nodes."),
+                 "Replicas of __consumer_offsets; with fewer nodes it grows as nodes join."),
     CONFIG_INT32("offsets.topic.segment.bytes", BYTES, NONE, "104857600", 1, INT32_MAX,
                  "Size at which a segment of __consumer_offsets is closed."),
     CONFIG_INT32("offsets.commit.timeout.ms", MS, NONE, "5000", 1, INT32_MAX,

@@ -5,6 +5,8 @@
  * Below the topic the keys are the broker's, with its units: retention.ms falls back to log.retention.ms, then
  * log.retention.minutes, then log.retention.hours.
  *
+ * For durability and min.insync.replicas "the file" is what the nodes have reported (reported_settings.h).
+ *
  * Every config that is accepted has its effect. Keys whose effect this release lacks can only be set to their
  * default. */
 #ifndef CONFIG_TOPIC_CONFIG_H
@@ -53,7 +55,7 @@ enum topic_config_source {
 /* Where values are looked for. Everything is borrowed. */
 struct topic_config_sources {
     const struct image *image;
-    const struct config *config; /* NULL: no file */
+    const struct config *config; /* NULL: only what nodes have reported of their files */
     int32_t broker_id;           /* whose dynamic configs count; -1: nobody's */
     struct string topic;
     const struct config_image *overrides; /* if not NULL: what is set on the topic, instead of what the image says */

@@ -2,10 +2,12 @@
 #include "common/config/topic_config.h"
 
 #include "common/base/assert.h"
+#include "common/config/reported_settings.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* What one value takes while it is read, with room for its text; see config_value_parse. */
 #define VALUE_ARENA_LIMIT ((size_t)1024 * 1024)
@@ -95,6 +97,36 @@ static void collect_static(struct collector *collector, const struct topic_confi
     }
 }
 
+/* The value that the metadata has in place of the server's own file; null if the file counts. */
+static struct string reported_instead(const struct topic_config_sources *sources, const char *key)
+{
+    if (strcmp(key, REPORTED_MIN_ISR) == 0) {
+        /* A node's own file is higher only until the controllers have recorded it, or while they are of an earlier
+         * release. A leader that asks for more in-sync replicas than the controllers assume loses nothing. */
+        const struct config_entry *own = sources->config != NULL ? config_find(sources->config, string_of(key)) : NULL;
+
+        return own == NULL || own->value.integer < reported_number(sources->image, -1, key)
+                   ? reported_value(sources->image, -1, key)
+                   : STRING_NULL;
+    }
+    if (strcmp(key, REPORTED_DURABILITY) == 0 && (sources->broker_id < 0 || sources->config == NULL)) {
+        return reported_value(sources->image, sources->broker_id, key);
+    }
+    return STRING_NULL;
+}
+
+static void collect_file(struct collector *collector, const struct topic_config_sources *sources)
+{
+    const char *key = collector->definition->synonyms[0].key;
+    const struct string reported = key != NULL ? reported_instead(sources, key) : STRING_NULL;
+
+    if (reported.data != NULL) {
+        collect(collector, key, 1, reported, TOPIC_CONFIG_FROM_FILE);
+    } else if (sources->config != NULL) {
+        collect_static(collector, sources);
+    }
+}
+
 size_t topic_config_values(const struct topic_config_sources *sources, const struct topic_config_definition *definition,
                            struct arena *arena, struct topic_config_value values[TOPIC_CONFIG_VALUES_MAX])
 {
@@ -110,9 +142,7 @@ size_t topic_config_values(const struct topic_config_sources *sources, const str
         collect_dynamic(&collector, sources, (struct string){name, (size_t)size}, TOPIC_CONFIG_FROM_BROKER);
     }
     collect_dynamic(&collector, sources, STRING(""), TOPIC_CONFIG_FROM_BROKER_DEFAULT);
-    if (sources->config != NULL) {
-        collect_static(&collector, sources);
-    }
+    collect_file(&collector, sources);
     collect(&collector, synonyms[0].key != NULL ? synonyms[0].key : key, 1, string_of(definition->definition.standard),
             TOPIC_CONFIG_FROM_DEFAULT);
     ASSERT(collector.count > 0);

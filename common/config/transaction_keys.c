@@ -17,9 +17,9 @@ static const struct config_definition rows[] = {
                  "Partitions of __transaction_state when it is made, which is when the first transactional producer "
                  "comes."),
     CONFIG_INT16("transaction.state.log.replication.factor", NONE, "3", 1, 32,
-                 "Replicas of __transaction_state when it is made; no more than there are nodes."),
+                 "Replicas of __transaction_state; with fewer nodes it grows as nodes join."),
     CONFIG_INT32("transaction.state.log.min.isr", PLAIN, NONE, "2", 1, 32,
-                 "min.insync.replicas of __transaction_state when it is made; no more than it has replicas."),
+                 "min.insync.replicas of __transaction_state; no more than it has replicas."),
     CONFIG_INT32("transaction.state.log.segment.bytes", BYTES, NONE, "104857600", 1, INT32_MAX,
                  "Size at which a segment of __transaction_state is closed."),
 };

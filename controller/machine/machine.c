@@ -216,6 +216,7 @@ static void lead(void *context)
         write_features(machine);
     }
     elections_start(machine);
+    upkeep_schedule(machine);
 }
 
 static void orphan(void *context)
@@ -243,6 +244,7 @@ static void on_role(void *context, bool leader, uint64_t term, int32_t leader_id
         writes_abandon(machine);
         sessions_stop(machine);
         elections_stop(machine);
+        upkeep_stop(machine);
     }
     if (leader) {
         env_at_turn_end(machine->env, &machine->lead_hook);
@@ -280,6 +282,7 @@ static void machine_free(struct machine *machine)
 {
     sessions_stop(machine);
     elections_stop(machine);
+    upkeep_stop(machine);
     heartbeat_table_deinit(&machine->heartbeats);
     env_timer_stop(machine->env, &machine->orphan_timer);
     env_hook_cancel(&machine->lead_hook);
@@ -314,6 +317,7 @@ enum status machine_create(struct env *env, const struct machine_options *option
     writes_init(machine);
     sessions_init(machine);
     elections_init(machine);
+    upkeep_init(machine);
     metadata_log_init(&machine->log, options->log_bytes_max);
     snapshot_cache_init(&machine->snapshots, env);
     observers_init(&machine->observers);
@@ -349,6 +353,7 @@ void machine_close(struct machine *machine, void (*closed)(void *context), void 
     machine->active = false;
     sessions_stop(machine);
     elections_stop(machine);
+    upkeep_stop(machine);
     env_timer_stop(machine->env, &machine->orphan_timer);
     env_hook_cancel(&machine->lead_hook);
     machine->quorum = NULL;

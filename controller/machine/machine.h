@@ -114,6 +114,13 @@ struct machine {
     struct machine_write election_write;
     bool electing;            /* it is on its way */
 
+    struct machine_upkeep {
+        struct env_hook hook;
+        struct env_timer timer;
+        struct machine_write write;
+        bool writing; /* `write` is in flight */
+    } upkeep;
+
     struct metadata_log log;
     struct snapshot_cache snapshots;
     struct observers observers;
@@ -190,6 +197,10 @@ void elections_start(struct machine *machine);
 /* A decision about a node, on its way to machine_propose, may have left partitions without their election. */
 void elections_continue(struct machine *machine, const struct decision *decision);
 void elections_stop(struct machine *machine);
+void upkeep_init(struct machine *machine);
+/* The metadata changed, or this controller became active: checks at the end of the turn what follows from it. */
+void upkeep_schedule(struct machine *machine);
+void upkeep_stop(struct machine *machine);
 /* A batch was applied or a heartbeat counted: the session timer runs if there is a session. */
 void sessions_arm(struct machine *machine);
 /* The connection that a node was last heard on broke. */

@@ -220,6 +220,7 @@ void machine_propose(struct machine *machine, const struct decision *decision, s
     image_unref(machine->ahead);
     machine->ahead = image_ref(write->after);
     machine->changes++;
+    upkeep_schedule(machine);
     machine->tally.elections += decision->records->elections;
     machine->tally.unclean_elections += decision->records->unclean;
     if (decision->records->leaderless > 0) {

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "controller/state/election.h"
+#include "controller/state/node_settings.h"
 
 #include "wire/broker_heartbeat.h"
 #include "wire/unregister_broker.h"
@@ -158,6 +159,7 @@ void broker_table_heartbeat(const struct decision *decision, struct heartbeat_ta
     /* Nobody has read what is not there yet, whatever they say. */
     heartbeat_table_touch(heartbeats, broker->id, broker->epoch,
                           request->current_metadata_offset < end ? request->current_metadata_offset : end, now_ns);
+    heartbeat_table_expect(heartbeats, broker->id, request->interval_ms);
     if (broker->in_controlled_shutdown && !leads(decision->image, broker->id)) {
         /* After a change of the active controller the row is new: wait for what is known now. */
         heartbeat_table_leave(heartbeats, broker->id, end);
@@ -169,6 +171,7 @@ void broker_table_heartbeat(const struct decision *decision, struct heartbeat_ta
         /* The batch gets an offset behind all that is decided: whoever has read so many records more has read it. */
         heartbeat_table_leave(heartbeats, broker->id, end + (int64_t)decision->records->count);
     }
+    node_settings_synced(decision, broker->id, request->synced_mark);
     response->is_caught_up = request->current_metadata_offset >= broker->epoch;
     response->is_fenced = next == BROKER_FENCED || next == BROKER_SHUTDOWN_NOW;
     response->should_shut_down = next == BROKER_SHUTDOWN_NOW;
@@ -188,6 +191,7 @@ void broker_table_unregister(const struct decision *decision, const struct unreg
         return;
     }
     election_for_node(decision, &(struct election_node){.id = broker->id});
+    node_settings_unregister(decision, broker->id);
     record = record_list_add(decision->records, METADATA_UNREGISTER_BROKER_RECORD);
     record->broker_id = broker->id;
     record->broker_epoch = broker->epoch;

@@ -5,9 +5,11 @@
 #include "common/base/assert.h"
 #include "common/config/group_config.h"
 #include "common/config/node_config.h"
+#include "common/config/reported_settings.h"
 #include "common/config/topic_config.h"
 #include "common/metadata/topic_name.h"
 #include "controller/state/eligible_leaders.h"
+#include "controller/state/node_settings.h"
 #include "controller/state/repeats.h"
 
 #include "wire/alter_configs.h"
@@ -30,6 +32,7 @@ struct alteration {
     enum kafka_error error;
     struct string text;
     int hints; /* topic_config_unknown; of the whole request */
+    struct unsynced_marks marks; /* of the whole request */
 };
 
 /* The next resource of the request. */
@@ -249,21 +252,21 @@ static bool add_change(struct alteration *alteration, struct string key, int8_t 
     }
 }
 
-/* Nodes are named by their id in decimal digits, without sign or leading zeros. */
-static bool names_broker(const struct image *image, struct string name)
+/* Nodes are named by their id in decimal digits, without sign or leading zeros. NULL if no node has the name. */
+static const struct broker_image *named_broker(const struct image *image, struct string name)
 {
     int64_t id = 0;
 
     for (size_t i = 0; i < name.size; i++) {
         if (name.data[i] < '0' || name.data[i] > '9' || (name.data[0] == '0' && name.size > 1)) {
-            return false;
+            return NULL;
         }
         id = id * 10 + (name.data[i] - '0');
         if (id > INT32_MAX) {
-            return false;
+            return NULL;
         }
     }
-    return image_broker(image, (int32_t)id) != NULL;
+    return name.size > 0 ? image_broker(image, (int32_t)id) : NULL;
 }
 
 static bool check_resource(struct alteration *alteration, bool repeated)
@@ -287,7 +290,7 @@ static bool check_resource(struct alteration *alteration, bool repeated)
         }
         return true;
     case CONFIG_BROKER:
-        if (alteration->name.size > 0 && !names_broker(image, alteration->name)) {
+        if (alteration->name.size > 0 && named_broker(image, alteration->name) == NULL) {
             return fail(alteration, ERROR_INVALID_REQUEST,
                         arena_format(arena, "There is no node %.*s.", STRING_ARGS(alteration->name)));
         }
@@ -342,7 +345,24 @@ static bool check_agreement(struct alteration *alteration)
            fail(alteration, ERROR_INVALID_CONFIG, arena_copy_string(decision->arena, string_of(problem.text)));
 }
 
-static void add_records(const struct alteration *alteration)
+/* Adds the records that follow from a change of a setting that elections depend on. */
+static void add_consequences(struct alteration *alteration, const struct config_image *change)
+{
+    const struct decision *decision = alteration->decision;
+    const struct topic_image *topic =
+        alteration->type == CONFIG_TOPIC ? image_topic_by_name(decision->image, alteration->name) : NULL;
+    const struct broker_image *broker =
+        alteration->type == CONFIG_BROKER ? named_broker(decision->image, alteration->name) : NULL;
+
+    if (string_is(change->name, MIN_INSYNC_REPLICAS)) {
+        eligible_leaders_settle(decision, topic, change->value);
+    } else if (string_is(change->name, topic != NULL ? "durability" : REPORTED_DURABILITY)) {
+        node_settings_class_changes(decision, &alteration->marks, topic, broker != NULL ? broker->id : -1,
+                                    change->value);
+    }
+}
+
+static void add_records(struct alteration *alteration)
 {
     for (size_t i = 0; i < alteration->change_count; i++) {
         const struct config_image *change = &alteration->changes[i];
@@ -358,13 +378,7 @@ static void add_records(const struct alteration *alteration)
         record->resource_name = alteration->name;
         record->name = change->name;
         record->value = change->value;
-        if (string_is(change->name, MIN_INSYNC_REPLICAS)) {
-            eligible_leaders_settle(alteration->decision,
-                                    alteration->type == CONFIG_TOPIC
-                                        ? image_topic_by_name(alteration->decision->image, alteration->name)
-                                        : NULL,
-                                    change->value);
-        }
+        add_consequences(alteration, change);
     }
 }
 

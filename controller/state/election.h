@@ -11,6 +11,7 @@ struct election_node {
     int32_t id;
     bool active;                 /* registered, not fenced, not leaving */
     bool lost;                   /* its logs may lack what they had in the system's cache alone */
+    bool unsynced;               /* with `lost`: so may the logs whose class is fsync now */
     const struct uuid *log_dirs; /* the directories that are online, or `lost`: that it has now; borrowed */
     int32_t log_dir_count;
 };

@@ -1,6 +1,7 @@
 /* What eligible leader replicas need of the minimum of in-sync replicas. */
 #include "controller/state/eligible_leaders.h"
 
+#include "common/config/reported_settings.h"
 #include "common/config/topic_config.h"
 #include "controller/state/election.h"
 #include "controller/state/feature_table.h"
@@ -59,6 +60,9 @@ void eligible_leaders_settle(const struct decision *decision, const struct topic
                      minimum.data != NULL ? read_minimum(minimum) : eligible_leaders_minimum(decision, NULL));
         return;
     }
+    if (minimum.data == NULL) {
+        minimum = reported_value(image, -1, REPORTED_MIN_ISR);
+    }
     for (size_t i = 0; i < image_topic_count(image); i++) {
         topic = image_topic_at(image, i);
         if (image_config(image, CONFIG_TOPIC, topic_image_name(topic), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {
@@ -84,8 +88,9 @@ void eligible_leaders_begin(const struct decision *decision)
 
     for (size_t i = 0; i < image_config_resource_count(image, CONFIG_BROKER); i++) {
         const struct string broker = image_config_resource_at(image, CONFIG_BROKER, i);
+        const bool of_node = broker.size > 0 && broker.data[0] >= '0' && broker.data[0] <= '9';
 
-        if (broker.size > 0 && image_config(image, CONFIG_BROKER, broker, STRING(MIN_INSYNC_REPLICAS)).data != NULL) {
+        if (of_node && image_config(image, CONFIG_BROKER, broker, STRING(MIN_INSYNC_REPLICAS)).data != NULL) {
             set_minimum(decision, broker, STRING_NULL);
         }
     }

@@ -2,8 +2,8 @@
  * below the minimum lacks nothing that was committed, but only if the partition's leader commits nothing below the
  * same minimum. So with the feature
  *
- *     - the minimum counts as the cluster's and the topic's dynamic configs say. What a node has in its file comes
- *       after them, and is never less than what counts without them: 1;
+ *     - the minimum counts as the cluster's and the topic's dynamic configs say, and without them as the highest
+ *       one in the servers' files (node_settings.h);
  *     - no single node has one of its own;
  *     - who was eligible under a higher minimum ceases to be when it sinks. */
 #ifndef STATE_ELIGIBLE_LEADERS_H

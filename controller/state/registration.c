@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/config/addresses.h"
 #include "controller/state/election.h"
+#include "controller/state/node_settings.h"
 
 #include "wire/broker_registration.h"
 #include "wire/controller_registration.h"
@@ -134,7 +135,7 @@ static enum kafka_error registration_error(const struct decision *decision, stru
         request->listeners_count < 1 || request->listeners_count > METADATA_ENDPOINTS_MAX ||
         request->features_count > FEATURES_MAX || request->log_dirs_count < 1 ||
         request->log_dirs_count > METADATA_LOG_DIRS_MAX || duplicates(request->log_dirs, request->log_dirs_count) ||
-        !texts_fit(request) || dirs_taken(decision, request)) {
+        !texts_fit(request) || dirs_taken(decision, request) || !node_settings_valid(decision, request)) {
         return ERROR_INVALID_REGISTRATION;
     }
     if (id_taken(before, heartbeats, now_ns, request)) {
@@ -202,10 +203,10 @@ static void add_register(const struct decision *decision, const struct broker_re
 }
 
 /* A node knows the epoch that it had if nothing can have got lost since (D13 of the design: a killed process loses
- * nothing that it wrote, a power cut does). */
+ * nothing that it wrote, a power cut does). The last epoch of a node that was unregistered is not known. */
 static bool has_lost(const struct broker_registration_request *request, const struct broker_image *before)
 {
-    return request->previous_broker_epoch != before->epoch;
+    return before == NULL || request->previous_broker_epoch != before->epoch;
 }
 
 /* Who has lost records must not count as in sync or eligible anywhere once it is registered. If there are more
@@ -218,7 +219,7 @@ static bool leave_first(const struct decision *decision, const struct broker_reg
     if (!has_lost(request, before)) {
         return true;
     }
-    if (!before->fenced) {
+    if (before != NULL && !before->fenced) {
         struct broker_registration_change_record *record =
             record_list_add(decision->records, METADATA_BROKER_REGISTRATION_CHANGE_RECORD);
 
@@ -226,8 +227,9 @@ static bool leave_first(const struct decision *decision, const struct broker_reg
         record->broker_epoch = before->epoch;
         record->fenced = 1;
     }
-    if (election_for_node(decision, &(struct election_node){.id = before->id,
+    if (election_for_node(decision, &(struct election_node){.id = request->broker_id,
                                                             .lost = true,
+                                                            .unsynced = node_settings_unsynced(decision, request),
                                                             .log_dirs = request->log_dirs,
                                                             .log_dir_count = request->log_dirs_count}) >=
         decision->elections_max) {
@@ -253,22 +255,24 @@ void broker_table_register(const struct decision *decision, struct string cluste
     same = before != NULL && uuid_equal(before->incarnation_id, request->incarnation_id) ? before : NULL;
     response->broker_epoch = same != NULL ? same->epoch : -1;
     if (same != NULL && is_known(same, request)) {
-        /* All nodes do this after each change of the active controller: they lead what they led. */
+        /* All nodes do this after each change of the active controller: they lead what they led. The last
+         * controller may have been of a release that ignores their settings. */
+        node_settings_register(decision, request);
         return;
     }
-    if (before != NULL && same == NULL && !leave_first(decision, request, before)) {
+    if (same == NULL && !leave_first(decision, request, before)) {
         response->error_code = ERROR_REQUEST_TIMED_OUT;
         return;
     }
     add_register(decision, request, same);
-    if (before != NULL) {
-        election_for_node(decision, &(struct election_node){
-                                        .id = before->id,
-                                        .active = same != NULL && !same->fenced && !same->in_controlled_shutdown,
-                                        .lost = same == NULL && has_lost(request, before),
-                                        .log_dirs = request->log_dirs,
-                                        .log_dir_count = request->log_dirs_count});
-    }
+    node_settings_register(decision, request);
+    election_for_node(decision,
+                      &(struct election_node){.id = request->broker_id,
+                                              .active = same != NULL && !same->fenced && !same->in_controlled_shutdown,
+                                              .lost = same == NULL && has_lost(request, before),
+                                              .unsynced = node_settings_unsynced(decision, request),
+                                              .log_dirs = request->log_dirs,
+                                              .log_dir_count = request->log_dirs_count});
 }
 
 void controller_table_register(const struct decision *decision, const struct controller_registration_request *request,

@@ -1,6 +1,7 @@
 /* CreatePartitions (KIP-195), as a decision. */
 #include "controller/state/topic_table.h"
 
+#include "common/metadata/topic_name.h"
 #include "controller/state/assignment.h"
 #include "controller/state/repeats.h"
 
@@ -53,6 +54,12 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
 
     if (topic == NULL) {
         fail(result, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("There is no such topic."));
+        return;
+    }
+    if (topic_name_internal(wanted->name)) {
+        fail(result, ERROR_INVALID_TOPIC_EXCEPTION,
+             STRING("An internal topic cannot get more partitions: groups and transactions are found by the number "
+                    "of its partitions, and would lose their state."));
         return;
     }
     if (wanted->count <= before) {

@@ -5,6 +5,7 @@
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/config/reported_settings.h"
 #include "common/rpc/api_versions.h"
 #include "common/rpc/forward.h"
 #include "common/trace/trace.h"
@@ -60,6 +61,7 @@ struct controller_link {
     char *cluster_id;
     int64_t broker_epoch;
     int64_t told_offset; /* of the metadata, in the last heartbeat */
+    int64_t synced_mark; /* the last unsynced mark that the node has dealt with; -1: none */
     struct metadata_feed *feed;
     struct uuid *offline_dirs;
     size_t offline_dir_count;
@@ -416,6 +418,21 @@ static bool link_dir_failed(const struct controller_link *link, struct uuid dir)
     return false;
 }
 
+static void link_add_settings(const struct config *config, struct arena *arena,
+                              struct broker_registration_request *request)
+{
+    request->settings_count = 0;
+    request->settings = arena_need(arena, REPORTED_KEY_COUNT, sizeof(*request->settings));
+    for (size_t i = 0; i < REPORTED_KEY_COUNT; i++) {
+        const struct string key = string_of(reported_keys[i]);
+
+        if (config_is_given(config, reported_keys[i])) {
+            request->settings[request->settings_count].name = key;
+            request->settings[request->settings_count++].value = config_find(config, key)->value.text;
+        }
+    }
+}
+
 static void link_register(struct controller_link *link)
 {
     struct arena arena;
@@ -463,6 +480,9 @@ static void link_register(struct controller_link *link)
         }
     }
     request.previous_broker_epoch = link->options.previous_broker_epoch;
+    if (link->options.config != NULL) {
+        link_add_settings(link->options.config, &arena, &request);
+    }
     link_call_start(link, link_registered, API_BROKER_REGISTRATION, &request);
     arena_deinit(&arena);
 }
@@ -540,6 +560,8 @@ static void link_heartbeat(struct controller_link *link)
     request.broker_epoch = link->broker_epoch;
     link->told_offset = image_offset(metadata_feed_image(link->feed));
     request.current_metadata_offset = link->told_offset;
+    request.synced_mark = link->synced_mark;
+    request.interval_ms = (int32_t)link->options.heartbeat_ms;
     request.want_fence = false;
     request.want_shut_down = link->want_stop;
     if (version >= 1) {
@@ -599,6 +621,7 @@ struct controller_link *controller_link_create(const struct controller_link_opti
     link->env = options->env;
     link->fenced = true;
     link->broker_epoch = -1;
+    link->synced_mark = -1;
     link->retry_ns = link_retry_min_ns(link);
     if (options->cluster_id.data != NULL) {
         link->cluster_id = memory_copy_text(options->cluster_id.data, options->cluster_id.size);
@@ -649,6 +672,12 @@ void controller_link_offline_dirs(struct controller_link *link, const struct uui
     link->offline_dirs = memory_copy(dirs, count * sizeof(*dirs));
     link->offline_dir_count = count;
     link->offline_news = true;
+    link_hurry(link);
+}
+
+void controller_link_synced(struct controller_link *link, int64_t mark)
+{
+    link->synced_mark = mark;
     link_hurry(link);
 }
 

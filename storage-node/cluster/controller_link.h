@@ -12,6 +12,7 @@
 #ifndef CLUSTER_CONTROLLER_LINK_H
 #define CLUSTER_CONTROLLER_LINK_H
 
+#include "common/config/config.h"
 #include "common/env/security.h"
 #include "common/metadata/image.h"
 #include "common/rpc/client.h"
@@ -32,6 +33,7 @@ struct controller_link_listener {
 struct controller_link_options {
     struct env *env;
     int32_t node_id;
+    const struct config *config; /* the registration reports some of its settings; NULL: it reports none */
     const struct controller_link_listener *controllers; /* name unused */
     size_t controller_count;
     struct string cluster_id; /* null: learn it */
@@ -76,6 +78,8 @@ void controller_link_want_stop(struct controller_link *link);
 void controller_link_offline_dirs(struct controller_link *link, const struct uuid *dirs, size_t count);
 /* How long the log of a replica is that nobody leads, likewise. */
 void controller_link_tell_end(struct controller_link *link, const struct told_end *end);
+/* Heartbeats from now on confirm this unsynced mark (common/config/reported_settings.h). */
+void controller_link_synced(struct controller_link *link, int64_t mark);
 /* The open connection for requests on behalf of clients, or NULL. */
 struct rpc_client *controller_link_client(struct controller_link *link);
 /* The controller that takes our heartbeats: the active one. NULL: none does now. */

@@ -2,6 +2,7 @@
 #include "storage-node/cluster/reconcile.h"
 
 #include "common/base/assert.h"
+#include "common/config/reported_settings.h"
 #include "common/metadata/removals.h"
 #include "storage-node/replica/topic_log.h"
 
@@ -250,7 +251,7 @@ static bool reconcile_concerns_us(const struct reconciler *reconciler, struct st
     char own[16];
 
     snprintf(own, sizeof(own), "%" PRId32, reconciler->options.node_id);
-    return resource.size == 0 || string_is(resource, own);
+    return resource.size == 0 || string_is(resource, own) || string_is(resource, REPORTED_CLUSTER_RESOURCE);
 }
 
 /* The next of the change's items. */

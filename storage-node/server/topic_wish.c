@@ -83,13 +83,13 @@ static const struct internal_topic *internal_topic_find(struct string name)
 static void topic_wish_describe_internal(const struct topic_wish *wish, struct arena *arena,
                                          struct create_topics_request_topics *topic)
 {
-    static const char *const NAMES[] = {"cleanup.policy", "compression.type", "segment.bytes", "min.insync.replicas",
-                                        "unclean.leader.election.enable"};
+    static const char *const NAMES[] = {"durability",    "cleanup.policy",      "compression.type",
+                                        "segment.bytes", "min.insync.replicas", "unclean.leader.election.enable"};
     const struct config *config = wish->service->config;
     const struct internal_topic *internal = internal_topic_find(topic->name);
     const int32_t segment = config_int32(config, internal->segment);
     const int32_t min_isr = internal->min_isr != NULL ? config_int32(config, internal->min_isr) : 1;
-    const struct string values[] = {STRING("compact"), string_of(internal->compression),
+    const struct string values[] = {STRING("fsync"), STRING("compact"), string_of(internal->compression),
                                     arena_format(arena, "%d", segment < SEGMENT_MIN ? SEGMENT_MIN : segment),
                                     arena_format(arena, "%d", min_isr < wish->replication ? min_isr
                                                                                           : wish->replication),
@@ -108,7 +108,8 @@ static void topic_wish_describe_internal(const struct topic_wish *wish, struct a
 
 static void topic_wish_send(struct topic_wish *wish, struct rpc_client *client, int16_t version);
 
-/* Where there are fewer nodes than replicas wished for, there are as many as there can be. */
+/* Where there are fewer nodes than replicas wished for, there are as many as there can be. The controllers
+ * add the others when nodes join. */
 static bool topic_wish_less(struct topic_wish *wish, int16_t error)
 {
     struct service *service = wish->service;

@@ -9,6 +9,7 @@ endforeach()
 millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.c consumer.c copies.c keyed.c ledger.c member.c mover.c operator.c producer.c roster.c scenario.c scenario_commands.c script_client.c stage.c
     tally.c transactor.c transfers.c wakeups.c watch.c workload.c workload_chatter.c workload_cluster.c workload_majority.c workload_orders.c workload_retention.c LINK sim controller node config rpc batch wire env base)
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
+millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_trouble SOURCES test_sim_trouble.c ../unit/server/images.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_cluster sim LABEL sim)

@@ -75,8 +75,10 @@ int run_feature_tests(void);
 int run_log_end_tests(void);
 int run_model_tests(void);
 int run_move_tests(void);
+int run_node_setting_tests(void);
 int run_partition_tests(void);
 int run_placement_tests(void);
+int run_session_tests(void);
 int run_topic_tests(void);
 int run_user_tests(void);
 

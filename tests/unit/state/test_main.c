@@ -234,6 +234,8 @@ int main(void)
     failed += run_config_tests();
     failed += run_user_tests();
     failed += run_move_tests();
+    failed += run_node_setting_tests();
+    failed += run_session_tests();
     failed += run_model_tests();
     return failed == 0 ? 0 : 1;
 }

@@ -1,0 +1,43 @@
+/* Settings of the nodes' files that elections and internal topics depend on (decision 13). A node reports them in its
+ * registration and the controllers record them in the metadata, so that every server computes the same values.
+ *
+ * They are ConfigRecords of type BROKER, which every release can replay, on resources that no request can name:
+ *
+ *     reported/ID   what the file of node ID sets, REPORTED_PRESENT, and the node's unsynced mark
+ *     reported      the value of the whole cluster, where it is not the default */
+#ifndef CONFIG_REPORTED_SETTINGS_H
+#define CONFIG_REPORTED_SETTINGS_H
+
+#include "common/metadata/image.h"
+
+#define REPORTED_DURABILITY "log.durability"
+#define REPORTED_MIN_ISR "min.insync.replicas"
+#define REPORTED_OFFSETS_FACTOR "offsets.topic.replication.factor"
+#define REPORTED_TRANSACTIONS_FACTOR "transaction.state.log.replication.factor"
+#define REPORTED_TRANSACTIONS_MIN_ISR "transaction.state.log.min.isr"
+#define REPORTED_KEY_COUNT 5
+extern const char *const reported_keys[REPORTED_KEY_COUNT];
+
+/* Set for a node that reports, even if its file has none of the keys. Nodes of earlier releases do not report. */
+#define REPORTED_PRESENT "reported"
+/* Set from the moment that a replica of the node changes to the class fsync until the node has synced what it
+ * acknowledged before. The value is the metadata offset of the last such change. */
+#define REPORTED_UNSYNCED_MARK "unsynced.mark"
+
+#define REPORTED_CLUSTER_RESOURCE "reported"
+#define REPORTED_RESOURCE_MAX 24
+
+/* The resource name of a node, or of the cluster if `node` is -1. The result may point into `text`. */
+struct string reported_resource(int32_t node, char text[REPORTED_RESOURCE_MAX]);
+/* The recorded value for a node, or for the cluster if `node` is -1. Borrowed from the image; null if not set. */
+struct string reported_value(const struct image *image, int32_t node, const char *key);
+/* A recorded value that is a number; -1 if it is not set. */
+int64_t reported_number(const struct image *image, int32_t node, const char *key);
+/* Whether the node's last registration reported its settings. */
+bool reported_by(const struct image *image, int32_t node);
+/* Whether there is a registered node and all registered nodes have reported. */
+bool reported_by_all(const struct image *image);
+/* The largest number that the file of a registered node sets for `key`; -1 if none sets it. */
+int64_t reported_largest(const struct image *image, const char *key);
+
+#endif

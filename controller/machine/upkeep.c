@@ -1,0 +1,75 @@
+/* Changes that follow from the metadata itself and that no request asks for: the cluster's values of the settings that
+ * nodes report, and the growth of internal topics. The active controller checks after every change, so what is left
+ * to do is always read from the image, also by its successor. */
+#include "controller/machine/machine.h"
+
+#include "common/trace/trace.h"
+#include "controller/state/internal_growth.h"
+#include "controller/state/node_settings.h"
+
+/* After an entry that did not get into the log, and while nothing can be decided. */
+#define RETRY_NS (100 * NS_PER_MS)
+
+static void written(struct machine_write *write, enum status status)
+{
+    struct machine *machine = write->machine;
+
+    machine->upkeep.writing = false;
+    if (!machine->active || machine->closing) {
+        return;
+    }
+    if (status == STATUS_OK) {
+        upkeep_schedule(machine);
+    } else {
+        env_timer_start(machine->env, &machine->upkeep.timer, RETRY_NS);
+    }
+}
+
+static void run(void *context)
+{
+    struct machine *machine = context;
+    struct arena arena;
+    struct record_list records;
+    struct decision decision;
+
+    if (!machine->active || machine->closing || machine->upkeep.writing) {
+        return;
+    }
+    if (!machine_is_active(machine)) {
+        env_timer_start(machine->env, &machine->upkeep.timer, RETRY_NS);
+        return;
+    }
+    arena_init(&arena, SIZE_MAX / 2);
+    machine_begin(machine, &arena, &records, &decision);
+    node_settings_agree(&decision);
+    /* Both may change the same partition, so they do not share a decision. */
+    if (records.count == 0) {
+        internal_topics_grow(&decision);
+        if (records.count > 0) {
+            trace_info("internal_topics_strengthened", T_UINT("changes", records.count));
+        }
+    }
+    if (records.count > 0) {
+        machine->upkeep.writing = true;
+        machine->upkeep.write = (struct machine_write){.done = written};
+        machine_propose(machine, &decision, &machine->upkeep.write);
+    }
+    arena_deinit(&arena);
+}
+
+void upkeep_init(struct machine *machine)
+{
+    env_hook_init(&machine->upkeep.hook, run, machine);
+    env_timer_init(&machine->upkeep.timer, run, machine);
+}
+
+void upkeep_schedule(struct machine *machine)
+{
+    env_at_turn_end(machine->env, &machine->upkeep.hook);
+}
+
+void upkeep_stop(struct machine *machine)
+{
+    env_hook_cancel(&machine->upkeep.hook);
+    env_timer_stop(machine->env, &machine->upkeep.timer);
+}

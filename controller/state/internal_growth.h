@@ -1,0 +1,12 @@
+/* Keeps __consumer_offsets and __transaction_state as strong as the nodes' files ask for (decision 13). They may have
+ * been created while nodes were missing, or by an earlier release. */
+#ifndef STATE_INTERNAL_GROWTH_H
+#define STATE_INTERNAL_GROWTH_H
+
+#include "controller/state/decision.h"
+
+/* Adds the records of the next step, if there is one: the class fsync where a topic would follow a weaker default,
+ * reassignments that add replicas on active nodes, and a higher min.insync.replicas once that many are in sync. */
+void internal_topics_grow(const struct decision *decision);
+
+#endif

@@ -1,0 +1,351 @@
+/* Settings that nodes report: what elections make of them, and the internal topics that follow them. */
+#include "tests/unit/state/fixture.h"
+
+#include "common/config/internal_topics.h"
+#include "common/config/reported_settings.h"
+#include "common/config/topic_config.h"
+#include "controller/state/eligible_leaders.h"
+#include "controller/state/ids.h"
+#include "controller/state/internal_growth.h"
+#include "controller/state/node_settings.h"
+#include "controller/state/partition_table.h"
+
+#include "wire/alter_partition.h"
+
+#define OFFSETS "__consumer_offsets"
+#define TRANSACTIONS "__transaction_state"
+
+enum restart { AFTER_POWER_CUT, AFTER_KILL };
+
+/* Registers a new process of the node, whose file has one setting, or none if `key` is NULL. */
+static int16_t register_with(struct fixture *fixture, int32_t id, enum restart restart, const char *key,
+                             const char *value)
+{
+    const struct decision *decision = decide(fixture);
+    const struct broker_image *before = image_broker(fixture->image, id);
+    struct broker_registration_request request = registration_of(fixture, id, (uint8_t)fixture->seed);
+    struct broker_registration_request_settings setting = {.name = string_of(key), .value = string_of(value)};
+    struct broker_registration_response response;
+
+    request.settings_count = key != NULL;
+    request.settings = &setting;
+    request.previous_broker_epoch = restart == AFTER_KILL ? before->epoch : -1;
+    heartbeat_table_remove(&fixture->heartbeats, id);
+    broker_table_register(decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
+    commit(fixture);
+    return response.error_code;
+}
+
+static void upkeep(struct fixture *fixture)
+{
+    node_settings_agree(decide(fixture));
+    commit(fixture);
+    internal_topics_grow(decide(fixture));
+    commit(fixture);
+}
+
+static void start_with(struct fixture *fixture, int32_t first, int32_t last, const char *key, const char *value)
+{
+    start_nodes(fixture, 0);
+    for (int32_t id = first; id <= last; id++) {
+        assert_int_equal(register_with(fixture, id, AFTER_POWER_CUT, key, value), ERROR_NONE);
+        heartbeat(fixture, id, false, false);
+    }
+    upkeep(fixture);
+}
+
+/* A null value deletes. */
+static void set_config(struct fixture *fixture, int8_t type, const char *resource, const char *key, const char *value)
+{
+    struct incremental_alter_configs_request_resources_configs config = {
+        .name = string_of(key), .config_operation = value == NULL ? 1 : 0, .value = string_of(value)};
+    struct incremental_alter_configs_request_resources row = {
+        .resource_type = type, .resource_name = string_of(resource), .configs_count = 1, .configs = &config};
+    const struct incremental_alter_configs_request request = {.resources_count = 1, .resources = &row};
+    struct incremental_alter_configs_response response;
+
+    config_table_alter(decide(fixture), &request, &response);
+    assert_int_equal(response.responses[0].error_code, ERROR_NONE);
+    commit(fixture);
+}
+
+/* The topic "t" on nodes 1 and 2 with a minimum of two, so that a fenced node is eligible. */
+static void create_pair(struct fixture *fixture)
+{
+    must_create_replicated(fixture, "t", 1, 2);
+    set_config(fixture, CONFIG_TOPIC, "t", MIN_INSYNC_REPLICAS, "2");
+}
+
+static bool is_eligible(const struct fixture *fixture, int32_t id)
+{
+    const struct partition_image partition = partition_of(fixture, "t", 0);
+
+    return ids_have(partition.elr, partition.elr_count, id);
+}
+
+static bool eligible_after_power_cut(struct fixture *fixture, int32_t id)
+{
+    heartbeat(fixture, id, true, false);
+    assert_true(is_eligible(fixture, id));
+    assert_int_equal(register_with(fixture, id, AFTER_POWER_CUT, NULL, NULL), ERROR_NONE);
+    return is_eligible(fixture, id);
+}
+
+static void confirm_mark(struct fixture *fixture, int32_t id, int64_t mark)
+{
+    struct broker_heartbeat_request request;
+    struct broker_heartbeat_response response;
+
+    broker_heartbeat_request_init(&request);
+    request.broker_id = id;
+    request.broker_epoch = image_broker(fixture->image, id)->epoch;
+    request.synced_mark = mark;
+    broker_table_heartbeat(decide(fixture), &fixture->heartbeats, fixture->now_ns, &request, &response);
+    commit(fixture);
+}
+
+static enum topic_durability described_class(const struct fixture *fixture, const char *topic)
+{
+    return topic_config_durability(&(struct topic_config_sources){
+        .image = fixture->image, .config = fixture->config, .broker_id = -1, .topic = string_of(topic)});
+}
+
+static void the_class_in_the_file_that_a_node_ran_with_decides(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    assert_int_equal(described_class(fixture, "t"), TOPIC_DURABILITY_MEMORY);
+    assert_false(eligible_after_power_cut(fixture, 1));
+}
+
+static void the_class_in_the_controllers_file_does_not_decide(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture_configure(fixture, "log.durability=memory", NULL);
+    start_with(fixture, 1, 2, NULL, NULL);
+    create_pair(fixture);
+    assert_int_equal(described_class(fixture, "t"), TOPIC_DURABILITY_FSYNC);
+    assert_true(eligible_after_power_cut(fixture, 1));
+}
+
+static void a_dynamic_class_counts_for_its_node_only(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 2, NULL, NULL);
+    create_pair(fixture);
+    set_config(fixture, CONFIG_BROKER, "1", REPORTED_DURABILITY, "interval");
+    assert_false(eligible_after_power_cut(fixture, 1));
+    assert_true(eligible_after_power_cut(fixture, 2));
+}
+
+static void a_stronger_class_counts_once_the_node_has_synced(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t first;
+
+    start_with(fixture, 1, 2, NULL, NULL);
+    create_pair(fixture);
+    set_config(fixture, CONFIG_TOPIC, "t", "durability", "memory");
+    set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
+    first = reported_number(fixture->image, 1, REPORTED_UNSYNCED_MARK);
+    set_config(fixture, CONFIG_TOPIC, "t", "durability", NULL);
+    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
+    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, NULL);
+    confirm_mark(fixture, 1, first); /* too old */
+    confirm_mark(fixture, 2, reported_number(fixture->image, 2, REPORTED_UNSYNCED_MARK));
+    assert_false(eligible_after_power_cut(fixture, 1));
+    assert_true(eligible_after_power_cut(fixture, 2));
+}
+
+static void a_class_that_changes_while_a_node_is_down_does_not_save_it(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    heartbeat(fixture, 1, true, false);
+    set_config(fixture, CONFIG_TOPIC, "t", "durability", "fsync");
+    assert_false(eligible_after_power_cut(fixture, 1));
+}
+
+static void a_power_cut_soon_after_a_restart_with_a_stronger_file_is_a_loss(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    register_with(fixture, 1, AFTER_KILL, NULL, NULL);
+    assert_false(eligible_after_power_cut(fixture, 1));
+}
+
+static void a_node_that_reports_for_the_first_time_is_judged_by_its_report(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 2);
+    create_pair(fixture);
+    heartbeat(fixture, 1, true, false);
+    register_with(fixture, 1, AFTER_POWER_CUT, REPORTED_DURABILITY, "memory");
+    assert_false(is_eligible(fixture, 1));
+}
+
+static void an_unregistered_node_that_returns_may_have_lost_its_cache(void **state)
+{
+    struct fixture *fixture = *state;
+    struct unregister_broker_response response;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    broker_table_unregister(decide(fixture), &(struct unregister_broker_request){.broker_id = 1}, &response);
+    commit(fixture);
+    register_with(fixture, 1, AFTER_POWER_CUT, NULL, NULL);
+    assert_false(is_eligible(fixture, 1));
+}
+
+static void the_highest_minimum_in_the_files_counts_for_all(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 1, NULL, NULL);
+    start_with(fixture, 2, 2, REPORTED_MIN_ISR, "2");
+    must_create_replicated(fixture, "t", 1, 2);
+    assert_int_equal(topic_config_integer(&(struct topic_config_sources){.image = fixture->image,
+                                                                         .config = fixture->config,
+                                                                         .broker_id = 1,
+                                                                         .topic = STRING("t")},
+                                          MIN_INSYNC_REPLICAS),
+                     2);
+    heartbeat(fixture, 1, true, false);
+    assert_true(is_eligible(fixture, 1));
+    /* A node of an earlier release would commit by a minimum of its own. */
+    register_node(fixture, 3, 0);
+    upkeep(fixture);
+    assert_int_equal(eligible_leaders_minimum(decide(fixture), NULL), 1);
+    assert_false(is_eligible(fixture, 1));
+}
+
+static void a_bad_value_is_refused_and_an_unknown_key_ignored(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(register_with(fixture, 1, AFTER_POWER_CUT, REPORTED_MIN_ISR, "0"), ERROR_INVALID_REGISTRATION);
+    assert_int_equal(register_with(fixture, 1, AFTER_POWER_CUT, "of.a.later.release", "x"), ERROR_NONE);
+    assert_null(reported_value(fixture->image, 1, "of.a.later.release").data);
+}
+
+/* The leader reports all replicas of the topic's only partition in sync. */
+static void catch_up(struct fixture *fixture, const char *name)
+{
+    const struct partition_image partition = partition_of(fixture, name, 0);
+    int32_t isr[METADATA_REPLICAS_MAX];
+    struct alter_partition_request_topics_partitions row = {.leader_epoch = partition.leader_epoch,
+                                                            .partition_epoch = partition.partition_epoch,
+                                                            .new_isr_count = partition.replica_count,
+                                                            .new_isr = isr};
+    struct alter_partition_request_topics topic = {
+        .topic_id = topic_image_id(image_topic_by_name(fixture->image, string_of(name))),
+        .partitions_count = 1,
+        .partitions = &row};
+    const struct alter_partition_request request = {
+        .broker_id = partition.leader,
+        .broker_epoch = image_broker(fixture->image, partition.leader)->epoch,
+        .topics_count = 1,
+        .topics = &topic};
+    struct alter_partition_response response;
+
+    memcpy(isr, partition.replicas, (size_t)partition.replica_count * sizeof(isr[0]));
+    partition_table_alter(decide(fixture), &request, &response);
+    assert_int_equal(response.topics[0].partitions[0].error_code, ERROR_NONE);
+    commit(fixture);
+    upkeep(fixture);
+}
+
+static void an_internal_topic_grows_as_nodes_join(void **state)
+{
+    struct fixture *fixture = *state;
+    struct internal_strength strength;
+
+    start_with(fixture, 1, 1, NULL, NULL);
+    must_create_replicated(fixture, TRANSACTIONS, 1, 1);
+    assert_true(internal_topic_strength(fixture->image, 1, &strength));
+    assert_int_equal(strength.replicas_wanted, 1);
+    register_with(fixture, 2, AFTER_POWER_CUT, NULL, NULL);
+    upkeep(fixture);
+    assert_int_equal(partition_of(fixture, TRANSACTIONS, 0).replica_count, 1); /* node 2 is fenced */
+    start_with(fixture, 2, 4, NULL, NULL);
+    assert_int_equal(partition_of(fixture, TRANSACTIONS, 0).adding_count, 2);
+    assert_true(internal_topic_strength(fixture->image, 1, &strength));
+    assert_int_equal(strength.replicas, 1);
+    assert_int_equal(strength.replicas_wanted, 3);
+    assert_int_equal(strength.minimum, 1);
+    catch_up(fixture, TRANSACTIONS);
+    assert_true(internal_topic_strength(fixture->image, 1, &strength));
+    assert_int_equal(strength.replicas, 3);
+    assert_int_equal(strength.minimum, 2);
+    internal_topics_grow(decide(fixture));
+    assert_int_equal(fixture->records.count, 0);
+}
+
+static void an_internal_topic_keeps_the_factor_and_the_class_that_were_asked_for(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_with(fixture, 1, 3, REPORTED_OFFSETS_FACTOR, "1");
+    must_create_replicated(fixture, OFFSETS, 1, 1);
+    set_config(fixture, CONFIG_BROKER, "", REPORTED_DURABILITY, "memory");
+    upkeep(fixture);
+    assert_int_equal(partition_of(fixture, OFFSETS, 0).replica_count, 1);
+    assert_int_equal(described_class(fixture, OFFSETS), TOPIC_DURABILITY_FSYNC);
+    set_config(fixture, CONFIG_TOPIC, OFFSETS, "durability", "interval");
+    upkeep(fixture);
+    assert_int_equal(described_class(fixture, OFFSETS), TOPIC_DURABILITY_INTERVAL);
+}
+
+static void an_internal_topic_gets_no_more_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+    struct create_partitions_request_topics topic = {.name = STRING(OFFSETS), .count = 3, .assignments_count = -1};
+    struct create_partitions_response response;
+
+    start_nodes(fixture, 1);
+    must_create(fixture, OFFSETS, 2);
+    topic_table_grow(decide(fixture), &(struct create_partitions_request){.topics_count = 1, .topics = &topic},
+                     &response);
+    assert_int_equal(response.results[0].error_code, ERROR_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(fixture->records.count, 0);
+}
+
+int run_node_setting_tests(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(the_class_in_the_file_that_a_node_ran_with_decides, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_class_in_the_controllers_file_does_not_decide, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_dynamic_class_counts_for_its_node_only, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_stronger_class_counts_once_the_node_has_synced, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_class_that_changes_while_a_node_is_down_does_not_save_it, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_power_cut_soon_after_a_restart_with_a_stronger_file_is_a_loss, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_node_that_reports_for_the_first_time_is_judged_by_its_report, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_unregistered_node_that_returns_may_have_lost_its_cache, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_highest_minimum_in_the_files_counts_for_all, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_bad_value_is_refused_and_an_unknown_key_ignored, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_internal_topic_grows_as_nodes_join, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_internal_topic_keeps_the_factor_and_the_class_that_were_asked_for,
+                                        fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_internal_topic_gets_no_more_partitions, fixture_setup, fixture_teardown),
+    };
+
+    return cmocka_run_group_tests_name("node settings", tests, NULL, NULL);
+}
