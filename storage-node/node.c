@@ -20,6 +20,7 @@
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node_private.h"
 #include "storage-node/server/features.h"
+#include "storage-node/server/handlers/access.h"
 #include "storage-node/server/handlers/handlers.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/topic_wish.h"
@@ -402,6 +403,7 @@ static void node_create_shard(struct node *node, uint32_t index)
 
     server_options.routes = node_routes(&server_options.route_count);
     server_options.members = logins_members(node->logins);
+    server_options.is_server_certificate = node_is_server_certificate;
     server_options.logins = logins_rules(node->logins);
     server_options.image = shard_image;
     server_options.protocols = server_config_protocols(config, &node->arena, &server_options.protocol_count);

@@ -68,8 +68,8 @@ static const struct config_definition rows[] = {
     CONFIG_INT32("connection.failed.authentication.delay.ms", CONFIG_UNIT_MS, CONFIG_FLAG_NONE, "100", 0, 60000,
                  "How long the answer to a wrong password is held back."),
     CONFIG_TEXT("super.users", CONFIG_FLAG_NONE, NULL, NULL,
-                "Who is a member of the cluster beside the user of sasl.jaas.config, as User:NAME;User:NAME. Access "
-                "control is not in this version: whoever has signed in may do everything."),
+                "The members of the cluster besides the user of sasl.jaas.config, as User:NAME;User:SUBJECT. Give "
+                "every server the same list."),
 };
 
 const struct config_table server_security_keys = {rows, ARRAY_COUNT(rows)};

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/access.h"
 #include "common/rpc/forward.h"
+#include "common/tls/tls.h"
 
 struct node_session {
     struct machine *machine;
@@ -38,9 +39,11 @@ void api_bind_node(struct rpc_request *request, int32_t broker_id)
 bool api_is_server_certificate(void *service, uint32_t listener, struct string subject)
 {
     const struct machine *machine = service;
+    struct tls *tls = machine->options.quorum.voters[0].tls; /* the credentials with which it calls any voter */
 
     (void)listener;
-    return machine->quorum != NULL && quorum_knows(machine->quorum, subject);
+    return (tls != NULL && tls_is_own_subject(tls, subject)) ||
+           (machine->quorum != NULL && quorum_knows(machine->quorum, subject));
 }
 
 bool api_is_shared(const struct rpc_request *request)

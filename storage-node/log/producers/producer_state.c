@@ -363,7 +363,16 @@ enum marker_verdict producer_state_check_marker(const struct producer_state *sta
     const struct producer *producer = producer_find(state, marker->producer_id);
 
     if (producer == NULL) {
-        return MARKER_ACCEPTED;
+        return origin.from_client ? MARKER_DUPLICATE : MARKER_ACCEPTED; /* a client has nothing to abort here */
+    }
+    /* Greater epochs would fence the real coordinator, whose markers could then never end a transaction here. Kafka's
+     * tools send coordinator epoch 0 if the partition has seen none. */
+    if (origin.from_client && marker->coordinator_epoch > 0 &&
+        marker->coordinator_epoch > producer->coordinator_epoch) {
+        return MARKER_STALE_COORDINATOR;
+    }
+    if (origin.from_client && marker->producer_epoch > producer->epoch) {
+        return MARKER_STALE_EPOCH;
     }
     if (marker->coordinator_epoch < producer->coordinator_epoch) {
         return MARKER_STALE_COORDINATOR;

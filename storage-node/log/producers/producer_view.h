@@ -2,6 +2,7 @@
 #ifndef LOG_PRODUCER_VIEW_H
 #define LOG_PRODUCER_VIEW_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* What producer-state checks say of a batch (KIP-98, KIP-360). */
@@ -23,6 +24,7 @@ enum append_verdict {
 struct marker_origin {
     int8_t transaction_version; /* from 2 on the marker's epoch is greater than that of the records that it ends */
     int64_t decision_offset;    /* of the prepare record in __transaction_state; -1: not known */
+    bool from_client;           /* an administrator's abort: it may repeat the producer's epochs, but not raise them */
 };
 
 enum marker_verdict {

@@ -1,6 +1,9 @@
-/* The classes of the requests that are for members in some forms and for clients in others. */
+/* See access.h. */
 #include "storage-node/server/handlers/access.h"
 
+#include "common/config/security.h"
+#include "common/tls/tls.h"
+#include "storage-node/server/service.h"
 #include "wire/fetch.h"
 #include "wire/list_offsets.h"
 #include "wire/offset_for_leader_epoch.h"
@@ -43,10 +46,19 @@ enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request)
 enum rpc_class write_txn_markers_access(const struct rpc_request *request)
 {
     const struct write_txn_markers_request *body = request->body;
-    bool commits = false;
+    bool of_coordinator = false;
 
     for (int32_t i = 0; i < body->markers_count; i++) {
-        commits = commits || body->markers[i].transaction_result;
+        /* A decision offset makes the leader drop later markers with smaller ones as duplicates. */
+        of_coordinator = of_coordinator || body->markers[i].transaction_result || body->markers[i].decision_offset >= 0;
     }
-    return members_if(commits);
+    return members_if(of_coordinator);
+}
+
+bool node_is_server_certificate(void *shard, uint32_t listener, struct string subject)
+{
+    const struct service *service = ((const struct shard *)shard)->service;
+    struct tls *tls = security_of_listener(service->way.security, service->listener_names[listener]);
+
+    return tls != NULL && tls_is_own_subject(tls, subject);
 }

@@ -240,7 +240,8 @@ static void markers_add(struct markers *markers, const struct write_txn_markers_
     /* A client may abort, but a decision offset from it would turn the coordinator's next markers into duplicates. */
     write->origin = (struct marker_origin){
         .transaction_version = marker->transaction_version,
-        .decision_offset = rpc_request_is_from_member(markers->request) ? marker->decision_offset : -1};
+        .decision_offset = rpc_request_is_from_member(markers->request) ? marker->decision_offset : -1,
+        .from_client = !rpc_request_is_from_member(markers->request)};
     write->leader_epoch = marker->leader_epoch;
     write->error = error;
     part = &markers->parts[shard_of(home, write->topic_id, index)];

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/rpc/access.h"
 #include "common/wire/error.h"
@@ -16,6 +17,7 @@
 #include "wire/fetch.h"
 #include "wire/list_offsets.h"
 #include "wire/offset_for_leader_epoch.h"
+#include "wire/produce.h"
 #include "wire/write_txn_markers.h"
 
 #define DENIED ERROR_CLUSTER_AUTHORIZATION_FAILED
@@ -178,6 +180,79 @@ static void a_client_may_abort_but_not_commit_or_speak_for_a_leader(void **state
     assert_int_equal(added.error_code, DENIED);
 }
 
+/* Aborts in partition 0 of the topic "events"; the error. */
+static int16_t send_abort(struct fixture *fixture, struct fake_stream *stream, int16_t epoch, int32_t coordinator_epoch,
+                          int64_t decision_offset)
+{
+    int32_t index = 0;
+    struct write_txn_markers_request_markers_topics topic = {
+        .name = STRING("events"), .partition_indexes = &index, .partition_indexes_count = 1};
+    struct write_txn_markers_request_markers marker;
+    struct write_txn_markers_response response;
+
+    write_txn_markers_request_markers_init(&marker);
+    marker.producer_id = 700;
+    marker.producer_epoch = epoch;
+    marker.coordinator_epoch = coordinator_epoch;
+    marker.decision_offset = decision_offset;
+    marker.topics = &topic;
+    marker.topics_count = 1;
+    box_ask(&fixture->box, stream, API_WRITE_TXN_MARKERS, 1,
+            &(struct write_txn_markers_request){.markers = &marker, .markers_count = 1}, &fixture->arena, &response);
+    return response.markers[0].topics[0].partitions[0].error_code;
+}
+
+static void a_client_cannot_fence_the_coordinator_with_an_abort(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fake_stream *coordinator;
+
+    maker_add_topic(&fixture->box.maker, "events", 1, 1, BOX_NODE);
+    box_apply(&fixture->box);
+    coordinator = box_connect(&fixture->box, 0);
+    assert_int_equal(send_abort(fixture, fixture->client, 99, 99, -1), ERROR_NONE); /* an unknown producer: ignored */
+    assert_int_equal(send_abort(fixture, coordinator, 5, 3, 10), ERROR_NONE);
+    assert_int_equal(send_abort(fixture, fixture->client, 6, 3, -1), ERROR_INVALID_PRODUCER_EPOCH);
+    assert_int_equal(send_abort(fixture, fixture->client, 5, 4, -1), ERROR_TRANSACTION_COORDINATOR_FENCED);
+    assert_int_equal(send_abort(fixture, fixture->client, 5, 3, 1000), DENIED);
+    assert_int_equal(send_abort(fixture, fixture->client, 5, 3, -1), ERROR_NONE);
+    assert_int_equal(send_abort(fixture, coordinator, 5, 3, 11), ERROR_NONE);
+}
+
+/* Produces no records to an internal topic, with the client id that Kafka lets do so; the error. */
+static int16_t produce_as_admin_client(struct fixture *fixture, struct fake_stream *stream)
+{
+    const struct request_header header = {
+        .key = API_PRODUCE, .version = 9, .correlation_id = 42, .client_id = STRING("__admin_client")};
+    struct produce_request_topic_data_partition_data partition = {.records = RECORDS_EMPTY};
+    struct produce_request_topic_data topic = {
+        .name = STRING(TRANSACTION_TOPIC), .partition_data = &partition, .partition_data_count = 1};
+    struct produce_response response;
+    struct writer writer;
+
+    writer_init(&writer);
+    write_int32(&writer, 0);
+    request_header_write(&header, &writer);
+    produce_request_write(&(struct produce_request){.acks = 1, .topic_data = &topic, .topic_data_count = 1}, &writer,
+                          header.version);
+    store_i32(writer.buffer.data, (int32_t)writer.buffer.size - 4);
+    stream_push(stream, writer.buffer.data, writer.buffer.size);
+    writer_deinit(&writer);
+    world_run(&fixture->box.world);
+    assert_true(box_take(stream, API_PRODUCE, header.version, &fixture->arena, &response));
+    return response.responses[0].partition_responses[0].error_code;
+}
+
+static void a_client_id_does_not_open_internal_topics(void **state)
+{
+    struct fixture *fixture = *state;
+
+    maker_add_topic(&fixture->box.maker, TRANSACTION_TOPIC, 1, 1, BOX_NODE);
+    box_tell(&fixture->box);
+    assert_int_equal(produce_as_admin_client(fixture, fixture->client), ERROR_INVALID_TOPIC_EXCEPTION);
+    assert_int_equal(produce_as_admin_client(fixture, box_connect(&fixture->box, 0)), ERROR_INVALID_RECORD);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -186,6 +261,8 @@ int main(void)
         TEST(a_client_cannot_fetch_as_a_replica),
         TEST(a_client_cannot_look_up_offsets_as_a_replica),
         TEST(a_client_may_abort_but_not_commit_or_speak_for_a_leader),
+        TEST(a_client_cannot_fence_the_coordinator_with_an_abort),
+        TEST(a_client_id_does_not_open_internal_topics),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
