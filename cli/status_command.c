@@ -103,13 +103,15 @@ static void look_at_controllers(struct session *session, struct health *health)
         }
         const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_CONTROLLERS, &reply);
 
+        session->controllers_deny = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
         if (body != NULL && body->error_code == ERROR_NONE) {
             health->leader = body->controller_id;
             snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
         }
         reply_deinit(&reply);
     }
-    if (health->controllers_up > 0 && health->leader < 0) {
+    /* Controllers that deny us do not name their leader; the nodes report if there is none. */
+    if (health->controllers_up > 0 && health->leader < 0 && !session->controllers_deny) {
         reason(health, "the controllers have no leader");
     }
 }

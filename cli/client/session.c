@@ -403,7 +403,7 @@ static struct server *active_controller(struct session *session, struct server *
         const struct describe_cluster_response *body = reply_body(&reply);
 
         *elected = body->error_code != ERROR_NONE || body->controller_id >= 0;
-        any->denies_access = body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
+        session->controllers_deny = body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
         for (int32_t i = 0; body->error_code == ERROR_NONE && i < body->brokers_count; i++) {
             if (body->brokers[i].broker_id == body->controller_id) {
                 active = server_at_host(session, body->brokers[i].host, body->brokers[i].port);
@@ -479,12 +479,8 @@ struct server *session_admin(struct session *session)
 
     if (server == NULL) {
         complain_unreachable(session, "controller", &session->cli->controllers);
-    } else if (server->denies_access && session->cli->nodes.count > 0) {
+    } else if (session->controllers_deny) {
         return session_node(session); /* nodes may admit clients without a certificate, and forward for them */
-    } else if (server->denies_access) {
-        cli_error("the controller %s serves only callers with a client certificate", server->name);
-        cli_hint("present one: -X ssl.keystore.location=FILE; or connect to a node: --bootstrap HOST:PORT");
-        return NULL;
     }
     return server != NULL && right_cluster(session, server) ? server : NULL;
 }
@@ -528,7 +524,11 @@ struct server *session_node(struct session *session)
     const struct cli *cli = session->cli;
     struct server *server = session_find_node(session);
 
-    if (server == NULL && cli->nodes.count == 0) {
+    if (server == NULL && cli->nodes.count == 0 && session->controllers_deny) {
+        cli_error("the controllers serve only callers with a client certificate (addresses from %s)",
+                  cli->servers_from);
+        cli_hint("present one: -X ssl.keystore.location=FILE; or connect to a node: --bootstrap HOST:PORT");
+    } else if (server == NULL && cli->nodes.count == 0) {
         complain_unreachable(session, "controller that knows a node", &cli->controllers);
     } else if (server == NULL) {
         complain_unreachable(session, "storage node", &cli->nodes);

@@ -24,11 +24,11 @@ struct server {
     enum status why;       /* CLOSED: what ended it */
     uint64_t closed_at_ns; /* CLOSED: when, of env_now_ns */
     struct rpc_client *client;
-    bool denies_access; /* a controller that serves only callers with a certificate */
 };
 
 struct session {
     struct cli *cli;
+    bool controllers_deny; /* they serve only callers with a certificate, and we have presented none */
     struct runtime_workers *workers;
     struct runtime_loop *loop;
     struct env *env;

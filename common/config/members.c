@@ -22,11 +22,10 @@ static bool may_carry_replication(const struct config *config, struct string nam
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
                                       struct string user)
 {
-    const bool of_quorum = string_equal(listener->name, server_config_controller_listener(config));
-    const bool controller = of_quorum || is_controller(config);
-    const bool tls = listener->protocol == SECURITY_SSL;
+    const bool controller =
+        is_controller(config) || string_equal(listener->name, server_config_controller_listener(config));
     const enum tls_client_auth auth = security_client_auth(config, listener);
-    const bool asks_for_certificate = tls && auth != TLS_CLIENT_AUTH_NONE;
+    const bool asks_for_certificate = listener->protocol == SECURITY_SSL && auth != TLS_CLIENT_AUTH_NONE;
     struct membership membership = {
         .user = user,
         .super_users = string_of(config_string(config, "super.users")),
@@ -38,7 +37,7 @@ struct membership members_of_listener(const struct config *config, const struct 
         return membership;
     }
     if ((membership.serves_members && !asks_for_certificate) ||
-        (!(tls && auth == TLS_CLIENT_AUTH_REQUIRED) && membership_names(&membership, STRING("ANONYMOUS")))) {
+        (auth != TLS_CLIENT_AUTH_REQUIRED && membership_names(&membership, STRING("ANONYMOUS")))) {
         membership.presumes = PRESUME_EVERYBODY;
     } else if (membership.serves_members && !membership_lists_certificates(&membership)) {
         /* Each server may have a certificate of its own, and nothing says which subjects those have. */
@@ -74,7 +73,8 @@ bool members_listener_is_local(const struct config_listener *listener)
     for (size_t i = 0; numeric && i < host.size; i++) {
         numeric = host.data[i] == '.' || (host.data[i] >= '0' && host.data[i] <= '9');
     }
-    return numeric || string_is(host, "localhost") || string_is(host, "::1");
+    return listener->protocol == SECURITY_PLAINTEXT &&
+           (numeric || string_is(host, "localhost") || string_is(host, "::1"));
 }
 
 /* NULL if there is nothing to report. All loopback listeners share one text, which `status` prints once. */
@@ -86,7 +86,7 @@ static const char *notice_of(const struct config *config, const struct config_li
     if (weakness == NULL) {
         return NULL;
     }
-    if (listener->protocol == SECURITY_PLAINTEXT && members_listener_is_local(listener)) {
+    if (members_listener_is_local(listener)) {
         return "plaintext on loopback: any local process can act as a cluster member";
     }
     return arena_format(arena, "listener %.*s: %s", STRING_ARGS(listener->name), weakness).data;

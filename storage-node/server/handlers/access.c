@@ -46,13 +46,12 @@ enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request)
 enum rpc_class write_txn_markers_access(const struct rpc_request *request)
 {
     const struct write_txn_markers_request *body = request->body;
-    bool of_coordinator = false;
+    bool commits = false;
 
     for (int32_t i = 0; i < body->markers_count; i++) {
-        /* A decision offset makes the leader drop later markers with smaller ones as duplicates. */
-        of_coordinator = of_coordinator || body->markers[i].transaction_result || body->markers[i].decision_offset >= 0;
+        commits = commits || body->markers[i].transaction_result;
     }
-    return members_if(of_coordinator);
+    return members_if(commits);
 }
 
 bool node_is_server_certificate(void *shard, uint32_t listener, struct string subject)

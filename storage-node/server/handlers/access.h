@@ -10,8 +10,8 @@ enum rpc_class list_offsets_access(const struct rpc_request *request);
 enum rpc_class offset_for_leader_epoch_access(const struct rpc_request *request);
 /* For members from version 4 on. */
 enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request);
-/* For members if any marker commits or names a coordinator's decision. Clients may abort: that is how Kafka's tools
- * end a hanging transaction (KIP-664). */
+/* For members if any marker commits. Clients may abort: that is how Kafka's tools end a hanging transaction
+ * (KIP-664). */
 enum rpc_class write_txn_markers_access(const struct rpc_request *request);
 
 /* For rpc_server_options: whether `subject` is that of the node's own certificate on the listener. */

@@ -214,7 +214,6 @@ static void a_client_cannot_fence_the_coordinator_with_an_abort(void **state)
     assert_int_equal(send_abort(fixture, coordinator, 5, 3, 10), ERROR_NONE);
     assert_int_equal(send_abort(fixture, fixture->client, 6, 3, -1), ERROR_INVALID_PRODUCER_EPOCH);
     assert_int_equal(send_abort(fixture, fixture->client, 5, 4, -1), ERROR_TRANSACTION_COORDINATOR_FENCED);
-    assert_int_equal(send_abort(fixture, fixture->client, 5, 3, 1000), DENIED);
     assert_int_equal(send_abort(fixture, fixture->client, 5, 3, -1), ERROR_NONE);
     assert_int_equal(send_abort(fixture, coordinator, 5, 3, 11), ERROR_NONE);
 }
