@@ -8,6 +8,8 @@ endforeach()
 # Everything that knows Millrace's programs.
 millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.c consumer.c copies.c keyed.c ledger.c member.c mover.c operator.c producer.c roster.c scenario.c scenario_commands.c script_client.c stage.c
     tally.c transactor.c transfers.c wakeups.c watch.c workload.c workload_chatter.c workload_cluster.c workload_majority.c workload_orders.c workload_retention.c LINK sim controller node config rpc batch wire env base)
+file(GLOB parts CONFIGURE_DEPENDS part_*.c)
+target_sources(sim_cluster PRIVATE scene.c ${parts})
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)

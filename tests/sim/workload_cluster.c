@@ -1,20 +1,16 @@
 /* A cluster of a random shape serves producers, consumers and an operator through a storm; when it is over, the cluster
  * must be whole again in a bounded time: every partition takes a record, an order is carried out, every replica is in
- * sync, and everything that was promised is read back.
+ * sync, and everything that was promised is read back. The seed adds further features as parts (scene.h).
  *
  * Workload `replicas` is the same in small: three nodes and a controller that nobody disturbs, which has partitions led
  * by others all the time. */
-#include "tests/sim/auditor.h"
-#include "tests/sim/cluster.h"
 #include "tests/sim/consumer.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/keyed.h"
-#include "tests/sim/member.h"
 #include "tests/sim/mover.h"
-#include "tests/sim/nemesis.h"
 #include "tests/sim/operator.h"
 #include "tests/sim/producer.h"
-#include "tests/sim/transactor.h"
+#include "tests/sim/scene.h"
 #include "tests/sim/wakeups.h"
 #include "tests/sim/watch.h"
 #include "tests/sim/workload.h"
@@ -23,104 +19,36 @@
 #include "controller/controller.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define NODES_MOST 3
-#define CONTROLLERS_MOST 3
 #define PRODUCERS 3
 #define CONSUMERS 2
-#define MEMBERS_MOST 3
-#define TRANSACTORS 2
-#define NAME_SIZE 24
 #define STORM_NS (20 * NS_PER_SECOND)
 #define ROT_NS (15 * NS_PER_SECOND)
-#define PATIENCE_NS (60 * NS_PER_SECOND)
 #define SMALL_STORM_NS (8 * NS_PER_SECOND)
 
-struct scene {
-    bool small; /* workload `replicas` */
-    int16_t replicas;
-    int16_t replicas_min; /* in sync, or nothing is acknowledged */
-    struct copies *copies;
-    struct mover *mover; /* may be NULL */
+/* The scene and what only this file knows of it. */
+struct core {
+    struct scene scene;
+    bool small;                        /* workload `replicas`, which has no parts */
+    struct mover *mover;               /* may be NULL */
     const struct sim_process *renewed; /* the node whose disk was replaced; NULL: none's was */
-    struct sim_world *world;
-    struct cluster *cluster;
-    struct ledger ledger;
     struct watch *watch;
     struct wakeups *wakeups;
-    struct nemesis *nemesis;
     struct producer producers[PRODUCERS];
     struct consumer consumers[CONSUMERS];
-    struct roster roster; /* of the group; no members: this cluster has none */
-    struct member members[MEMBERS_MOST];
-    struct transfers transfers;
-    struct transactor transactors[TRANSACTORS]; /* not in the small world, as the next */
-    struct auditor auditor;
     struct operator operator;
-    struct sim_process *clients[PRODUCERS + CONSUMERS + 1 + MEMBERS_MOST + TRANSACTORS + 1];
-    unsigned client_count;
-    const char *hosts[NODES_MOST + 1];
-    const char *controller_hosts[CONTROLLERS_MOST + 1];
 };
 
-static void scene_add_client(struct scene *scene, const char *kind, unsigned number, const struct sim_program *program)
+static struct core *core_of(struct scene *scene)
 {
-    char name[NAME_SIZE];
-
-    snprintf(name, sizeof(name), "%s-%u", kind, number);
-    scene->clients[scene->client_count++] = sim_process_add(scene->world, name, 1, program);
-}
-
-/* Every other cluster has a group: runs stay short. */
-static void scene_add_group(struct scene *scene, uint64_t seed)
-{
-    struct prng *prng = sim_prng(scene->world);
-
-    if (scene->small || seed % 2 == 0) {
-        return;
-    }
-    roster_init(&scene->roster, &scene->ledger, 2 + (unsigned)prng_below(prng, MEMBERS_MOST - 1));
-    for (unsigned i = 0; i < scene->roster.member_count; i++) {
-        const struct member_options options = {.roster = &scene->roster,
-                                               .hosts = scene->hosts,
-                                               .port = CLUSTER_NODE_PORT,
-                                               .number = i,
-                                               .fixed = prng_below(prng, 2) == 0};
-
-        member_init(&scene->members[i], &options);
-        scene_add_client(scene, "member", i + 1, &scene->members[i].program);
-    }
-}
-
-/* Every third cluster has producers that fence each other. */
-static void scene_add_transactors(struct scene *scene, uint64_t seed)
-{
-    const struct auditor_options options = {.transfers = &scene->transfers,
-                                            .ledger = &scene->ledger,
-                                            .hosts = scene->hosts,
-                                            .port = CLUSTER_NODE_PORT};
-
-    if (scene->small) {
-        return;
-    }
-    transfers_init(&scene->transfers, &scene->ledger);
-    for (unsigned i = 0; i < TRANSACTORS; i++) {
-        const struct transactor_options mine = {.transfers = &scene->transfers,
-                                                .ledger = &scene->ledger,
-                                                .hosts = scene->hosts,
-                                                .port = CLUSTER_NODE_PORT,
-                                                .replicas = scene->replicas,
-                                                .id = seed % 3 == 0 ? 0 : i};
-
-        transactor_init(&scene->transactors[i], &mine);
-        scene_add_client(scene, "transactor", i + 1, &scene->transactors[i].program);
-    }
-    auditor_init(&scene->auditor, &options);
-    scene_add_client(scene, "auditor", 1, &scene->auditor.program);
+    return CONTAINER_OF(scene, struct core, scene);
 }
 
 static void scene_add_clients(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     struct prng *prng = sim_prng(scene->world);
     const struct consumer_options consumer_options = {.ledger = &scene->ledger,
                                                       .hosts = scene->hosts,
@@ -131,7 +59,7 @@ static void scene_add_clients(struct scene *scene)
                                                       .port = CLUSTER_NODE_PORT,
                                                       .controllers = scene->controller_hosts,
                                                       .controller_port = CLUSTER_CONTROLLER_PORT,
-                                                      .pace_most_ns = (scene->small ? 4000 : 1500) * NS_PER_MS,
+                                                      .pace_most_ns = (core->small ? 4000 : 1500) * NS_PER_MS,
                                                       .replicas = scene->replicas,
                                                       .replicas_min = scene->replicas_min,
                                                       .partitions = 1 + (int32_t)prng_below(prng, 3)};
@@ -145,23 +73,21 @@ static void scene_add_clients(struct scene *scene)
                                                      i > 0 ? 1 + (unsigned)prng_below(prng, PRODUCER_WINDOW_MAX) : 1,
                                                  .pace_most_ns = 150 * NS_PER_MS};
 
-        producer_init(&scene->producers[i], &options);
-        scene_add_client(scene, "producer", i + 1, &scene->producers[i].program);
+        producer_init(&core->producers[i], &options);
+        scene_add_client(scene, "producer", i + 1, &core->producers[i].program);
     }
     for (unsigned i = 0; i < CONSUMERS; i++) {
-        consumer_init(&scene->consumers[i], &consumer_options);
-        scene_add_client(scene, "consumer", i + 1, &scene->consumers[i].program);
+        consumer_init(&core->consumers[i], &consumer_options);
+        scene_add_client(scene, "consumer", i + 1, &core->consumers[i].program);
     }
-    operator_init(&scene->operator, &operator_options);
-    scene_add_client(scene, "operator", 1, &scene->operator.program);
+    operator_init(&core->operator, &operator_options);
+    scene_add_client(scene, "operator", 1, &core->operator.program);
 }
 
 /* How many of what. */
-static void scene_draw_shape(struct scene *scene, struct cluster_options *options)
+static void scene_draw_shape(struct scene *scene)
 {
-    static const char *const controller_settings[][3] = {
-        {"metadata.log.max.record.bytes.between.snapshots=4000", "min.insync.replicas=1", NULL},
-        {"metadata.log.max.record.bytes.between.snapshots=4000", "min.insync.replicas=2", NULL}};
+    struct core *core = core_of(scene);
     static const char *const node_settings[] = {"log.retention.check.interval.ms=1500",
                                                 "log.flush.offset.checkpoint.interval.ms=3000",
                                                 "group.min.session.timeout.ms=1000",
@@ -175,65 +101,75 @@ static void scene_draw_shape(struct scene *scene, struct cluster_options *option
                                                 /* Rests of some ten milliseconds. */
                                                 "log.cleaner.io.max.bytes.per.second=200000",
                                                 NULL};
-    static const char *const quick_controller_settings[] = {"broker.session.timeout.ms=1500", NULL};
     static const char *const quick_node_settings[] = {
         "broker.heartbeat.interval.ms=300", "replica.lag.time.max.ms=1000",    "replica.fetch.backoff.ms=50",
         "replica.fetch.wait.max.ms=200",    "log.retention.check.interval.ms=1500", NULL};
     struct prng *prng = sim_prng(scene->world);
+    struct cluster_options *options = &scene->shape;
 
-    options->node_settings = scene->small ? quick_node_settings : node_settings;
-    options->controllers = scene->small || prng_below(prng, 4) == 0 ? 1 : 3;
-    options->nodes = scene->small || prng_below(prng, 2) == 0 ? NODES_MOST : 1 + (unsigned)prng_below(prng, NODES_MOST);
-    options->loops = 1 + (unsigned)prng_below(prng, scene->small ? 2 : 3);
+    for (const char *const *at = core->small ? quick_node_settings : node_settings; *at != NULL; at++) {
+        scene_set(&scene->node_settings, "%s", *at);
+    }
+    options->node_settings = scene->node_settings.list;
+    options->controller_settings = scene->controller_settings.list;
+    options->controllers = core->small || prng_below(prng, 4) == 0 ? 1 : 3;
+    options->nodes = core->small || prng_below(prng, 2) == 0 ? NODES_MOST : 1 + (unsigned)prng_below(prng, NODES_MOST);
+    options->loops = 1 + (unsigned)prng_below(prng, core->small ? 2 : 3);
     scene->replicas = (int16_t)options->nodes;
     scene->replicas_min = (int16_t)(1 + (options->nodes > 2 ? prng_below(prng, 2) : 0));
     scene->ledger.replicated = scene->replicas > 1;
-    options->controller_settings =
-        scene->small ? quick_controller_settings : controller_settings[scene->replicas_min - 1];
+    if (core->small) {
+        scene_set(&scene->controller_settings, "broker.session.timeout.ms=1500");
+        return;
+    }
+    scene_set(&scene->controller_settings, "metadata.log.max.record.bytes.between.snapshots=4000");
+    scene_parts_draw(scene);
+    scene_set(&scene->controller_settings, "min.insync.replicas=%d", scene->replicas_min);
 }
 
 static void scene_open(struct scene *scene, const struct sim_options *options)
 {
-    struct cluster_options cluster_options = {.loops = 1};
+    struct core *core = core_of(scene);
 
     scene->world = sim_world_create(options);
     ledger_init(&scene->ledger, scene->world);
     /* Half of the clusters, with a group or without. */
-    scene->ledger.keyed = !scene->small && options->seed % 4 < 2;
-    scene_draw_shape(scene, &cluster_options);
-    scene->cluster = cluster_create(scene->world, &cluster_options);
-    for (unsigned i = 0; i < cluster_options.nodes; i++) {
+    scene->ledger.keyed = !core->small && options->seed % 4 < 2;
+    scene_draw_shape(scene);
+    scene->cluster = cluster_create(scene->world, &scene->shape);
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
         scene->hosts[i] = sim_process_name(cluster_node(scene->cluster, i));
     }
-    for (unsigned i = 0; i < cluster_options.controllers; i++) {
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
         scene->controller_hosts[i] = sim_process_name(cluster_controller(scene->cluster, i));
     }
-    scene->watch = watch_create(scene->world, scene->cluster, &scene->ledger);
+    core->watch = watch_create(scene->world, scene->cluster, &scene->ledger);
     scene->copies = copies_create(scene->world, scene->cluster, &scene->ledger, scene->replicas_min);
-    scene->wakeups = wakeups_create(scene->world, scene->cluster);
-    if (scene->replicas > 1 && (scene->small || prng_below(sim_prng(scene->world), 3) == 0)) {
-        const struct mover_options moves = {.pace_most_ns = (scene->small ? 600 : 4000) * NS_PER_MS,
+    core->wakeups = wakeups_create(scene->world, scene->cluster);
+    if (scene->replicas > 1 && (core->small || prng_below(sim_prng(scene->world), 3) == 0)) {
+        const struct mover_options moves = {.pace_most_ns = (core->small ? 600 : 4000) * NS_PER_MS,
                                             .replicas_min = scene->replicas_min};
 
-        scene->mover = mover_create(scene->world, scene->cluster, &moves);
+        core->mover = mover_create(scene->world, scene->cluster, &moves);
     }
     scene_add_clients(scene);
-    scene_add_group(scene, options->seed);
-    scene_add_transactors(scene, options->seed);
+    scene_parts_open(scene);
 }
 
 static void scene_close(struct scene *scene)
 {
+    struct core *core = core_of(scene);
+
     sim_world_destroy(scene->world);
     cluster_destroy(scene->cluster);
-    watch_destroy(scene->watch);
+    watch_destroy(core->watch);
     copies_destroy(scene->copies);
-    if (scene->mover != NULL) {
-        mover_destroy(scene->mover);
+    if (core->mover != NULL) {
+        mover_destroy(core->mover);
     }
-    wakeups_destroy(scene->wakeups);
+    wakeups_destroy(core->wakeups);
+    scene_parts_close(scene);
     ledger_deinit(&scene->ledger);
-    transfers_deinit(&scene->transfers);
     if (scene->nemesis != NULL) {
         nemesis_destroy(scene->nemesis);
     }
@@ -260,23 +196,17 @@ static void scene_changed(void *context)
     nemesis_changed(scene->nemesis);
 }
 
-static void scene_ended(void *context, int32_t leader)
-{
-    const struct scene *scene = context;
-
-    nemesis_relied(scene->nemesis, cluster_node(scene->cluster, (unsigned)leader - CLUSTER_NODE_ID_FIRST));
-}
-
 /* Where two have to be in sync, one may lose its disk: no promise is weaker for that. It is the same one in all of a
  * run: the controllers may hear of it late, and give new partitions to disks that are gone. */
 static bool scene_replace_disk(void *context, const struct sim_process *process)
 {
     struct scene *scene = context;
+    struct core *core = core_of(scene);
 
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
         if (cluster_node(scene->cluster, i) == process && scene->replicas_min == 2 &&
-            (scene->renewed == NULL || scene->renewed == process) && copies_spare(scene->copies, i)) {
-            scene->renewed = process;
+            (core->renewed == NULL || core->renewed == process) && copies_spare(scene->copies, i)) {
+            core->renewed = process;
             copies_replaced(scene->copies, i);
             return true;
         }
@@ -329,8 +259,9 @@ static struct nemesis_options scene_draw_large_faults(struct scene *scene)
 
 static struct nemesis_options scene_draw_faults(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     struct prng *prng = sim_prng(scene->world);
-    struct nemesis_options faults = scene->small ? scene_draw_small_faults(scene) : scene_draw_large_faults(scene);
+    struct nemesis_options faults = core->small ? scene_draw_small_faults(scene) : scene_draw_large_faults(scene);
 
     faults.stop = scene_stop_member;
     faults.replace = scene_replace_disk;
@@ -341,16 +272,18 @@ static struct nemesis_options scene_draw_faults(struct scene *scene)
     for (int i = 0; prng_below(prng, 3) == 0 && i < NEMESIS_DISTURBANCES; i++) {
         faults.may[i] = faults.may[i] && prng_below(prng, 2) == 0;
     }
+    scene_parts_storm(scene, &faults);
     return faults;
 }
 
 static void scene_disturb(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     const struct nemesis_options faults = scene_draw_faults(scene);
     struct sim_process *processes[SIM_PROCESSES_MAX];
     unsigned count = 0;
 
-    for (unsigned i = 0; i < cluster_controller_count(scene->cluster) && !scene->small; i++) {
+    for (unsigned i = 0; i < cluster_controller_count(scene->cluster) && !core->small; i++) {
         processes[count++] = cluster_controller(scene->cluster, i);
     }
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
@@ -360,25 +293,12 @@ static void scene_disturb(struct scene *scene)
         processes[count++] = scene->clients[i];
     }
     if (faults.may[NEMESIS_FULL_DISK]) {
-        wakeups_spare_syncs(scene->wakeups);
+        wakeups_spare_syncs(core->wakeups);
     }
     scene->nemesis = nemesis_create(scene->world, processes, count, &faults);
     scene->ledger.promised = scene_promised;
     scene->ledger.promised_context = scene;
-    scene->transfers.ended = scene_ended;
-    scene->transfers.ended_context = scene;
     copies_tell(scene->copies, scene_changed, scene);
-}
-
-/* Runs until `reached`, or the world fails, saying what did not happen. */
-static bool scene_wait(struct scene *scene, bool (*reached)(void *context), void *context, const char *what)
-{
-    const bool happened = sim_run_until(scene->world, reached, context, PATIENCE_NS);
-
-    if (!happened) {
-        sim_fail(scene->world, "%s: not within %llu s", what, (unsigned long long)(PATIENCE_NS / NS_PER_SECOND));
-    }
-    return happened;
 }
 
 static bool scene_has_active_controller(void *context)
@@ -397,58 +317,39 @@ static bool scene_has_active_controller(void *context)
 /* After the storm: is the cluster of use? */
 static bool scene_recovers(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     bool well = scene_wait(scene, cluster_ready, scene->cluster, "a controller is active and all nodes are ready");
 
-    operator_finish(&scene->operator);
-    well = well && scene_wait(scene, operator_is_finished, &scene->operator, "a topic is created");
+    operator_finish(&core->operator);
+    well = well && scene_wait(scene, operator_is_finished, &core->operator, "a topic is created");
     for (unsigned i = 0; i < PRODUCERS; i++) {
-        producer_finish(&scene->producers[i]);
+        producer_finish(&core->producers[i]);
     }
     for (unsigned i = 0; well && i < PRODUCERS; i++) {
-        well = scene_wait(scene, producer_is_finished, &scene->producers[i],
+        well = scene_wait(scene, producer_is_finished, &core->producers[i],
                           i == 0 ? "every partition takes a record" : "every record of an idempotent producer is kept");
     }
-    if (scene->roster.member_count > 0) {
-        roster_rest(&scene->roster);
-        well = well && scene_wait(scene, roster_converged, &scene->roster, "the group's members share all partitions");
-    }
-    scene->transfers.resting = true;
-    for (unsigned i = 0; well && i < TRANSACTORS && !scene->small; i++) {
-        well = scene_wait(scene, transactor_is_at_rest, &scene->transactors[i], "every transaction comes to its end");
-    }
+    well = well && scene_parts_recover(scene);
     if (well && !scene_wait(scene, copies_whole, scene->copies, "every replica is in sync")) {
         copies_tell_lacking(scene->copies);
         well = false;
     }
-    return well;
-}
-
-/* Atomic, in order, and nothing of the fenced. */
-static bool scene_settles(struct scene *scene)
-{
-    if (scene->small) {
-        return true;
-    }
-    auditor_verify(&scene->auditor);
-    if (!scene_wait(scene, auditor_has_verified, &scene->auditor, "all transactions are decided everywhere")) {
-        return false;
-    }
-    transfers_audit(&scene->transfers);
-    return sim_failure(scene->world) == NULL;
+    return well && scene_parts_quiet(scene);
 }
 
 static bool scene_keeps_promises(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     bool well;
 
-    consumer_verify(&scene->consumers[0]);
-    well = scene_wait(scene, consumer_has_verified, &scene->consumers[0], "every partition is read to its end") &&
-           scene_wait(scene, watch_images_agree, scene->watch, "all controllers and nodes have the same metadata");
-    well = well && scene_settles(scene);
+    consumer_verify(&core->consumers[0]);
+    well = scene_wait(scene, consumer_has_verified, &core->consumers[0], "every partition is read to its end") &&
+           scene_wait(scene, watch_images_agree, core->watch, "all controllers and nodes have the same metadata");
+    well = well && scene_parts_audit(scene);
     if (well) {
         ledger_audit_order(&scene->ledger);
         keyed_audit_disks(&scene->ledger, scene->cluster);
-        operator_audit(&scene->operator, controller_image(cluster_controller_running(scene->cluster, 0)));
+        operator_audit(&core->operator, controller_image(cluster_controller_running(scene->cluster, 0)));
     }
     return well && sim_failure(scene->world) == NULL;
 }
@@ -490,17 +391,20 @@ static bool scene_ends(struct scene *scene)
  * metadata is whole while a majority of the controllers' disks is, and that nobody aborts. */
 static bool scene_survives_rot(struct scene *scene)
 {
+    struct core *core = core_of(scene);
     bool well;
 
-    operator_finish(&scene->operator);
+    operator_finish(&core->operator);
     well = scene_wait(scene, scene_has_active_controller, scene, "a controller is active");
-    consumer_verify(&scene->consumers[0]);
+    consumer_verify(&core->consumers[0]);
     sim_run_for(scene->world, ROT_NS);
     return well && sim_failure(scene->world) == NULL;
 }
 
 static bool scene_play(struct scene *scene)
 {
+    struct core *core = core_of(scene);
+
     cluster_start(scene->cluster);
     if (!scene_wait(scene, cluster_ready, scene->cluster, "a controller becomes active and all nodes ready")) {
         return false;
@@ -509,10 +413,11 @@ static bool scene_play(struct scene *scene)
         sim_process_start(scene->clients[i]);
     }
     scene_disturb(scene);
-    sim_run_for(scene->world, scene->small ? SMALL_STORM_NS : STORM_NS);
+    sim_run_for(scene->world, core->small ? SMALL_STORM_NS : STORM_NS);
     nemesis_rest(scene->nemesis);
-    if (scene->mover != NULL) {
-        mover_rest(scene->mover);
+    scene_parts_rest(scene);
+    if (core->mover != NULL) {
+        mover_rest(core->mover);
     }
     if (sim_failure(scene->world) != NULL) {
         return false;
@@ -521,24 +426,25 @@ static bool scene_play(struct scene *scene)
                              : scene_recovers(scene) && scene_keeps_promises(scene) && scene_ends(scene);
 }
 
-static void scene_tally(const struct scene *scene, struct tally *tally)
+static void scene_tally(struct scene *scene, struct tally *tally)
 {
-    const struct watch_counts *watched = watch_counts_get(scene->watch);
+    struct core *core = core_of(scene);
+    const struct watch_counts *watched = watch_counts_get(core->watch);
     char name[TALLY_NAME_SIZE];
     uint64_t again = 0;
     uint64_t unanswered = 0;
 
     for (unsigned i = 0; i < PRODUCERS; i++) {
-        again += scene->producers[i].acknowledged_again;
-        unanswered += scene->producers[i].unanswered;
+        again += core->producers[i].acknowledged_again;
+        unanswered += core->producers[i].unanswered;
     }
     tally_add(tally, "records acknowledged", scene->ledger.acknowledged);
-    tally_add(tally, "records read", scene->consumers[0].records + scene->consumers[1].records);
+    tally_add(tally, "records read", core->consumers[0].records + core->consumers[1].records);
     tally_add(tally, "batches acknowledged after a retry", again);
     tally_add(tally, "batches not answered", unanswered);
-    tally_add(tally, "damaged batches noticed", scene->consumers[0].damaged + scene->consumers[1].damaged);
+    tally_add(tally, "damaged batches noticed", core->consumers[0].damaged + core->consumers[1].damaged);
     tally_add(tally, "rotten answers", scene->ledger.rotten);
-    tally_add(tally, "orders carried out", scene->operator.done);
+    tally_add(tally, "orders carried out", core->operator.done);
     tally_add(tally, "topics", (uint64_t)scene->ledger.topic_count);
     tally_add(tally, "terms with a leader", watched->terms);
     tally_add(tally, "committed batches held against disks", copies_counts_get(scene->copies)->checked);
@@ -547,19 +453,7 @@ static void scene_tally(const struct scene *scene, struct tally *tally)
     tally_add(tally, "metadata entries", watched->entries);
     tally_add(tally, "metadata images compared", watched->images);
     tally_add(tally, "snapshots installed", watched->installs);
-    if (scene->roster.member_count > 0) {
-        tally_add(tally, "generations of groups", scene->roster.generations);
-        tally_add(tally, "offsets committed", scene->roster.commits);
-        tally_add(tally, "offsets fetched", scene->roster.fetched);
-        tally_add(tally, "commits of the fenced refused", scene->roster.refused);
-    }
-    if (!scene->small) {
-        tally_add(tally, "transactions committed", scene->transfers.committed);
-        tally_add(tally, "transactions aborted", scene->transfers.aborted);
-        tally_add(tally, "transactional producers fenced", scene->transfers.fenced);
-        tally_add(tally, "committed records shown", scene->auditor.records);
-        tally_add(tally, "aborted records left out", scene->auditor.left_out);
-    }
+    scene_parts_tally(scene, tally);
     for (int i = 0; scene->nemesis != NULL && i < NEMESIS_DISTURBANCES; i++) {
         snprintf(name, sizeof(name), "fault: %s", nemesis_name((enum disturbance)i));
         tally_add(tally, name, nemesis_counts(scene->nemesis)[i]);
@@ -574,20 +468,25 @@ static void scene_tally(const struct scene *scene, struct tally *tally)
 
 static void scene_run(const struct sim_options *options, struct verdict *verdict, bool small)
 {
-    struct scene scene = {.small = small};
+    struct core core = {.scene = {.seed = options->seed}, .small = small};
+    struct scene *scene = &core.scene;
 
-    scene_open(&scene, options);
-    verdict_take(verdict, scene.world, scene_play(&scene));
-    scene_tally(&scene, &verdict->tally);
-    sim_say(scene.world, "%llu records were acknowledged, %llu terms had a leader",
-            (unsigned long long)scene.ledger.acknowledged,
-            (unsigned long long)watch_counts_get(scene.watch)->terms);
-    scene_close(&scene);
+    scene_open(scene, options);
+    verdict_take(verdict, scene->world, scene_play(scene));
+    scene_tally(scene, &verdict->tally);
+    sim_say(scene->world, "%llu records were acknowledged, %llu terms had a leader",
+            (unsigned long long)scene->ledger.acknowledged, (unsigned long long)watch_counts_get(core.watch)->terms);
+    scene_close(scene);
 }
 
 void workload_cluster(const struct sim_options *options, struct verdict *verdict)
 {
-    scene_run(options, verdict, false);
+    const char *wanted = getenv("SIM_WITH");
+
+    *verdict = (struct verdict){.failed = false};
+    if (wanted == NULL || scene_draws(options->seed, wanted)) {
+        scene_run(options, verdict, false);
+    }
 }
 
 void workload_replicas(const struct sim_options *options, struct verdict *verdict)

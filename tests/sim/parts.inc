@@ -1,0 +1,13 @@
+/* The parts of workload `cluster` (scene.h), in the order in which their hooks run. */
+
+/* The cluster and its administration. */
+
+/* Faults and thresholds. */
+
+/* Logs and their clients. */
+
+/* Groups. */
+PART(group)
+
+/* Transactions. */
+PART(transactions)

@@ -1,0 +1,113 @@
+/* One run of workload `cluster`: the core (cluster, ledger, producers, consumers, operator, nemesis) and the parts that
+ * the seed has drawn. A part is one feature with its clients, faults and checks. Each seed has a few of them, so that
+ * features meet each other and a seed stays cheap.
+ *
+ *     shape -> configure -> open -> storm -> rest -> recover -> quiet -> audit -> tally -> close
+ *                                            '------------- calm spell --------'
+ *
+ * To add a part, define `const struct scene_part part_NAME` in part_NAME.c and list it in parts.inc. With
+ * SIM_WITH=NAME in the environment, millrace-sim skips the seeds that lack that part. */
+#ifndef SIM_SCENE_H
+#define SIM_SCENE_H
+
+#include "tests/sim/cluster.h"
+#include "tests/sim/ledger.h"
+#include "tests/sim/nemesis.h"
+#include "tests/sim/tally.h"
+
+#define SCENE_PARTS_MAX 32
+#define SCENE_SETTINGS_MAX 48
+#define SCENE_SETTING_SIZE 96
+/* The bound for recovery from a storm, in simulated time. */
+#define SCENE_PATIENCE_NS (60 * NS_PER_SECOND)
+
+struct scene;
+
+/* Every hook may be NULL. Hooks run outside all processes, in the order of parts.inc. A hook that returns false has
+ * failed the world. In seeds whose disks rot (ledger.rot), recover, quiet and audit are not called. */
+struct scene_part {
+    const char *name;
+    unsigned percent; /* of the seeds have this part, independently of the other parts */
+    size_t size;      /* of `state`: zeroed at first, outside all processes, freed after close */
+    /* May change scene->shape, scene->replicas and scene->replicas_min. */
+    void (*shape)(struct scene *scene, void *state);
+    /* The shape is final and no process exists: adds settings. False: the part does not fit this seed, and no other
+     * hook is called. */
+    bool (*configure)(struct scene *scene, void *state);
+    /* The cluster exists and does not run yet: adds clients, which create their own topics. */
+    void (*open)(struct scene *scene, void *state);
+    /* The cluster is ready and the storm begins: may change the faults that were drawn. */
+    void (*storm)(struct scene *scene, void *state, struct nemesis_options *faults);
+    /* The storm is over. Does not run the world. */
+    void (*rest)(struct scene *scene, void *state);
+    /* All nodes are ready and the producers have finished: waits until the part's clients have finished, too. */
+    bool (*recover)(struct scene *scene, void *state);
+    /* Every replica is in sync and nobody writes: checks that what the part starts now completes within its bound. */
+    bool (*quiet)(struct scene *scene, void *state);
+    /* The ledger's topics have been read to their ends: the final check. May run the world. */
+    bool (*audit)(struct scene *scene, void *state);
+    void (*tally)(const struct scene *scene, const void *state, struct tally *tally);
+    /* The world has been destroyed. */
+    void (*close)(void *state);
+};
+
+struct scene_settings {
+    char texts[SCENE_SETTINGS_MAX][SCENE_SETTING_SIZE];
+    const char *list[SCENE_SETTINGS_MAX + 1]; /* NULL at the end */
+};
+
+struct scene {
+    uint64_t seed;
+    struct sim_world *world;
+    struct ledger ledger;
+    struct cluster_options shape;
+    int16_t replicas;     /* of each partition of a new topic; at most shape.nodes */
+    int16_t replicas_min; /* min.insync.replicas of the cluster */
+    struct scene_settings node_settings;
+    struct scene_settings controller_settings;
+
+    /* From `open` on. The lists of hosts end with NULL. */
+    struct cluster *cluster;
+    const char *hosts[CLUSTER_NODES_MAX + 1];
+    const char *controller_hosts[CLUSTER_CONTROLLERS_MAX + 1];
+    struct copies *copies;
+    struct sim_process *clients[SIM_PROCESSES_MAX];
+    unsigned client_count;
+    struct nemesis *nemesis; /* NULL until the `storm` hooks have run */
+
+    struct scene_role {
+        const struct scene_part *part;
+        void *state;
+    } roles[SCENE_PARTS_MAX];
+    unsigned role_count;
+};
+
+/* Sets "key=value" in the file of every node or controller, in place of an earlier value of that key. */
+void scene_set(struct scene_settings *settings, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Adds the process "KIND-NUMBER" with one loop. It starts with the storm, and the nemesis disturbs and restarts it. */
+struct sim_process *scene_add_client(struct scene *scene, const char *kind, unsigned number,
+                                     const struct sim_program *program);
+/* The state of the part of that name, or NULL if this seed lacks it. */
+void *scene_state(const struct scene *scene, const char *name);
+/* Runs the world until `reached`. After `limit_ns` it fails the world with `what`, and returns false. */
+bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(void *context), void *context,
+                       const char *what);
+/* The same within SCENE_PATIENCE_NS. */
+bool scene_wait(struct scene *scene, bool (*reached)(void *context), void *context, const char *what);
+
+/* For workload_cluster.c: each of these calls one hook of all parts of the scene. */
+
+/* Whether that seed draws the part of that name. */
+bool scene_draws(uint64_t seed, const char *name);
+/* Draws the parts, then calls `shape` and `configure`. */
+void scene_parts_draw(struct scene *scene);
+void scene_parts_open(struct scene *scene);
+void scene_parts_storm(struct scene *scene, struct nemesis_options *faults);
+void scene_parts_rest(struct scene *scene);
+bool scene_parts_recover(struct scene *scene);
+bool scene_parts_quiet(struct scene *scene);
+bool scene_parts_audit(struct scene *scene);
+void scene_parts_tally(const struct scene *scene, struct tally *tally);
+void scene_parts_close(struct scene *scene);
+
+#endif
