@@ -4,6 +4,8 @@
 #include "tests/sim/batch.h"
 
 #include "tests/sim/narration.h"
+#include "tests/sim/situations.h"
+#include "tests/sim/thresholds.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -53,6 +55,7 @@ static void tell_seed(int signal_number)
         write_text(line);
         write_text("\n");
     }
+    thresholds_print(stderr);
     (void)!write(STDERR_FILENO, seed_text, (size_t)seed_size);
     signal(signal_number, SIG_DFL);
     raise(signal_number);
@@ -78,6 +81,7 @@ static void totals_add(struct totals *totals, const struct verdict *verdict)
     struct tally tally = verdict->tally;
 
     tally_counters(&tally, &verdict->counters);
+    thresholds_tally(&tally);
     tally_merge(&totals->tally, &tally);
     totals->runs++;
     totals->failures += verdict->failed ? 1 : 0;
@@ -94,7 +98,9 @@ static void tell_failure(const struct batch_options *options, uint64_t seed, con
     for (size_t i = 0; narrate && (line = narration_ring_line(&ring, i)) != NULL; i++) {
         printf("    %s\n", line);
     }
-    printf("    again: millrace-sim --workload %s --seed %" PRIu64 " --trace\n", options->workload->name, seed);
+    thresholds_print(stdout);
+    printf("    again: millrace-sim --workload %s --seed %" PRIu64 "%s%s --trace\n", options->workload->name, seed,
+           options->small != NULL ? " --small " : "", options->small != NULL ? options->small : "");
     fflush(stdout);
 }
 
@@ -106,6 +112,7 @@ static void run_seed(const struct batch_options *options, uint64_t seed, struct 
     narration_ring_clear(&ring);
     seed_size = 0;
     seed_size = snprintf(seed_text, sizeof(seed_text), "in %s, seed %" PRIu64 "\n", options->workload->name, seed);
+    thresholds_begin(seed, options->small);
     options->workload->run(&sim_options, &verdict);
     if (options->twice) {
         struct verdict second;
@@ -117,6 +124,7 @@ static void run_seed(const struct batch_options *options, uint64_t seed, struct 
                      verdict.counters.events, second.counters.events);
         }
     }
+    thresholds_end();
     totals_add(totals, &verdict);
     if (verdict.failed) {
         tell_failure(options, seed, verdict.text, !options->trace && totals->failures <= NARRATED_FAILURES_MAX);
@@ -130,7 +138,8 @@ static void run_seed(const struct batch_options *options, uint64_t seed, struct 
 
 static void worker_run(const struct batch_options *options, struct worker *worker)
 {
-    while (worker->seed <= options->last && worker->seed >= options->first) {
+    while (worker->seed <= options->last && worker->seed >= options->first &&
+           !(options->stop && worker->totals.failures > 0)) {
         run_seed(options, worker->seed, &worker->totals);
         worker->seed += options->jobs;
     }
@@ -230,19 +239,25 @@ static double cpu_seconds(int who)
            (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6;
 }
 
-static void totals_print(const struct batch_options *options, const struct totals *totals)
+/* False if a situation is missing that so many runs must reach. */
+static bool totals_print(const struct batch_options *options, const struct totals *totals)
 {
     const double simulated = (double)totals->simulated_ns / (double)NS_PER_SECOND;
     const double cpu = cpu_seconds(RUSAGE_SELF) + cpu_seconds(RUSAGE_CHILDREN);
     const double divisor = cpu > 0 ? cpu : 1;
+    bool reached = true;
 
     if (options->first < options->last) {
         tally_print(&totals->tally);
+        if (options->workload == workload_at(0) && options->small == NULL) {
+            reached = situations_report(&totals->tally) || totals->runs < SITUATIONS_SEEDS;
+        }
     }
     printf("%s: %" PRIu64 " runs, %" PRIu64 " failed, %.1f simulated hours in %.1f s of processor (%.0f times as fast)"
            ", %" PRIu64 " events (%.0f per ms), %.1f seeds per s\n",
            options->workload->name, totals->runs, totals->failures, simulated / 3600, cpu, simulated / divisor,
            totals->counters.events, (double)totals->counters.events / divisor / 1000, (double)totals->runs / divisor);
+    return reached;
 }
 
 bool batch_run(const struct batch_options *options)
@@ -260,8 +275,7 @@ bool batch_run(const struct batch_options *options)
     } else {
         workers_run(options, totals);
     }
-    totals_print(options, totals);
-    well = totals->failures == 0;
+    well = totals_print(options, totals) && totals->failures == 0;
     free(totals);
     return well;
 }

@@ -10,10 +10,12 @@ struct batch_options {
     uint64_t last;
     bool trace;    /* narrate all of it, in this process */
     bool twice;    /* each run twice: they must be equal */
+    bool stop;     /* a worker ends at its first failure */
+    const char *small; /* NULL, or which thresholds are small: see thresholds_begin */
     unsigned jobs; /* worker processes; one seed alone runs in this process */
 };
 
-/* True if no seed failed. */
+/* True if no seed failed and, where situations.h asks for it, every listed situation was reached. */
 bool batch_run(const struct batch_options *options);
 
 #endif

@@ -3,6 +3,8 @@
  *     millrace-sim --seeds 1..1000 --jobs 2        what failed and what led to it, a summary at the end
  *     millrace-sim --seed 317 --trace              the same run again, narrated
  *     millrace-sim --seed 317 --twice              fails if the two runs differ
+ *     millrace-sim --seeds 1..1000 --stop          ends at the first failure
+ *     millrace-sim --seeds 1..100 --small log.     exactly the thresholds with that text in their names are small
  *     millrace-sim --scenario FILE...              replays scenarios, see scenario.h */
 #include "tests/sim/batch.h"
 #include "tests/sim/scenario.h"
@@ -20,6 +22,7 @@
 static int usage(void)
 {
     fputs("usage: millrace-sim [--workload NAME] (--seed N | --seeds A..B) [--trace] [--twice] [--jobs N]\n"
+          "                    [--stop] [--small TEXT]\n"
           "       millrace-sim --scenario FILE... [--accept] [--trace]\n\nworkloads:\n",
           stderr);
     for (size_t i = 0; workload_at(i) != NULL; i++) {
@@ -60,6 +63,11 @@ static bool parse_arguments(int count, char **texts, struct batch_options *argum
             arguments->trace = true;
         } else if (strcmp(texts[i], "--twice") == 0) {
             arguments->twice = true;
+        } else if (strcmp(texts[i], "--stop") == 0) {
+            arguments->stop = true;
+        } else if (strcmp(texts[i], "--small") == 0 && *value != '\0') {
+            arguments->small = value;
+            i++;
         } else if (strcmp(texts[i], "--seed") == 0 && parse_number(value, value + strlen(value), &arguments->first)) {
             arguments->last = arguments->first;
             seeded = true;

@@ -61,6 +61,22 @@ static void ring_keep(struct narration_ring *ring, const char line[NARRATION_LIN
     ring->written++;
 }
 
+static void ring_count(struct narration_ring *ring, const char *name, size_t length)
+{
+    for (size_t i = 0; i < ring->event_count; i++) {
+        if (strncmp(ring->events[i].name, name, length) == 0 && ring->events[i].name[length] == '\0') {
+            ring->events[i].count++;
+            return;
+        }
+    }
+    if (ring->event_count < NARRATION_EVENTS_MAX) {
+        struct narration_event *event = &ring->events[ring->event_count++];
+
+        *event = (struct narration_event){.count = 1};
+        memcpy(event->name, name, length);
+    }
+}
+
 static void ring_count_event(struct narration_ring *ring, const char *line, size_t size)
 {
     const char *end = line + size;
@@ -74,18 +90,7 @@ static void ring_count_event(struct narration_ring *ring, const char *line, size
     while (line + length < end && line[length] != ' ' && line[length] != '\n' && length < NARRATION_EVENT_SIZE - 1) {
         length++;
     }
-    for (size_t i = 0; i < ring->event_count; i++) {
-        if (strncmp(ring->events[i].name, line, length) == 0 && ring->events[i].name[length] == '\0') {
-            ring->events[i].count++;
-            return;
-        }
-    }
-    if (ring->event_count < NARRATION_EVENTS_MAX) {
-        struct narration_event *event = &ring->events[ring->event_count++];
-
-        *event = (struct narration_event){.count = 1};
-        memcpy(event->name, line, length);
-    }
+    ring_count(ring, line, length);
 }
 
 static bool narration_write(void *context, const char *line, size_t size)
@@ -130,6 +135,19 @@ void narration_end(struct sim_world *world)
         trace_destroy(world->trace);
         world->trace = NULL;
         fflush(stdout);
+    }
+}
+
+void sim_reached(struct sim_world *world, const char *situation)
+{
+    char head[NARRATION_LINE_SIZE];
+
+    if (world->options.narrate) {
+        narration_head(world, head);
+        printf("%sreached: %s\n", head, situation);
+    }
+    if (world->options.ring != NULL) {
+        ring_count(world->options.ring, situation, strnlen(situation, NARRATION_EVENT_SIZE - 1));
     }
 }
 

@@ -1,6 +1,6 @@
 /* What is told of a run: the simulator's own lines and the trace of the programs, each with virtual time and who
  * speaks. A narrating world prints all of it; one with a ring keeps the last lines, without those of level debug, and
- * counts the programs' events by name. */
+ * counts the programs' events and the situations of sim_reached by name. */
 #ifndef SIM_NARRATION_H
 #define SIM_NARRATION_H
 
@@ -9,8 +9,8 @@
 
 #define NARRATION_LINES 64
 #define NARRATION_LINE_SIZE 240
-#define NARRATION_EVENTS_MAX 64
-#define NARRATION_EVENT_SIZE 32
+#define NARRATION_EVENTS_MAX 512
+#define NARRATION_EVENT_SIZE 64
 
 struct sim_world;
 

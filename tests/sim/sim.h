@@ -26,7 +26,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define SIM_PROCESSES_MAX 32
+#define SIM_PROCESSES_MAX 64
 #define SIM_LOOPS_MAX 8
 /* The wall clock of an undisturbed process when the world begins: 2026-01-01T00:00:00Z. */
 #define SIM_WALL_START_MS INT64_C(1767225600000)
@@ -84,6 +84,8 @@ void sim_at(struct sim_world *world, uint64_t delay_ns, void (*run)(void *contex
 void sim_fail(struct sim_world *world, const char *format, ...) PRINTF_LIKE(2, 3);
 /* The report, or NULL. */
 const char *sim_failure(const struct sim_world *world);
+/* Counts a situation for the tally, see situations.h. Changes nothing in the run. */
+void sim_reached(struct sim_world *world, const char *situation);
 /* A line of narration. */
 void sim_say(struct sim_world *world, const char *format, ...) PRINTF_LIKE(2, 3);
 

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define TALLY_NAME_SIZE 40
-#define TALLIES_MAX 120
+#define TALLY_NAME_SIZE 64
+#define TALLIES_MAX 1024
 
 struct tally_row {
     char name[TALLY_NAME_SIZE];
@@ -20,11 +20,13 @@ struct tally {
     struct tally_row rows[TALLIES_MAX];
 };
 
-/* Adds to the row of that name; rows are in the order in which they came. Nothing happens when it is full. */
+/* Adds to the row of that name; rows are in the order in which they came. Longer names are truncated. */
 void tally_add(struct tally *tally, const char *name, uint64_t count);
+/* 0 if there is no row of that name. */
+uint64_t tally_count(const struct tally *tally, const char *name);
 /* Adds the rows of `from`, which may be those of one run or of many. */
 void tally_merge(struct tally *tally, const struct tally *from);
-/* To standard output, in two columns. */
+/* To standard output, sorted by name, in two columns. */
 void tally_print(const struct tally *tally);
 
 #endif

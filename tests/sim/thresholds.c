@@ -1,0 +1,121 @@
+/* See thresholds.h. */
+#include "tests/sim/thresholds.h"
+
+#include "common/base/assert.h"
+#include "common/base/prng.h"
+#include "common/base/threshold.h"
+
+#include <inttypes.h>
+#include <stdbool.h>
+#include <string.h>
+
+#define DRAWN_MAX 256
+#define SLOTS 1024 /* a power of two */
+
+struct drawn {
+    const char *name;
+    int64_t value;
+    bool small;
+};
+
+static struct {
+    uint64_t seed;
+    const char *only;
+    struct drawn drawn[DRAWN_MAX]; /* in the order of their first use */
+    size_t count;
+    struct drawn slots[SLOTS]; /* a cache of `drawn` by the address of the name: hot paths ask, too */
+} run;
+
+/* Each order of magnitude is about as likely as any other, and both ends occur. */
+static int64_t draw_between(struct prng *prng, int64_t least, int64_t most)
+{
+    const uint64_t span = (uint64_t)(most - least);
+    uint64_t bits = 0;
+
+    while (span >> bits != 0) {
+        bits++;
+    }
+    return least + (int64_t)prng_below(prng, (span >> prng_below(prng, bits + 1)) + 1);
+}
+
+static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t most)
+{
+    static const uint64_t eighths[] = {0, 1, 2, 4};
+    struct prng prng;
+    uint64_t mixed = run.seed;
+    uint64_t share;
+    bool small;
+
+    ASSERT(least >= 0 && least <= most);
+    prng_init(&prng, ~run.seed);
+    share = eighths[prng_below(&prng, ARRAY_COUNT(eighths))];
+    for (const char *at = name; *at != '\0'; at++) {
+        mixed = (mixed ^ (uint8_t)*at) * UINT64_C(0x100000001b3) + run.seed;
+    }
+    prng_init(&prng, mixed);
+    small = prng_below(&prng, 8) < share;
+    if (run.only != NULL) {
+        small = strstr(name, run.only) != NULL;
+    }
+    return (struct drawn){.name = name, .value = small ? draw_between(&prng, least, most) : usual, .small = small};
+}
+
+static int64_t thresholds_get(const char *name, int64_t usual, int64_t least, int64_t most)
+{
+    struct drawn *slot = &run.slots[(uintptr_t)name % SLOTS];
+
+    if (slot->name != name) {
+        size_t i = 0;
+
+        while (i < run.count && strcmp(run.drawn[i].name, name) != 0) {
+            i++;
+        }
+        if (i == run.count) {
+            ASSERT(run.count < DRAWN_MAX);
+            run.drawn[run.count++] = draw(name, usual, least, most);
+        }
+        *slot = run.drawn[i];
+        slot->name = name;
+    }
+    return slot->small ? slot->value : usual;
+}
+
+void thresholds_begin(uint64_t seed, const char *only)
+{
+    memset(&run, 0, sizeof(run));
+    run.seed = seed;
+    run.only = only;
+    threshold_source = thresholds_get;
+}
+
+void thresholds_end(void)
+{
+    threshold_source = NULL;
+}
+
+void thresholds_tally(struct tally *tally)
+{
+    char name[TALLY_NAME_SIZE];
+
+    for (size_t i = 0; i < run.count; i++) {
+        if (run.drawn[i].small) {
+            snprintf(name, sizeof(name), "small: %s", run.drawn[i].name);
+            tally_add(tally, name, 1);
+        }
+    }
+}
+
+void thresholds_print(FILE *file)
+{
+    bool any = false;
+
+    for (size_t i = 0; i < run.count; i++) {
+        if (run.drawn[i].small) {
+            fprintf(file, "%s %s=%" PRId64, any ? "" : "    small thresholds:", run.drawn[i].name, run.drawn[i].value);
+            any = true;
+        }
+    }
+    if (any) {
+        fputc('\n', file);
+    }
+}

@@ -1,0 +1,22 @@
+/* Draws the programs' internal thresholds (common/base/threshold.h) for a run. A value depends on the seed and the
+ * threshold's name alone, not on the world's generator, so a new threshold changes only the runs in which it is small.
+ * Of four seeds, one has no small threshold, and the others have about an eighth, a quarter or a half of them. */
+#ifndef SIM_THRESHOLDS_H
+#define SIM_THRESHOLDS_H
+
+#include "tests/sim/tally.h"
+
+#include <stdint.h>
+#include <stdio.h>
+
+/* From now on thresholds are those of `seed`. `only` is NULL, or a text: then exactly the thresholds whose names
+ * contain it are small, in every seed. It is borrowed until thresholds_end. */
+void thresholds_begin(uint64_t seed, const char *only);
+/* Thresholds have their usual values again. */
+void thresholds_end(void);
+/* These two tell which thresholds were asked for and small since the last thresholds_begin: as rows "small: NAME", and
+ * as one line, if there are any. */
+void thresholds_tally(struct tally *tally);
+void thresholds_print(FILE *file);
+
+#endif
