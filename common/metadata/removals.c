@@ -3,8 +3,7 @@
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"
-#include "common/metadata/parts.h"
-#include "wire/metadata_records.h"
+#include "common/metadata/replay.h"
 
 #define REMOVALS_PER_RECORD 256
 
@@ -141,6 +140,16 @@ size_t removals_write(const struct removals *removals, size_t first, struct aren
     return at;
 }
 
+static bool row_has_replica(const struct partition_image *row, int32_t node)
+{
+    for (int16_t i = 0; i < row->replica_count; i++) {
+        if (row->replicas[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool image_topic_was_deleted(const struct image *image, struct uuid topic_id)
 {
     const struct removal_image key = {.topic_id = topic_id, .partition = REMOVAL_OF_TOPIC, .node = REMOVAL_OF_TOPIC};
@@ -156,14 +165,73 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
     const struct topic_image *topic = image_topic_by_id(image, topic_id);
     struct partition_image row;
 
-    if (item == NULL || log_epoch > item->image.leader_epoch || topic == NULL ||
-        !topic_image_partition(topic, partition, &row)) {
-        return false;
+    return item != NULL && log_epoch <= item->image.leader_epoch && topic != NULL &&
+           topic_image_partition(topic, partition, &row) && !row_has_replica(&row, node);
+}
+
+bool image_has_removals(const struct image *image)
+{
+    return removals_count(&image->removals) > 0;
+}
+
+static void recover_replicas(struct image *image, struct uuid topic_id, int32_t partition, const int32_t *replicas,
+                             int32_t count)
+{
+    const struct topic_image *topic = image_topic_by_id(image, topic_id);
+    struct partition_image row;
+
+    if (topic == NULL || !topic_image_partition(topic, partition, &row)) {
+        return;
     }
-    for (int16_t i = 0; i < row.replica_count; i++) {
-        if (row.replicas[i] == node) {
-            return false;
+    for (int32_t i = 0; i < count; i++) {
+        if (!row_has_replica(&row, replicas[i])) {
+            /* The epoch in which it left is not known; the present one is no lower. */
+            removals_add(&image->removals, &(struct removal_image){topic_id, partition, replicas[i], row.leader_epoch});
         }
     }
-    return true;
+}
+
+static void recover_record(struct image *image, const struct metadata_record *record)
+{
+    const struct remove_topic_record *removed = record->message;
+    const struct partition_record *created = record->message;
+    const struct partition_change_record *changed = record->message;
+
+    if (record->type == METADATA_REMOVE_TOPIC_RECORD && image_topic_by_id(image, removed->topic_id) == NULL) {
+        removals_add(&image->removals,
+                     &(struct removal_image){removed->topic_id, REMOVAL_OF_TOPIC, REMOVAL_OF_TOPIC, -1});
+    } else if (record->type == METADATA_PARTITION_RECORD) {
+        recover_replicas(image, created->topic_id, created->partition_id, created->replicas, created->replicas_count);
+    } else if (record->type == METADATA_PARTITION_CHANGE_RECORD) {
+        recover_replicas(image, changed->topic_id, changed->partition_id, changed->replicas, changed->replicas_count);
+    }
+}
+
+void image_recover_removals(struct image **image, struct bytes batch)
+{
+    const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
+    struct record_iterator iterator;
+    struct metadata_record decoded;
+    struct batch_header header;
+    struct buffer scratch;
+    struct record record;
+    struct bytes records;
+    struct arena arena;
+
+    if (batch_validate(batch, &limits, &header) != BATCH_ERROR_NONE || header.control) {
+        return;
+    }
+    *image = image_own(*image);
+    buffer_init(&scratch);
+    arena_init(&arena, RECORD_ARENA_LIMIT);
+    if (batch_records(batch, &header, NULL, COMPRESSION_SIZE_MAX, &scratch, &records) == STATUS_OK) {
+        record_iterator_init(&iterator, &header, records);
+        while (record_next(&iterator, &record) == STATUS_OK &&
+               metadata_record_read(record.value, &arena, &decoded) == STATUS_OK) {
+            recover_record(*image, &decoded);
+            arena_reset(&arena);
+        }
+    }
+    arena_deinit(&arena);
+    buffer_deinit(&scratch);
 }

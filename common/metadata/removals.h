@@ -30,6 +30,13 @@ bool image_topic_was_deleted(const struct image *image, struct uuid topic_id);
 bool image_replica_was_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node,
                                int32_t log_epoch);
 
+/* False if it remembers none, as after a snapshot of an earlier release. */
+bool image_has_removals(const struct image *image);
+/* Adds the removals that `batch` and the image show together: the batch deletes a topic that the image lacks, or names
+ * a replica that the image's partition lacks. The batch is from the committed log that led to the image; anything that
+ * is no valid batch is ignored. Takes the reference `*image` and replaces it. */
+void image_recover_removals(struct image **image, struct bytes batch);
+
 /* The rest is for the files of this folder. */
 
 struct removals {

@@ -8,6 +8,7 @@
 
 #include "common/base/endian.h"
 #include "common/metadata/parts.h"
+#include "common/metadata/records.h"
 
 static struct uuid topic_id(uint32_t number)
 {
@@ -88,11 +89,49 @@ static void the_oldest_deletions_are_forgotten_first_also_after_a_snapshot(void 
     image_unref(image);
 }
 
+/* The image stands for an earlier release's snapshot: it has the outcome of the batch, and no removals. */
+static void removals_are_recovered_from_the_log_before_a_snapshot(void **state)
+{
+    struct image *image = image_create();
+    struct partition_change_record *change;
+    struct record_list records;
+    struct buffer batch;
+    struct arena arena;
+    int32_t replicas[] = {1, 2};
+
+    (void)state;
+    assert_true(image_add_topic(image, STRING("moving"), topic_id(0)));
+    assign(image, 2, 5);
+    arena_init(&arena, SIZE_MAX / 2);
+    buffer_init(&batch);
+    record_list_init(&records, &arena);
+    change = record_list_add(&records, METADATA_PARTITION_CHANGE_RECORD);
+    change->topic_id = topic_id(0);
+    change->partition_id = 0;
+    change->replicas = replicas;
+    change->replicas_count = 2;
+    for (uint32_t i = 0; i < 2; i++) {
+        ((struct remove_topic_record *)record_list_add(&records, METADATA_REMOVE_TOPIC_RECORD))->topic_id = topic_id(i);
+    }
+    record_list_encode(&records, 0, &batch);
+
+    image_recover_removals(&image, bytes_of("no batch", 8));
+    assert_false(image_has_removals(image));
+    image_recover_removals(&image, buffer_bytes(&batch));
+    assert_true(image_replica_was_removed(image, topic_id(0), 0, 1, 4));
+    assert_true(image_topic_was_deleted(image, topic_id(1)));
+    assert_int_equal(removals_count(&image->removals), 2); /* topic 0 exists, so its deletion was never applied */
+    buffer_deinit(&batch);
+    arena_deinit(&arena);
+    image_unref(image);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_recorded_reassignment_proves_that_a_replica_left),
         cmocka_unit_test(the_oldest_deletions_are_forgotten_first_also_after_a_snapshot),
+        cmocka_unit_test(removals_are_recovered_from_the_log_before_a_snapshot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
