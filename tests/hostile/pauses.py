@@ -117,7 +117,8 @@ class Pauses:
 
 def live_nodes(address):
     with wire.Connection(address, 5) as connection:
-        return len(connection.ask('Metadata', topics=[])['brokers'])
+        # Metadata lists a fenced node for three more seconds; DescribeCluster does not.
+        return len(connection.ask('DescribeCluster')['brokers'])
 
 
 def create_at(address, name):
