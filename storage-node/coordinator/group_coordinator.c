@@ -32,13 +32,7 @@ static void groups_replay(void *machine, const struct record *record, bool live)
 static void groups_loaded(void *machine, uint64_t now_ns)
 {
     struct group_coordinator *groups = machine;
-    struct string id;
-    size_t at = 0;
 
-    /* A group that has only pending offsets existed at the previous coordinator, and can be deleted here too. */
-    while ((id = pending_offsets_next_group(&groups->pending, &at)).data != NULL) {
-        (void)group_table_make(&groups->table, id, -1);
-    }
     group_table_begin(&groups->table, &groups->service->consumer, &groups->service->streams,
                       (int64_t)(now_ns / NS_PER_MS));
 }

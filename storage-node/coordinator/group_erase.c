@@ -149,9 +149,19 @@ static void delete_group(struct group_coordinator *groups, struct group *group, 
     deletion_go_on(deletion, group);
 }
 
+/* A coordinator that loads a group with only pending offsets does not create the group until their transaction
+ * commits. A deletion must reach those offsets all the same, so it creates the group. NULL: there is none. */
+static struct group *group_to_erase(struct group_coordinator *groups, struct string group_id)
+{
+    if (pending_offsets_has_group(&groups->pending, group_id)) {
+        return group_table_make(&groups->table, group_id, -1);
+    }
+    return group_table_find(&groups->table, group_id);
+}
+
 void group_coordinator_delete(struct group_coordinator *groups, struct string group_id, struct group_wait *wait)
 {
-    struct group *group = group_table_find(&groups->table, group_id);
+    struct group *group = group_to_erase(groups, group_id);
     int16_t error = group != NULL ? group_check_delete(group) : ERROR_GROUP_ID_NOT_FOUND;
     struct list answered;
 
@@ -234,7 +244,7 @@ static int16_t offsets_deletion_error(const struct group *group)
 void group_coordinator_delete_offsets(struct group_coordinator *groups, const struct offset_delete_request *request,
                                       struct group_wait *wait)
 {
-    const struct group *group = group_table_find(&groups->table, request->group_id);
+    const struct group *group = group_to_erase(groups, request->group_id);
     struct offset_delete_response *response = wait->response;
     const int16_t error = offsets_deletion_error(group);
     struct offsets_deletion *deletion;

@@ -252,13 +252,6 @@ bool pending_offsets_has_group(const struct pending_offsets *pending, struct str
     return group_find(pending, group) != NULL;
 }
 
-struct string pending_offsets_next_group(const struct pending_offsets *pending, size_t *at)
-{
-    const struct pending_group *group = map_next(&pending->groups, at);
-
-    return group != NULL ? group->id : STRING_NULL;
-}
-
 bool pending_offsets_each(const struct pending_offsets *pending, struct string group, size_t count_max,
                           void (*each)(void *context, struct string topic, int32_t partition), void *context)
 {

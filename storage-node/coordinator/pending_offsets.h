@@ -25,8 +25,6 @@ void pending_offsets_end(struct pending_offsets *pending, int64_t producer_id,
 bool pending_offsets_has(const struct pending_offsets *pending, struct string group, struct string topic,
                          int32_t partition);
 bool pending_offsets_has_group(const struct pending_offsets *pending, struct string group);
-/* The next group with pending offsets, `*at` being 0 at first; null at the end. Borrowed. */
-struct string pending_offsets_next_group(const struct pending_offsets *pending, size_t *at);
 /* Calls `each`, which must not change `pending`, for up to `count_max` of the group's partitions with pending offsets.
  * False: there are more. */
 bool pending_offsets_each(const struct pending_offsets *pending, struct string group, size_t count_max,
