@@ -64,7 +64,12 @@ if(MILLRACE_SANITIZE)
     add_link_options(-fsanitize=address,undefined)
 else()
     # Hardening that costs next to nothing; assertions of our own stay on in every build.
-    add_compile_options(-fstack-protector-strong -fstack-clash-protection -fcf-protection -g)
+    add_compile_options(-fstack-protector-strong -fstack-clash-protection -g)
+    if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+        add_compile_options(-fcf-protection)
+    elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+        add_compile_options(-mbranch-protection=standard)
+    endif()
     check_c_compiler_flag(-ftrivial-auto-var-init=zero HAVE_AUTO_VAR_INIT) # clang before 16 wants more words for it
     if(HAVE_AUTO_VAR_INIT)
         add_compile_options(-ftrivial-auto-var-init=zero)

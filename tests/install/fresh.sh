@@ -94,7 +94,7 @@ clone)
     within host apt-get install -q --no-install-recommends git >/dev/null
     [ "${source#/}" = "$source" ] || source=file://$source
     case "$source" in
-    file://*) mkdir -p "$root${source#file://}" && cp -r "${source#file://}/." "$root${source#file://}" ;;
+    file://*) git clone -q --bare --depth 1 "$source" "$root${source#file://}" ;;
     esac
     order="02"
     [ "$suite" != bookworm ] || order="03 02"
