@@ -1,11 +1,13 @@
 #!/bin/sh
-# Installs the packages that Millrace needs, and only those that are missing: Debian's, and for `check` two of PyPI's,
-# which go to build/tools.
+# Installs the packages that Millrace needs, and only those that are missing: Debian's, and for `extended` some of
+# PyPI's, which go to build/tools.
 #
-#   deploy/packages.sh build     what ./start needs: compiler, libraries, cmake
-#   deploy/packages.sh check     what ./check needs beside that: clang, cmocka, clients and their toolchains
-#   deploy/packages.sh list build|check     only names those that are missing
-#   deploy/packages.sh count build|check    only says how many are needed
+#   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
+#   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
+#   deploy/packages.sh extended     what ./check extended needs beside those: other compilers, linters, packaging tools
+#   deploy/packages.sh list WHAT    only names those that are missing
+#   deploy/packages.sh count WHAT   only says how many are needed
+#   deploy/packages.sh libraries    names the libraries that the programs link
 #
 # The Raft library comes from bookworm-backports (bookworm's own 0.15.0 loses committed entries, see
 # docs/decisions/); on trixie and later it is in main. Exit status 0: everything is there.
@@ -19,26 +21,28 @@ esac
 what=${1:-build}
 build="gcc g++ make cmake ninja-build pkg-config python3 libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
 build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libre2-dev"
-check="clang libclang-rt-14-dev libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven golang-go"
+# patch: the bugs of tests/sim/planted. zstd: the data of earlier releases.
+check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven git iproute2 patch zstd"
 # e2fsprogs and mount: the file systems that tests/hostile fills up.
-# patch: the bugs of tests/sim/planted.
-check="$check git iproute2 e2fsprogs mount patch"
+extended="clang libclang-rt-14-dev golang-go e2fsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
-check="$check fish mandoc zsh systemd"
-# Debian packages, an empty Debian to install them on, the Python wheel.
-check="$check debhelper lintian mmdebstrap patchelf"
+extended="$extended fish mandoc zsh systemd"
+# Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
+extended="$extended debhelper lintian mmdebstrap patchelf g++-aarch64-linux-gnu qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
-check="$check clang-tidy shellcheck node-typescript"
+extended="$extended clang-tidy shellcheck node-typescript"
 
 . /etc/os-release
 case "${VERSION_CODENAME:-}" in
 bookworm) ;;
-*) check=$(echo "$check" | sed 's/libclang-rt-14-dev/libclang-rt-dev/') ;;
+*) extended=$(echo "$extended" | sed 's/libclang-rt-14-dev/libclang-rt-dev/') ;;
 esac
 case "$what" in
 build) wanted=$build ;;
 check) wanted="$build $check" ;;
-*) echo "usage: deploy/packages.sh [list|count] build|check" >&2; exit 2 ;;
+extended) wanted="$build $check $extended" ;;
+libraries) echo "$build" | tr ' ' '\n' | grep -- '-dev$' | xargs; exit 0 ;;
+*) echo "usage: deploy/packages.sh [list|count] build|check|extended" >&2; exit 2 ;;
 esac
 
 installed() { dpkg-query -W -f '${Status}' "$1" 2>/dev/null | grep -q '^install ok installed'; }
@@ -62,7 +66,7 @@ satisfied() {
 # Python's checkers, which Debian has old versions of or none.
 python_tools() {
     wanted_tools=tests/lint/requirements.txt
-    [ "$what" = check ] && ! cmp -s "$wanted_tools" build/tools/requirements.txt || return 0
+    [ "$what" = extended ] && ! cmp -s "$wanted_tools" build/tools/requirements.txt || return 0
     echo "packages: installing $(tr '\n' ' ' <"$wanted_tools")"
     python3 -m venv --clear build/tools
     build/tools/bin/pip install -q --disable-pip-version-check -r "$wanted_tools"

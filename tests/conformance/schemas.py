@@ -7,7 +7,7 @@ from suite import HERE, ROOT, Skip, command, expect_in
 
 COMPARE_SECONDS = 120
 SAMPLES = os.environ.get('WIRE_SAMPLES')
-SAMPLE_FOLDERS = ('debug', 'check-release', 'clang', 'release')
+SAMPLE_FOLDERS = ('debug', 'clang', 'release')
 
 
 def compare():

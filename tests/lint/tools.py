@@ -88,7 +88,7 @@ def run(command, files):
     """What is wrong, or nothing."""
     tool = find_tool(command[0])
     if tool is None:
-        return f"{command[0]} is missing: deploy/packages.sh check installs it\n"
+        return f"{command[0]} is missing: deploy/packages.sh extended installs it\n"
     try:
         done = subprocess.run([tool, *command[1:], *files], cwd=ROOT, capture_output=True, text=True, check=False,
                               timeout=SECONDS_MAX)
