@@ -5,6 +5,8 @@
 /* Faults and thresholds. */
 
 /* Logs and their clients. */
+PART(bulk)
+PART(quiet_write)
 
 /* Groups. */
 PART(group)

@@ -5,20 +5,25 @@
 #include "tests/sim/producer.h"
 
 #include "common/base/assert.h"
+#include "common/base/endian.h"
 #include "common/base/memory.h"
-#include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
-#include "tests/sim/agent.h"
 #include "tests/sim/keyed.h"
+#include "tests/sim/situations.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
 
 #include <inttypes.h>
 
+SITUATIONS("sequence wrapped");
+
 #define PRODUCE_VERSION_MAX 13
 #define INIT_VERSION_MAX 4
 #define LANES_MAX ((size_t)LEDGER_TOPICS_MAX * LEDGER_PARTITIONS_MAX)
 #define RECORDS_MAX 12
+/* So many lanes begin within WRAP_RECORDS_MOST of the largest sequence. */
+#define WRAP_ONE_IN 4
+#define WRAP_RECORDS_MOST 80
 #define IMPATIENT_MS 10
 #define RETRY_MOST_NS (400 * NS_PER_MS)
 
@@ -56,10 +61,7 @@ struct producer_run {
     struct lane *lanes[LANES_MAX];
     size_t lane_count;
     uint16_t session;
-    int64_t producer_id; /* -1: not known yet */
-    int16_t producer_epoch;
-    struct rpc_call init_call;
-    bool init_pending;
+    struct producer_identity identity;
     bool was_finishing;
     uint64_t final_number; /* records from here on are final ones */
 };
@@ -68,34 +70,92 @@ struct producer_run {
 
 static void init_done(struct rpc_call *call)
 {
-    struct producer_run *run = call->context;
+    struct producer_identity *identity = call->context;
     const struct init_producer_id_response *response = call->response;
 
-    run->init_pending = false;
+    identity->pending = false;
     if (call->status == STATUS_OK && response->error_code == ERROR_NONE) {
-        run->producer_id = response->producer_id;
-        run->producer_epoch = response->producer_epoch;
-        ledger_producer_id(run->producer->options.ledger, response->producer_id);
+        identity->id = response->producer_id;
+        identity->epoch = response->producer_epoch;
+        ledger_producer_id(identity->agent->ledger, response->producer_id);
     } else {
-        run->agent.next_host++;
+        identity->agent->next_host++;
     }
     rpc_call_deinit(call);
 }
 
-static void producer_identify(struct producer_run *run)
+bool producer_identify(struct producer_identity *identity, struct agent *agent)
 {
-    struct rpc_client *rpc = agent_reach_any(&run->agent);
+    struct rpc_client *rpc = identity->id < 0 ? agent_reach_any(agent) : NULL;
     struct init_producer_id_request request;
 
-    if (rpc == NULL || run->init_pending) {
-        return;
+    if (rpc == NULL || identity->pending) {
+        return identity->id >= 0;
     }
     init_producer_id_request_init(&request);
     request.transactional_id = (struct string){NULL, 0};
     request.producer_id = -1;
     request.producer_epoch = -1;
-    rpc_call_init(&run->init_call, init_done, run);
-    run->init_pending = agent_call(rpc, &run->init_call, API_INIT_PRODUCER_ID, INIT_VERSION_MAX, &request);
+    identity->agent = agent;
+    rpc_call_init(&identity->call, init_done, identity);
+    identity->pending = agent_call(rpc, &identity->call, API_INIT_PRODUCER_ID, INIT_VERSION_MAX, &request);
+    return false;
+}
+
+/* --- batches --- */
+
+static uint8_t *padding_create(uint64_t seed, size_t size)
+{
+    uint8_t *padding = memory_alloc(size + sizeof(uint64_t));
+
+    for (size_t i = 0; i < size; i += sizeof(uint64_t)) {
+        store_u64(padding + i, prng_splitmix(&seed));
+    }
+    return padding;
+}
+
+static void batch_add(struct batch_builder *builder, const struct ledger *ledger, uint64_t number, size_t padding)
+{
+    const struct ledger_record *record = &ledger->records[number];
+    uint8_t value[LEDGER_VALUE_MAX];
+    const size_t size = ledger_value(number, value);
+    struct record_draft draft = {.timestamp = record->timestamp, .key = BYTES_NULL, .value = {value, size}};
+    uint8_t *filler = padding > 0 ? padding_create(number, padding) : NULL;
+    struct record_header headers[2];
+    struct keyed_room room;
+    enum status status;
+
+    if (ledger->topics[record->topic].compacts) {
+        keyed_draft(number, &room, &draft);
+        headers[0] = room.header;
+    }
+    if (filler != NULL) {
+        headers[draft.header_count++] = (struct record_header){STRING("padding"), bytes_of(filler, padding)};
+        draft.headers = headers;
+    }
+    status = batch_builder_append(builder, &draft);
+    ASSERT(status == STATUS_OK);
+    memory_free(filler);
+}
+
+struct space producer_batch(const struct ledger *ledger, const struct batch_options *options, uint64_t number,
+                            int32_t count, size_t padding)
+{
+    struct batch_options leveled = *options;
+    struct batch_builder builder;
+    struct space finished;
+    struct space copy;
+
+    leveled.compression_level = compression_level_default(options->compression);
+    batch_builder_init(&builder, &leveled);
+    for (int32_t i = 0; i < count; i++) {
+        batch_add(&builder, ledger, number + (uint64_t)i, i == 0 ? padding : 0);
+    }
+    finished = batch_builder_finish(&builder);
+    copy = (struct space){memory_alloc(finished.size), finished.size};
+    memcpy(copy.data, finished.data, finished.size);
+    batch_builder_deinit(&builder);
+    return copy;
 }
 
 /* --- flights --- */
@@ -229,42 +289,19 @@ static bool flight_send(struct flight *flight, struct rpc_client *rpc)
     return true;
 }
 
-static struct space flight_build(struct producer_run *run, const struct flight *flight, int32_t sequence,
-                                 int64_t timestamp)
+static struct space flight_build(struct producer_run *run, const struct flight *flight, int32_t sequence)
 {
     struct batch_options options = batch_options_default();
-    struct batch_builder builder;
-    struct space finished;
-    struct space copy;
 
     if (run->producer->options.idempotent) {
-        options.producer_id = run->producer_id;
-        options.producer_epoch = run->producer_epoch;
+        options.producer_id = run->identity.id;
+        options.producer_epoch = run->identity.epoch;
         options.base_sequence = sequence;
     }
     /* Every other batch, each codec in turn; what is sent again is the same. */
     options.compression = flight->number % 2 == 0 ? (enum compression)(flight->number / 2 % COMPRESSION_COUNT)
                                                   : COMPRESSION_NONE;
-    options.compression_level = compression_level_default(options.compression);
-    batch_builder_init(&builder, &options);
-    for (int32_t i = 0; i < flight->count; i++) {
-        uint8_t value[LEDGER_VALUE_MAX];
-        const size_t size = ledger_value(flight->number + (uint64_t)i, value);
-        struct record_draft draft = {.timestamp = timestamp, .key = BYTES_NULL, .value = {value, size}};
-        struct keyed_room room;
-        enum status status;
-
-        if (flight->lane->topic->compacts) {
-            keyed_draft(flight->number + (uint64_t)i, &room, &draft);
-        }
-        status = batch_builder_append(&builder, &draft);
-        ASSERT(status == STATUS_OK);
-    }
-    finished = batch_builder_finish(&builder);
-    copy = (struct space){memory_alloc(finished.size), finished.size};
-    memcpy(copy.data, finished.data, finished.size);
-    batch_builder_deinit(&builder);
-    return copy;
+    return producer_batch(run->producer->options.ledger, &options, flight->number, flight->count, 0);
 }
 
 /* --- lanes --- */
@@ -283,6 +320,11 @@ static struct lane *producer_lane(struct producer_run *run, struct ledger_topic 
     lane->run = run;
     lane->topic = topic;
     lane->partition = partition;
+    /* A log takes any first sequence from a producer that it does not know, unless it has never had a record. */
+    if (run->producer->options.idempotent && topic->partitions[partition].acknowledged_end > 0 &&
+        env_random(run->agent.env) % WRAP_ONE_IN == 0) {
+        lane->next_sequence = INT32_MAX - (int32_t)(env_random(run->agent.env) % WRAP_RECORDS_MOST);
+    }
     run->lanes[run->lane_count++] = lane;
     return lane;
 }
@@ -308,8 +350,11 @@ static void lane_add(struct lane *lane)
     flight->count = 1 + (int32_t)(env_random(run->agent.env) % RECORDS_MAX);
     flight->number = ledger_send(run->producer->options.ledger, lane->topic, lane->partition, run->session,
                                  flight->count, timestamp);
-    flight->batch = flight_build(run, flight, lane->next_sequence, timestamp);
-    lane->next_sequence += flight->count;
+    flight->batch = flight_build(run, flight, lane->next_sequence);
+    if (lane->next_sequence > INT32_MAX - flight->count) {
+        sim_reached(run->agent.world, "sequence wrapped");
+    }
+    lane->next_sequence = sequence_add(lane->next_sequence, flight->count);
     lane->flights[lane->flight_count++] = flight;
 }
 
@@ -395,8 +440,7 @@ static void producer_step(void *context)
 {
     struct producer_run *run = context;
 
-    if (run->producer->options.idempotent && run->producer_id < 0) {
-        producer_identify(run);
+    if (run->producer->options.idempotent && !producer_identify(&run->identity, &run->agent)) {
         return;
     }
     if (run->producer->finishing && !run->producer->finished) {
@@ -411,7 +455,7 @@ static void producer_due(void *context)
 {
     struct producer_run *run = context;
 
-    if (!run->producer->finishing && (!run->producer->options.idempotent || run->producer_id >= 0)) {
+    if (!run->producer->finishing && (!run->producer->options.idempotent || run->identity.id >= 0)) {
         producer_add_somewhere(run);
     }
     /* Topics come and go. */
@@ -429,7 +473,7 @@ static enum status producer_start(struct sim_process *process, void *context)
 
     run->producer = context;
     options = &run->producer->options;
-    run->producer_id = -1;
+    run->identity.id = -1;
     run->session = options->idempotent ? ledger_session(options->ledger) : 0;
     agent_init(&run->agent, process, options->ledger, options->hosts, options->port, producer_step, run);
     env_timer_init(&run->timer, producer_due, run);
