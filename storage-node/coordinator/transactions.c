@@ -1,12 +1,15 @@
 /* The rules of transactions. */
 #include "storage-node/coordinator/transactions.h"
 
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 
 #include <stdlib.h>
 
 /* The last epoch but one; a producer that has it gets another id next. The very last one is for fencing. */
 #define EPOCH_LAST (INT16_MAX - 1)
+/* Of a new transactional id. A simulation begins near the end, which it would never reach otherwise. */
+#define EPOCH_FIRST THRESHOLD("transaction.first_epoch", 0, EPOCH_LAST - 12, EPOCH_LAST)
 #define EPOCH_NONE (-1)
 #define ID_NONE INT64_C(-1)
 
@@ -63,7 +66,7 @@ static int16_t begin_with_fresh_id(const struct transaction_view *present, int16
     next = step_begin(step, present, timeout_ms);
     next->previous_producer_id = present->value.producer_id;
     next->producer_id = step->fresh_id;
-    next->producer_epoch = 0;
+    next->producer_epoch = (int16_t)(present->value.producer_id == ID_NONE ? EPOCH_FIRST : 0);
     step->next.last_epoch = expected;
     return ERROR_NONE;
 }
