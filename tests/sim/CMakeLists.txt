@@ -12,6 +12,7 @@ millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.
 target_sources(sim_cluster PRIVATE bulk_producer.c peek.c)
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)
 target_sources(sim_cluster PRIVATE scene.c ${parts})
+target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c transactor_offsets.c)
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)

@@ -1,7 +1,6 @@
 /* See auditor.h. */
 #include "tests/sim/auditor.h"
 
-#include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/wire/error.h"
@@ -15,6 +14,7 @@
 #define FETCH_BYTES 4000
 #define WAIT_MS 100
 #define ABORTED_MAX 64
+#define BATCH_BYTES_MOST 4096 /* decompressed */
 
 struct auditor_run {
     struct auditor *auditor;
@@ -25,6 +25,7 @@ struct auditor_run {
     bool last; /* this is the reading of all */
     int32_t partition;
     int64_t offset;
+    struct buffer scratch;
     /* Of the present answer. */
     const struct fetch_response_responses_partitions *answer;
     int32_t begun;                /* aborted transactions of the answer whose beginning was passed */
@@ -67,13 +68,19 @@ static void aborted_advance(struct auditor_run *run, int64_t offset)
     }
 }
 
-static void auditor_take_records(struct auditor_run *run, const struct batch_header *header, struct bytes records,
+static void auditor_take_records(struct auditor_run *run, const struct batch_header *header, struct bytes batch,
                                  bool shown)
 {
     struct record_iterator iterator;
     struct control_record control;
     struct record record;
+    struct bytes records;
 
+    if (batch_records(batch, header, NULL, BATCH_BYTES_MOST, &run->scratch, &records) != STATUS_OK) {
+        transfers_fail(run->auditor->options.transfers, "%s-%d: the batch at %" PRId64 " does not decompress",
+                       TRANSFERS_TOPIC, run->partition, header->base_offset);
+        return;
+    }
     record_iterator_init(&iterator, header, records);
     while (record_next(&iterator, &record) == STATUS_OK) {
         if (record.offset < run->offset) {
@@ -83,9 +90,9 @@ static void auditor_take_records(struct auditor_run *run, const struct batch_hea
             if (control_record_read(&record, &control) == STATUS_OK && control.type == CONTROL_ABORT) {
                 aborted_remove(run, header->producer_id);
             }
-        } else if (shown && record.value.size == sizeof(uint64_t)) {
+        } else if (shown) {
             run->auditor->records++;
-            transfers_see(run->auditor->options.transfers, load_u64(record.value.data), run->partition, record.offset,
+            transfers_see(run->auditor->options.transfers, record.key, record.value, run->partition, record.offset,
                           run->last);
         } else {
             run->auditor->left_out++;
@@ -114,9 +121,7 @@ static void auditor_take(struct auditor_run *run)
         }
         aborted_advance(run, last);
         if (last >= run->offset) {
-            auditor_take_records(run, &header,
-                                 bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE),
-                                 !aborted_has(run, header.producer_id));
+            auditor_take_records(run, &header, batch, !aborted_has(run, header.producer_id));
         }
     }
 }
@@ -217,6 +222,7 @@ static enum status auditor_start(struct sim_process *process, void *context)
 
     run->auditor = context;
     options = &run->auditor->options;
+    buffer_init(&run->scratch);
     agent_init(&run->agent, process, options->ledger, options->hosts, options->port, auditor_step, run);
     env_timer_init(&run->timer, auditor_due, run);
     env_timer_start(run->agent.env, &run->timer, 0);

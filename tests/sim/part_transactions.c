@@ -1,15 +1,67 @@
-/* Part `transactions`: transactional producers (transactor.h) and a read_committed consumer (auditor.h). */
+/* Part `transactions`: transactional producers (transactor.h), a read_committed consumer (auditor.h) and an
+ * administrator (transaction_admin.h). Each seed draws what its transactions are like. */
 #include "tests/sim/auditor.h"
 #include "tests/sim/scene.h"
+#include "tests/sim/situations.h"
+#include "tests/sim/transaction_admin.h"
 #include "tests/sim/transactor.h"
 
 #define TRANSACTORS 2
+#define TIMEOUT_LONG_MS 4000
+#define TIMEOUT_SHORT_MS 1500
+#define DEATH_LEAST_NS (4 * NS_PER_SECOND)
+#define DEATH_SPREAD_NS (24 * NS_PER_SECOND)
+#define WORKER_DELAY_NS (150 * NS_PER_MS)
+/* In a calm cluster every transaction has ended within this time, that of a dead producer too: the timeout, and one
+ * request between nodes that is lost. */
+#define SETTLED_NS (12 * NS_PER_SECOND)
+/* Longer than all the storm's clock jumps. At the end the nodes' clocks advance by twice as much. */
+#define OFFSETS_RETENTION_MINUTES 360
+#define MS_PER_MINUTE INT64_C(60000)
+/* Offsets and ids that are due have expired within this time. */
+#define EXPIRED_NS (12 * NS_PER_SECOND)
+
+SITUATIONS("input committed in a transaction", "offset unstable", "offset due to expire while pending",
+           "pending offset deleted", "abort with batches in flight", "transaction of a dead producer",
+           "timeout at the last producer epoch", "producer epochs exhausted", "committed transaction compacted away",
+           "ongoing transaction described", "offsets and ids expired", "transaction_timed_out", "marker_stale",
+           "error: INVALID_PRODUCER_ID_MAPPING");
 
 struct transactions_part {
+    struct transfers_style style;
     struct transfers transfers;
     struct transactor transactors[TRANSACTORS];
     struct auditor auditor;
+    struct transaction_admin admin;
+    uint64_t committed_before_expiry;
 };
+
+static bool one_in(const struct scene *scene, uint64_t count)
+{
+    return prng_below(sim_prng(scene->world), count) == 0;
+}
+
+static bool transactions_configure(struct scene *scene, void *state)
+{
+    struct transfers_style *style = &((struct transactions_part *)state)->style;
+
+    style->batches_most = one_in(scene, 2) ? TRANSFERS_BATCHES_MAX : 1;
+    style->compacted = one_in(scene, 3);
+    style->recompressed = one_in(scene, 3);
+    style->offsets = one_in(scene, 2);
+    style->impatient = style->recompressed || one_in(scene, 4);
+    style->slow = one_in(scene, 4);
+    style->ids_expire = one_in(scene, 5);
+    style->timeout_ms = style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS;
+    if (style->offsets) {
+        scene_set(&scene->node_settings, "offsets.retention.check.interval.ms=400");
+    }
+    if (style->ids_expire) {
+        scene_set(&scene->node_settings, "transactional.id.expiration.ms=1000");
+        scene_set(&scene->node_settings, "offsets.retention.minutes=%d", OFFSETS_RETENTION_MINUTES);
+    }
+    return true;
+}
 
 static void transactions_ended(void *context, int32_t leader)
 {
@@ -25,7 +77,7 @@ static void transactions_open(struct scene *scene, void *state)
     const struct auditor_options options = {
         .transfers = &part->transfers, .ledger = &scene->ledger, .hosts = scene->hosts, .port = CLUSTER_NODE_PORT};
 
-    transfers_init(&part->transfers, &scene->ledger);
+    transfers_init(&part->transfers, &scene->ledger, &part->style);
     part->transfers.ended = transactions_ended;
     part->transfers.ended_context = scene;
     for (unsigned i = 0; i < TRANSACTORS; i++) {
@@ -37,10 +89,37 @@ static void transactions_open(struct scene *scene, void *state)
                                                 .id = scene->seed % 3 == 0 ? 0 : i};
 
         transactor_init(&part->transactors[i], &mine);
+        if (one_in(scene, 5)) {
+            part->transactors[i].dies_ns = DEATH_LEAST_NS + prng_below(sim_prng(scene->world), DEATH_SPREAD_NS);
+        }
         scene_add_client(scene, "transactor", i + 1, &part->transactors[i].program);
     }
     auditor_init(&part->auditor, &options);
     scene_add_client(scene, "auditor", 1, &part->auditor.program);
+    transaction_admin_init(&part->admin, &part->transfers, &scene->ledger, scene->hosts, CLUSTER_NODE_PORT);
+    scene_add_client(scene, "transaction-admin", 1, &part->admin.program);
+}
+
+static void workers_delay(const struct scene *scene, uint64_t most_ns)
+{
+    for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
+        sim_lane_delay(cluster_node(scene->cluster, i), ENV_LANE_COMPUTE, most_ns);
+    }
+}
+
+/* A marker can overtake a batch that waits for a slow worker. */
+static void transactions_storm(struct scene *scene, void *state, struct nemesis_options *faults)
+{
+    const struct transactions_part *part = state;
+
+    (void)faults;
+    workers_delay(scene, part->style.recompressed ? WORKER_DELAY_NS : 0);
+}
+
+static void transactions_rest(struct scene *scene, void *state)
+{
+    (void)state;
+    workers_delay(scene, 0);
 }
 
 static bool transactions_recover(struct scene *scene, void *state)
@@ -55,6 +134,42 @@ static bool transactions_recover(struct scene *scene, void *state)
     return well;
 }
 
+static bool admin_reaches(struct scene *scene, struct transactions_part *part, enum admin_goal goal, uint64_t limit_ns,
+                          const char *what)
+{
+    transaction_admin_pursue(&part->admin, goal);
+    return scene_wait_within(scene, limit_ns, transaction_admin_is_done, &part->admin, what);
+}
+
+static bool transactions_quiet(struct scene *scene, void *state)
+{
+    return admin_reaches(scene, state, ADMIN_SETTLED, SETTLED_NS, "no transaction is open without a producer");
+}
+
+static bool transactions_go_on(void *context)
+{
+    const struct transactions_part *part = context;
+
+    return part->transfers.events[TRANSFERS_COMMITTED] > part->committed_before_expiry ||
+           (part->transactors[0].dead && part->transactors[1].dead);
+}
+
+/* Half a day passes. Then the servers have forgotten the producers, which can still commit. This comes after all
+ * audits, because the groups of other parts lose their offsets too. */
+static bool transactions_expire(struct scene *scene, struct transactions_part *part)
+{
+    for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
+        sim_clock_jump(cluster_node(scene->cluster, i), 2 * MS_PER_MINUTE * OFFSETS_RETENTION_MINUTES);
+    }
+    if (!admin_reaches(scene, part, ADMIN_EXPIRED, EXPIRED_NS, "offsets, transactional ids and producer ids expire")) {
+        return false;
+    }
+    transfers_count(&part->transfers, TRANSFERS_EXPIRED);
+    part->committed_before_expiry = part->transfers.events[TRANSFERS_COMMITTED];
+    part->transfers.resting = false;
+    return scene_wait(scene, transactions_go_on, part, "a producer whose ids have expired commits");
+}
+
 static bool transactions_audit(struct scene *scene, void *state)
 {
     struct transactions_part *part = state;
@@ -64,7 +179,8 @@ static bool transactions_audit(struct scene *scene, void *state)
         return false;
     }
     transfers_audit(&part->transfers);
-    return sim_failure(scene->world) == NULL;
+    return admin_reaches(scene, part, ADMIN_OFFSETS, SCENE_PATIENCE_NS, "all offsets of transactions are stable") &&
+           (!part->style.ids_expire || transactions_expire(scene, part));
 }
 
 static void transactions_tally(const struct scene *scene, const void *state, struct tally *tally)
@@ -72,9 +188,9 @@ static void transactions_tally(const struct scene *scene, const void *state, str
     const struct transactions_part *part = state;
 
     (void)scene;
-    tally_add(tally, "transactions committed", part->transfers.committed);
-    tally_add(tally, "transactions aborted", part->transfers.aborted);
-    tally_add(tally, "transactional producers fenced", part->transfers.fenced);
+    for (int i = 0; i < TRANSFERS_EVENTS; i++) {
+        tally_add(tally, transfers_event_name((enum transfers_event)i), part->transfers.events[i]);
+    }
     tally_add(tally, "committed records shown", part->auditor.records);
     tally_add(tally, "aborted records left out", part->auditor.left_out);
 }
@@ -87,10 +203,14 @@ static void transactions_close(void *state)
 }
 
 const struct scene_part part_transactions = {.name = "transactions",
-                                             .percent = 100,
+                                             .percent = 70,
                                              .size = sizeof(struct transactions_part),
+                                             .configure = transactions_configure,
                                              .open = transactions_open,
+                                             .storm = transactions_storm,
+                                             .rest = transactions_rest,
                                              .recover = transactions_recover,
+                                             .quiet = transactions_quiet,
                                              .audit = transactions_audit,
                                              .tally = transactions_tally,
                                              .close = transactions_close};

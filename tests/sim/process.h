@@ -49,6 +49,7 @@ struct sim_lane {
     unsigned running;
     unsigned threads;
     uint64_t start_most_ns; /* until a free thread runs */
+    uint64_t delay_ns;      /* more of that; see sim_lane_delay */
 };
 
 struct sim_process {

@@ -131,6 +131,8 @@ NO_RETURN void sim_process_exit(struct sim_process *process);
 /* SIGSTOP and SIGCONT: the program stands still, time and the network go on. */
 void sim_process_pause(struct sim_process *process);
 void sim_process_resume(struct sim_process *process);
+/* Jobs of that lane wait up to `most_ns` longer for their thread, as on a busy machine; also after a restart. */
+void sim_lane_delay(struct sim_process *process, enum env_lane lane, uint64_t most_ns);
 /* Bytes that the incarnation has allocated and not freed. */
 size_t sim_process_memory(const struct sim_process *process);
 

@@ -1,126 +1,111 @@
 /* See transactor.h. */
-#include "tests/sim/transactor.h"
-
-#include "common/base/assert.h"
-#include "common/base/endian.h"
 #include "common/base/memory.h"
-#include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
-#include "tests/sim/agent.h"
+#include "tests/sim/transactor_private.h"
 #include "wire/add_partitions_to_txn.h"
 #include "wire/create_topics.h"
 #include "wire/end_txn.h"
 #include "wire/find_coordinator.h"
 #include "wire/init_producer_id.h"
-#include "wire/produce.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define PACE_MOST_NS (120 * NS_PER_MS)
-#define TIMEOUT_MS 4000
-#define NO_ANSWER INT16_MIN
-#define KEY_TRANSACTION 1
-
-enum phase { FIND, BEGIN, JOIN, SEND, END };
-
-struct transactor_run {
-    struct transactor *transactor;
-    struct transfers *transfers;
-    struct agent agent;
-    struct env_timer timer;
-    struct rpc_call call;
-    bool pending;
-    enum phase phase;
-    enum phase found; /* the phase that goes on when the coordinator is known */
-    int16_t version;  /* of the transactions: 1 or 2 */
-    char host[NET_HOST_MAX + 1]; /* the coordinator */
-    uint16_t port;
-    bool outdone; /* somebody had begun after this one when the present request was sent */
-    int64_t producer_id; /* -1: none yet */
-    int16_t producer_epoch;
-    int32_t sequences[TRANSFERS_PARTITIONS];
-    uint64_t number; /* of the present transfer */
-    int32_t partition; /* that is written to */
-    bool open;
-    bool commit;
-    bool doubtful; /* a request without an answer may still be on its way: the next epoch keeps it out */
-    uint8_t value[8];
-    struct batch_builder builder;
-};
+#define CONFIGS_MAX 8
+/* How much longer than its timeout a slow transaction takes. */
+#define OVERDUE_MS 300
+/* The first version of InitProducerId that names the producer's present id and epoch (KIP-360). */
+#define BUMPING_VERSION 3
 
 static struct string transactional_id(const struct transactor_run *run)
 {
-    return run->transactor->options.id == 0 ? STRING("one") : STRING("two");
+    return transfers_transactional_id(run->transactor->options.id);
 }
 
+/* Producer ids have no order: a different one is newer if it was asked for after this one was granted. */
 static bool is_outdone(const struct transactor_run *run)
 {
     const struct transfers_owner *last = &run->transfers->owners[run->transactor->options.id];
 
-    return last->producer_id != run->producer_id ? last->producer_id > run->producer_id
-                                                 : last->epoch > run->producer_epoch;
+    return last->producer_id != run->producer_id ? last->asked_ns > run->granted_ns : last->epoch > run->producer_epoch;
 }
 
-static void transactor_send(struct transactor_run *run, struct rpc_client *rpc, void (*done)(struct rpc_call *call),
-                            int16_t key, int16_t version, const void *request)
+int16_t transactor_version(const struct transactor_run *run, int16_t first, int16_t last)
+{
+    return (int16_t)(run->old ? first + (int)(env_random(run->agent.env) % (unsigned)(last - first + 1)) : last);
+}
+
+void transactor_send(struct transactor_run *run, struct rpc_client *rpc, void (*done)(struct rpc_call *call),
+                     int16_t key, int16_t version, const void *request)
 {
     run->outdone = is_outdone(run);
+    run->asked_ns = sim_now_ns(run->agent.world);
     rpc_call_init(&run->call, done, run);
     run->pending = agent_call(rpc, &run->call, key, version, request);
 }
 
-/* The coordinator, or NULL: it is looked for again now and then. */
-static struct rpc_client *transactor_coordinator(struct transactor_run *run)
+void transactor_pause(struct transactor_run *run, int64_t pause_ms)
 {
-    struct rpc_client *rpc = agent_reach(&run->agent, string_of(run->host), run->port);
+    env_timer_start(run->agent.env, &run->timer, (uint64_t)pause_ms * NS_PER_MS);
+}
 
-    if (rpc == NULL && env_random(run->agent.env) % 8 == 0) {
-        run->found = run->phase;
-        run->phase = FIND;
+void transactor_give_up(struct transactor_run *run)
+{
+    run->commit = false;
+    run->doubtful = true;
+    run->abandoned = run->in_flight > 0;
+    run->phase = PHASE_END;
+}
+
+/* The producer cannot go on as it is. With version 2 an abort gives it the next epoch, unless another producer has
+ * taken over. Otherwise it begins anew, and nobody knows how the present transfer ends. */
+static void transactor_recover(struct transactor_run *run)
+{
+    if (run->phase == PHASE_BEGIN) {
+        run->producer_id = -1;
+    } else if (run->version == 2 && run->phase < PHASE_END) {
+        transactor_give_up(run);
+    } else {
+        run->phase = PHASE_BEGIN;
     }
-    return rpc;
 }
 
-/* Another producer takes over: nobody knows how the present transfer ends. */
-static void transactor_begin_anew(struct transactor_run *run)
-{
-    run->open = false;
-    run->producer_id = -1;
-    run->phase = BEGIN;
-}
-
-/* What an error means for the present request. False: the request is over. */
-static bool transactor_refused(struct transactor_run *run, int16_t error)
+bool transactor_refused(struct transactor_run *run, int16_t error)
 {
     if (error == ERROR_NONE) {
         return false;
     }
-    if (error != NO_ANSWER) {
+    if (error != TRANSACTOR_NO_ANSWER) {
         ledger_error(run->transactor->options.ledger, error);
     }
-    sim_say(run->agent.world, "request %d of transfer %" PRIu64 ": error %d", run->call.key, run->number, error);
+    sim_say(run->agent.world, "phase %d of transfer %" PRIu64 ": error %d", (int)run->phase, run->number, error);
     switch (error) {
-    case NO_ANSWER:
+    case TRANSACTOR_NO_ANSWER:
         run->doubtful = true;
         agent_refresh(&run->agent);
         break;
     case ERROR_NOT_COORDINATOR:
     case ERROR_COORDINATOR_NOT_AVAILABLE:
-        run->found = run->phase;
-        run->phase = FIND;
+        run->coordinators[run->asked].port = 0;
         break;
     case ERROR_COORDINATOR_LOAD_IN_PROGRESS:
     case ERROR_CONCURRENT_TRANSACTIONS:
+    case ERROR_UNSTABLE_OFFSET_COMMIT:
         break;
     case ERROR_PRODUCER_FENCED:
     case ERROR_INVALID_PRODUCER_EPOCH:
-        run->transfers->fenced++;
-        transactor_begin_anew(run);
+        transfers_count(run->transfers, TRANSFERS_FENCED);
+        transactor_recover(run);
+        break;
+    case ERROR_UNKNOWN_SERVER_ERROR:
+    case ERROR_INVALID_REQUEST:
+        transfers_fail(run->transfers, "a valid request of transfer %" PRIu64 " got %s", run->number,
+                       kafka_error_name(error));
         break;
     default:
-        if (run->phase != SEND || !kafka_error_retriable(error)) {
-            transactor_begin_anew(run);
+        if (!kafka_error_retriable(error)) {
+            transactor_recover(run);
         }
         agent_refresh(&run->agent);
         break;
@@ -128,18 +113,19 @@ static bool transactor_refused(struct transactor_run *run, int16_t error)
     return true;
 }
 
-/* --- find --- */
+/* --- coordinators --- */
 
 static void find_done(struct rpc_call *call)
 {
     struct transactor_run *run = call->context;
     const struct find_coordinator_response *response = call->response;
+    struct transactor_address *address = &run->coordinators[run->asked];
 
     run->pending = false;
     if (call->status == STATUS_OK && response->error_code == ERROR_NONE) {
-        snprintf(run->host, sizeof(run->host), "%.*s", (int)response->host.size, response->host.data);
-        run->port = (uint16_t)response->port;
-        run->phase = run->found;
+        snprintf(address->host, sizeof(address->host), "%.*s", (int)response->host.size, response->host.data);
+        address->port = (uint16_t)response->port;
+        transactor_pause(run, 0);
     }
     run->agent.next_host++;
     rpc_call_deinit(call);
@@ -151,13 +137,30 @@ static void transactor_find(struct transactor_run *run)
     struct find_coordinator_request request;
 
     if (rpc == NULL) {
-        run->agent.next_host += env_random(run->agent.env) % 4 == 0 ? 1 : 0;
+        run->agent.next_host += transactor_chance(run, 4) ? 1 : 0;
         return;
     }
     find_coordinator_request_init(&request);
-    request.key = transactional_id(run);
-    request.key_type = KEY_TRANSACTION;
+    request.key = run->asked == COORDINATOR_OF_GROUP ? string_of(run->group) : transactional_id(run);
+    request.key_type = (int8_t)run->asked;
     transactor_send(run, rpc, find_done, API_FIND_COORDINATOR, 3, &request);
+}
+
+struct rpc_client *transactor_coordinator(struct transactor_run *run, enum coordinator_type type)
+{
+    struct transactor_address *address = &run->coordinators[type];
+    struct rpc_client *rpc;
+
+    run->asked = type;
+    if (address->port == 0) {
+        transactor_find(run);
+        return NULL;
+    }
+    rpc = agent_reach(&run->agent, string_of(address->host), address->port);
+    if (rpc == NULL && transactor_chance(run, 8)) {
+        address->port = 0;
+    }
+    return rpc;
 }
 
 /* --- the topic --- */
@@ -171,16 +174,22 @@ static void create_done(struct rpc_call *call)
     agent_refresh(&run->agent);
 }
 
+static void config_add(struct create_topics_request_topics *topic, const char *name, const char *value)
+{
+    topic->configs[topic->configs_count++] =
+        (struct create_topics_request_topics_configs){.name = string_of(name), .value = string_of(value)};
+}
+
 static void transactor_create(struct transactor_run *run)
 {
-    struct create_topics_request_topics_configs config = {.name = STRING("retention.ms"), .value = STRING("-1")};
+    struct create_topics_request_topics_configs configs[CONFIGS_MAX];
     struct rpc_client *rpc = agent_reach_any(&run->agent);
     struct create_topics_request_topics topic;
     struct create_topics_request request;
 
     agent_refresh(&run->agent);
     if (rpc == NULL) {
-        run->agent.next_host += env_random(run->agent.env) % 4 == 0 ? 1 : 0;
+        run->agent.next_host += transactor_chance(run, 4) ? 1 : 0;
         return;
     }
     create_topics_request_init(&request);
@@ -188,8 +197,16 @@ static void transactor_create(struct transactor_run *run)
     topic.name = STRING(TRANSFERS_TOPIC);
     topic.num_partitions = TRANSFERS_PARTITIONS;
     topic.replication_factor = run->transactor->options.replicas;
-    topic.configs = &config;
-    topic.configs_count = 1;
+    topic.configs = configs;
+    config_add(&topic, "retention.ms", "-1");
+    config_add(&topic, "message.timestamp.after.max.ms", "9223372036854775807"); /* clocks jump */
+    if (run->transfers->style.compacted) {
+        config_add(&topic, "cleanup.policy", "compact");
+        config_add(&topic, "delete.retention.ms", "1000"); /* of markers, too */
+    }
+    if (run->transfers->style.recompressed) {
+        config_add(&topic, "compression.type", "snappy");
+    }
     request.topics = &topic;
     request.topics_count = 1;
     request.timeout_ms = AGENT_TIMEOUT_MS;
@@ -198,30 +215,45 @@ static void transactor_create(struct transactor_run *run)
 
 /* --- begin --- */
 
+static void transactor_take_epoch(struct transactor_run *run, int64_t producer_id, int16_t epoch)
+{
+    if (producer_id != run->producer_id) {
+        run->granted_ns = sim_now_ns(run->agent.world);
+        if (run->producer_id >= 0 && run->producer_epoch == TRANSACTOR_EPOCH_LAST) {
+            transfers_count(run->transfers, TRANSFERS_ID_EXHAUSTED);
+        }
+    }
+    run->producer_id = producer_id;
+    run->producer_epoch = epoch;
+    run->doubtful = false;
+    memset(run->sequences, 0, sizeof(run->sequences));
+}
+
 static void begin_done(struct rpc_call *call)
 {
     struct transactor_run *run = call->context;
     const struct init_producer_id_response *response = call->response;
+    struct transfers_owner *owner = &run->transfers->owners[run->transactor->options.id];
 
     run->pending = false;
-    if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : NO_ANSWER)) {
-        run->producer_id = response->producer_id;
-        run->producer_epoch = response->producer_epoch;
-        if (!is_outdone(run)) {
-            run->transfers->owners[run->transactor->options.id] =
-                (struct transfers_owner){run->producer_id, run->producer_epoch};
+    if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : TRANSACTOR_NO_ANSWER)) {
+        transactor_take_epoch(run, response->producer_id, response->producer_epoch);
+        if (owner->producer_id == run->producer_id ? owner->epoch < run->producer_epoch
+                                                   : owner->asked_ns < run->asked_ns) {
+            *owner = (struct transfers_owner){run->producer_id, run->producer_epoch, run->asked_ns};
         }
-        run->version = env_random(run->agent.env) % 2 == 0 ? 1 : 2;
-        run->doubtful = false;
-        memset(run->sequences, 0, sizeof(run->sequences));
-        run->phase = JOIN;
+        run->version = transactor_chance(run, 2) ? 1 : 2;
+        run->old = run->version == 1 && transactor_chance(run, 3);
+        run->phase = PHASE_IDLE;
     }
     rpc_call_deinit(call);
 }
 
+/* It asks for the next epoch of its id, or starts as a new process would. */
 static void transactor_begin(struct transactor_run *run)
 {
-    struct rpc_client *rpc = transactor_coordinator(run);
+    struct rpc_client *rpc = transactor_coordinator(run, COORDINATOR_OF_TRANSACTION);
+    const int16_t version = transactor_version(run, 0, 5);
     struct init_producer_id_request request;
 
     if (rpc == NULL) {
@@ -229,38 +261,61 @@ static void transactor_begin(struct transactor_run *run)
     }
     init_producer_id_request_init(&request);
     request.transactional_id = transactional_id(run);
-    request.transaction_timeout_ms = TIMEOUT_MS;
-    transactor_send(run, rpc, begin_done, API_INIT_PRODUCER_ID, 5, &request);
+    request.transaction_timeout_ms = run->transfers->style.timeout_ms;
+    if (run->producer_id >= 0 && version >= BUMPING_VERSION && transactor_chance(run, 2)) {
+        request.producer_id = run->producer_id;
+        request.producer_epoch = run->producer_epoch;
+    }
+    transactor_send(run, rpc, begin_done, API_INIT_PRODUCER_ID, version, &request);
+}
+
+/* --- a new transfer --- */
+
+static enum transfer_kind transactor_draw_kind(const struct transactor_run *run)
+{
+    const struct transfers_style *style = &run->transfers->style;
+
+    if (style->offsets && !transactor_chance(run, 4)) {
+        return transactor_chance(run, 4) ? TRANSFER_BOOKMARK : TRANSFER_INPUT;
+    }
+    return style->compacted && transactor_chance(run, 2) ? TRANSFER_FLEETING : TRANSFER_PLAIN;
+}
+
+static void transactor_open(struct transactor_run *run)
+{
+    struct transfer row = {.id = (uint8_t)run->transactor->options.id, .kind = (uint8_t)transactor_draw_kind(run)};
+    char group[TRANSFERS_GROUP_SIZE];
+
+    row.partitions = (uint8_t)(1 + env_random(run->agent.env) % 7);
+    row.batches = (uint8_t)(1 + env_random(run->agent.env) % run->transfers->style.batches_most);
+    row.input = row.kind == TRANSFER_INPUT ? (int32_t)(env_random(run->agent.env) % TRANSFERS_PARTITIONS) : 0;
+    run->number = transfers_begin(run->transfers, &row);
+    run->commit = !transactor_chance(run, 4);
+    run->partition = transactor_next_partition(run, 0);
+    run->acknowledged = 0;
+    run->phase = row.kind == TRANSFER_INPUT      ? PHASE_RESUME
+                 : row.kind == TRANSFER_BOOKMARK ? PHASE_BOOKMARK
+                                                 : PHASE_JOIN;
+    if (run->phase != PHASE_JOIN && !string_is(transfers_group(run->transfers, run->number, group), run->group)) {
+        memcpy(run->group, group, sizeof(group));
+        run->coordinators[COORDINATOR_OF_GROUP].port = 0;
+    }
 }
 
 /* --- join --- */
-
-static int32_t next_partition(const struct transactor_run *run, int32_t from)
-{
-    while (from < TRANSFERS_PARTITIONS && (run->transfers->rows[run->number].partitions >> from & 1) == 0) {
-        from++;
-    }
-    return from;
-}
-
-static void transactor_joined(struct transactor_run *run)
-{
-    run->partition = next_partition(run, 0);
-    run->phase = SEND;
-}
 
 static void join_done(struct rpc_call *call)
 {
     struct transactor_run *run = call->context;
     const struct add_partitions_to_txn_response *response = call->response;
-    int16_t error = NO_ANSWER;
+    int16_t error = TRANSACTOR_NO_ANSWER;
 
     run->pending = false;
     if (call->status == STATUS_OK) {
         error = response->results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code;
     }
     if (!transactor_refused(run, error)) {
-        transactor_joined(run);
+        run->phase = PHASE_SEND;
     }
     rpc_call_deinit(call);
 }
@@ -272,24 +327,16 @@ static void transactor_join(struct transactor_run *run)
     int32_t partitions[TRANSFERS_PARTITIONS];
     struct rpc_client *rpc;
 
-    if (!run->open) {
-        if (run->transfers->resting) {
-            run->transactor->rests = true;
-            return;
-        }
-        run->number = transfers_begin(run->transfers, (uint8_t)(1 + env_random(run->agent.env) % 7));
-        run->commit = env_random(run->agent.env) % 4 != 0;
-        run->open = true;
-    }
     if (run->version == 2) {
-        transactor_joined(run);
+        run->phase = PHASE_SEND;
+        transactor_write(run);
         return;
     }
-    rpc = transactor_coordinator(run);
+    rpc = transactor_coordinator(run, COORDINATOR_OF_TRANSACTION);
     if (rpc == NULL) {
         return;
     }
-    for (int32_t i = next_partition(run, 0); i < TRANSFERS_PARTITIONS; i = next_partition(run, i + 1)) {
+    for (int32_t i = run->partition; i < TRANSFERS_PARTITIONS; i = transactor_next_partition(run, i + 1)) {
         partitions[topic.partitions_count++] = i;
     }
     topic.partitions = partitions;
@@ -299,72 +346,43 @@ static void transactor_join(struct transactor_run *run)
     request.v3_and_below_producer_epoch = run->producer_epoch;
     request.v3_and_below_topics = &topic;
     request.v3_and_below_topics_count = 1;
-    transactor_send(run, rpc, join_done, API_ADD_PARTITIONS_TO_TXN, 3, &request);
+    transactor_send(run, rpc, join_done, API_ADD_PARTITIONS_TO_TXN, transactor_version(run, 0, 3), &request);
 }
 
-/* --- send --- */
-
-static void send_done(struct rpc_call *call)
+/* A slow producer notices that it has taken too long, and mostly aborts. The last epoch comes once per producer id, so
+ * it is slow there more often. */
+void transactor_written(struct transactor_run *run)
 {
-    struct transactor_run *run = call->context;
-    const struct produce_response *response = call->response;
-    const int16_t error =
-        call->status == STATUS_OK ? response->responses[0].partition_responses[0].error_code : NO_ANSWER;
+    const uint8_t kind = transactor_transfer(run)->kind;
+    const bool last = run->producer_epoch == TRANSACTOR_EPOCH_LAST;
 
-    run->pending = false;
-    if (!transactor_refused(run, error)) {
-        run->sequences[run->partition]++;
-        run->partition = next_partition(run, run->partition + 1);
-        run->phase = run->partition < TRANSFERS_PARTITIONS ? SEND : END;
-    } else if (run->phase == SEND && env_random(run->agent.env) % 8 == 0) {
-        run->commit = false; /* it is given up, whether the record arrives or not */
-        run->doubtful = true;
-        run->phase = END;
+    run->phase = kind == TRANSFER_INPUT || kind == TRANSFER_BOOKMARK ? PHASE_ADD_OFFSETS : PHASE_END;
+    if (last ? transactor_chance(run, 2) : run->transfers->style.slow && transactor_chance(run, 10)) {
+        run->commit = run->commit && transactor_chance(run, 3);
+        transactor_pause(run, run->transfers->style.timeout_ms + OVERDUE_MS);
+        if (last) {
+            transfers_count(run->transfers, TRANSFERS_LAST_EPOCH_TIMEOUT);
+        }
     }
-    rpc_call_deinit(call);
-}
-
-static void transactor_write(struct transactor_run *run)
-{
-    struct rpc_client *rpc = agent_reach_leader(&run->agent, run->transfers->topic, run->partition);
-    const struct record_draft draft = {
-        .timestamp = env_wall_ms(run->agent.env), .key = BYTES_NULL, .value = bytes_of(run->value, 8)};
-    struct produce_request_topic_data_partition_data data;
-    struct batch_options options = batch_options_default();
-    struct produce_request_topic_data topic;
-    struct produce_request request;
-    struct space batch;
-    enum status status;
-
-    if (rpc == NULL) {
-        return;
-    }
-    store_u64(run->value, run->number);
-    options.transactional = true;
-    options.producer_id = run->producer_id;
-    options.producer_epoch = run->producer_epoch;
-    options.base_sequence = run->sequences[run->partition];
-    batch_builder_reset(&run->builder, &options);
-    status = batch_builder_append(&run->builder, &draft);
-    ASSERT(status == STATUS_OK);
-    batch = batch_builder_finish(&run->builder);
-    produce_request_init(&request);
-    produce_request_topic_data_init(&topic);
-    produce_request_topic_data_partition_data_init(&data);
-    data.index = run->partition;
-    data.records = (struct records){.data = batch.data, .size = batch.size};
-    topic.name = STRING(TRANSFERS_TOPIC);
-    topic.partition_data = &data;
-    topic.partition_data_count = 1;
-    request.transactional_id = transactional_id(run);
-    request.acks = -1;
-    request.timeout_ms = AGENT_TIMEOUT_MS;
-    request.topic_data = &topic;
-    request.topic_data_count = 1;
-    transactor_send(run, rpc, send_done, API_PRODUCE, run->version == 2 ? 12 : 11, &request);
 }
 
 /* --- end --- */
+
+static void transactor_ended(struct transactor_run *run, const struct end_txn_response *response)
+{
+    if (run->commit && run->outdone) {
+        transfers_fail(run->transfers, "T5: transfer %" PRIu64 " is committed by a producer that was fenced before",
+                       run->number);
+    }
+    transfers_end(run->transfers, run->number, run->commit ? TRANSFER_COMMITTED : TRANSFER_ABORTED);
+    if (run->version == 2) {
+        transactor_take_epoch(run, response->producer_id, response->producer_epoch);
+    }
+    run->phase = run->commit && transactor_transfer(run)->kind == TRANSFER_BOOKMARK ? PHASE_CONFIRM : PHASE_IDLE;
+    if (transactor_chance(run, 3)) {
+        transactor_pause(run, 0); /* the next request meets the markers */
+    }
+}
 
 static void end_done(struct rpc_call *call)
 {
@@ -372,30 +390,24 @@ static void end_done(struct rpc_call *call)
     const struct end_txn_response *response = call->response;
 
     run->pending = false;
-    if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : NO_ANSWER)) {
-        if (run->commit && run->outdone && !run->transfers->ledger->rot) {
-            sim_fail(run->agent.world, "T5: transfer %" PRIu64 " is committed by a producer that was fenced before",
-                     run->number);
-        }
-        transfers_end(run->transfers, run->number, run->commit ? TRANSFER_COMMITTED : TRANSFER_ABORTED);
-        run->open = false;
-        run->phase = JOIN;
-        if (run->version == 2) {
-            run->producer_id = response->producer_id;
-            run->producer_epoch = response->producer_epoch;
-            memset(run->sequences, 0, sizeof(run->sequences));
-        } else if (run->doubtful) {
-            transactor_begin_anew(run); /* of version 1 a late request could end the next transaction */
-        }
+    if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : TRANSACTOR_NO_ANSWER)) {
+        transactor_ended(run, response);
     }
     rpc_call_deinit(call);
 }
 
 static void transactor_end(struct transactor_run *run)
 {
-    struct rpc_client *rpc = transactor_coordinator(run);
+    struct transactor *transactor = run->transactor;
     struct end_txn_request request;
+    struct rpc_client *rpc;
 
+    if (transactor->dies_ns > 0 && (sim_now_ns(run->agent.world) >= transactor->dies_ns || run->transfers->resting)) {
+        transactor->dead = true;
+        transfers_count(run->transfers, TRANSFERS_ABANDONED);
+        sim_process_exit(run->process);
+    }
+    rpc = transactor_coordinator(run, COORDINATOR_OF_TRANSACTION);
     if (rpc == NULL) {
         return;
     }
@@ -404,34 +416,42 @@ static void transactor_end(struct transactor_run *run)
     request.producer_id = run->producer_id;
     request.producer_epoch = run->producer_epoch;
     request.committed = run->commit;
-    transactor_send(run, rpc, end_done, API_END_TXN, run->version == 2 ? 5 : 4, &request);
+    transactor_send(run, rpc, end_done, API_END_TXN, run->version == 2 ? 5 : transactor_version(run, 0, 4), &request);
 }
 
 /* --- the whole --- */
 
 static void transactor_act(struct transactor_run *run)
 {
+    static void (*const phases[])(struct transactor_run *run) = {
+        [PHASE_BEGIN] = transactor_begin,
+        [PHASE_RESUME] = transactor_fetch_offset,
+        [PHASE_READ] = transactor_read,
+        [PHASE_BOOKMARK] = transactor_bookmark,
+        [PHASE_JOIN] = transactor_join,
+        [PHASE_SEND] = transactor_write,
+        [PHASE_ADD_OFFSETS] = transactor_add_offsets,
+        [PHASE_COMMIT_OFFSETS] = transactor_commit_offsets,
+        [PHASE_ERASE] = transactor_erase,
+        [PHASE_END] = transactor_end,
+        [PHASE_CONFIRM] = transactor_fetch_offset,
+    };
+
     if (run->transfers->topic->partition_count < TRANSFERS_PARTITIONS) {
         transactor_create(run);
         return;
     }
-    switch (run->phase) {
-    case FIND:
-        transactor_find(run);
-        break;
-    case BEGIN:
-        transactor_begin(run);
-        break;
-    case JOIN:
-        transactor_join(run);
-        break;
-    case SEND:
-        transactor_write(run);
-        break;
-    case END:
-        transactor_end(run);
-        break;
+    if (run->phase == PHASE_IDLE && run->doubtful && run->version == 1) {
+        run->phase = PHASE_BEGIN; /* a late request could become part of the next transaction, or end it */
     }
+    run->transactor->rests = run->phase == PHASE_IDLE && run->transfers->resting;
+    if (run->transactor->rests) {
+        return;
+    }
+    if (run->phase == PHASE_IDLE) {
+        transactor_open(run);
+    }
+    phases[run->phase](run);
 }
 
 static void transactor_step(void *context)
@@ -443,25 +463,32 @@ static void transactor_due(void *context)
 {
     struct transactor_run *run = context;
 
+    env_timer_start(run->agent.env, &run->timer, env_random(run->agent.env) % PACE_MOST_NS);
     if (!run->pending) {
         transactor_act(run);
     }
-    env_timer_start(run->agent.env, &run->timer, env_random(run->agent.env) % PACE_MOST_NS);
 }
 
 static enum status transactor_start(struct sim_process *process, void *context)
 {
     const struct batch_options options = batch_options_default();
-    struct transactor_run *run = memory_alloc_zero(1, sizeof(*run));
-    const struct transactor_options *mine;
+    struct transactor *transactor = context;
+    const struct transactor_options *mine = &transactor->options;
+    struct transactor_run *run;
 
-    run->transactor = context;
-    run->transactor->rests = false;
-    mine = &run->transactor->options;
+    if (transactor->dead) {
+        return STATUS_OK; /* the nemesis restarts every process; this one does nothing */
+    }
+    transactor->rests = false;
+    run = memory_alloc_zero(1, sizeof(*run));
+    run->transactor = transactor;
+    run->process = process;
     run->transfers = mine->transfers;
-    run->found = BEGIN;
     run->producer_id = -1;
-    batch_builder_init(&run->builder, &options);
+    for (unsigned i = 0; i < TRANSFERS_BATCHES_MAX; i++) {
+        run->batches[i].run = run;
+        batch_builder_init(&run->batches[i].builder, &options);
+    }
     agent_init(&run->agent, process, mine->ledger, mine->hosts, mine->port, transactor_step, run);
     env_timer_init(&run->timer, transactor_due, run);
     env_timer_start(run->agent.env, &run->timer, 0);
@@ -476,5 +503,7 @@ void transactor_init(struct transactor *transactor, const struct transactor_opti
 
 bool transactor_is_at_rest(void *context)
 {
-    return ((const struct transactor *)context)->rests;
+    const struct transactor *transactor = context;
+
+    return transactor->rests || transactor->dead;
 }

@@ -1,9 +1,9 @@
 /* A transactional producer: one transfer after the other (transfers.h), some aborted, by the protocol of version 1 or
- * 2. One request at a time:
+ * 2. Steps in brackets are for transfers with an offset:
  *
- *     find --FindCoordinator--> begin --InitProducerId--> join --AddPartitionsToTxn--> send --Produce--> end --EndTxn.
- *                                 ^                        ^                                                        |
- *                                 '---- fenced, or lost ---+--------------------------------------------------------'
+ *     InitProducerId -> [OffsetFetch, Fetch | OffsetCommit] -> AddPartitionsToTxn -> Produce
+ *           ^           ^                                                              |
+ *           '- fenced --+--- EndTxn <- [AddOffsetsToTxn, TxnOffsetCommit, deletion] <--'
  *
  * Several may have the same transactional id, and fence each other. */
 #ifndef SIM_TRANSACTOR_H
@@ -23,11 +23,14 @@ struct transactor_options {
 struct transactor {
     struct sim_program program; /* for sim_process_add; one loop */
     struct transactor_options options;
+    /* From this time on it dies for good instead of ending a transaction; 0: never. Set by its owner. */
+    uint64_t dies_ns;
+    bool dead;
     bool rests; /* it has heard that it shall, and nothing of it is open */
 };
 
 void transactor_init(struct transactor *transactor, const struct transactor_options *options);
-/* As sim_run_until takes it. */
+/* It rests or is dead. As sim_run_until takes it. */
 bool transactor_is_at_rest(void *transactor);
 
 #endif
