@@ -113,13 +113,9 @@ static const struct sim_inode *log_segment(const struct sim_inode *log, int64_t 
     return newest;
 }
 
-/* The batch with `offset` that a disk would have if the power went now. */
-static bool disk_copy(const struct sim_disk *disk, const char *directory, int64_t offset, struct place *place,
-                      struct copy *found)
+/* The batch with `offset` that `segment`, which may be NULL, would have if the power went now. */
+static bool segment_copy(const struct sim_inode *segment, int64_t offset, struct place *place, struct copy *found)
 {
-    const struct sim_inode *data = names_find(&disk_root(disk)->durable_names, "data");
-    const struct sim_inode *log = data != NULL ? names_find(&data->durable_names, directory) : NULL;
-    const struct sim_inode *segment = log != NULL ? log_segment(log, offset) : NULL;
     struct copy copy;
     uint64_t position = 0;
     uint64_t size;
@@ -195,21 +191,38 @@ static bool copies_row(struct copies *copies, const struct ledger_topic *topic, 
 
 static bool copies_looks_at(const struct copies *copies, const struct ledger_topic *topic)
 {
-    return !copies->ledger->rot && !topic->trims && !topic->compacts && !topic->deleting &&
-           strcmp(topic->name, "churn") != 0;
+    return !copies->ledger->rot && !topic->compacts && !topic->deleting && strcmp(topic->name, "churn") != 0;
 }
 
 /* --- the checks --- */
 
-static bool copies_find(struct copies *copies, const struct ledger_topic *topic, int32_t partition, unsigned node,
-                        int64_t offset, struct copy *found)
+/* The durable segment of a node's replica that would hold `offset`; NULL: there is none. */
+static const struct sim_inode *copies_segment(const struct copies *copies, const struct ledger_topic *topic,
+                                              int32_t partition, unsigned node, int64_t offset)
 {
-    const struct sim_process *process = cluster_node(copies->cluster, node);
+    const struct sim_disk *disk = cluster_node(copies->cluster, node)->disk;
+    const struct sim_inode *data = names_find(&disk_root(disk)->durable_names, "data");
+    const struct sim_inode *log;
     char directory[LEDGER_NAME_MAX + 16];
 
     snprintf(directory, sizeof(directory), "%s-%d", topic->name, partition);
+    log = data != NULL ? names_find(&data->durable_names, directory) : NULL;
+    return log != NULL ? log_segment(log, offset) : NULL;
+}
+
+static bool copies_find(struct copies *copies, const struct ledger_topic *topic, int32_t partition, unsigned node,
+                        int64_t offset, struct copy *found)
+{
     copies->counts.compared++;
-    return disk_copy(process->disk, directory, offset, &copies_of(copies, topic, partition)->places[node], found);
+    return segment_copy(copies_segment(copies, topic, partition, node, offset), offset,
+                        &copies_of(copies, topic, partition)->places[node], found);
+}
+
+/* Whether retention or DeleteRecords may have taken `offset` from a node's replica: its log starts later. */
+static bool copies_trimmed(const struct copies *copies, const struct ledger_topic *topic, int32_t partition,
+                           unsigned node, int64_t offset)
+{
+    return topic->trims && copies_segment(copies, topic, partition, node, offset) == NULL;
 }
 
 /* C2 and C3, of one committed batch. */
@@ -222,7 +235,8 @@ static bool copies_check(struct copies *copies, const struct ledger_topic *topic
     for (unsigned node = 0; node < cluster_node_count(copies->cluster); node++) {
         struct copy copy;
 
-        if (((members & ~copied->excused) >> node & 1) == 0) {
+        if (((members & ~copied->excused) >> node & 1) == 0 ||
+            copies_trimmed(copies, topic, partition, node, committed->last_offset)) {
             continue;
         }
         if (!copies_find(copies, topic, partition, node, committed->last_offset, &copy)) {
@@ -252,6 +266,9 @@ static bool copies_choose(struct copies *copies, const struct ledger_topic *topi
     int equal = 0;
 
     for (unsigned node = 0; node < cluster_node_count(copies->cluster); node++) {
+        if ((members >> node & 1) != 0 && copies_trimmed(copies, topic, partition, node, offset)) {
+            return false; /* deleted before the acknowledgement arrived */
+        }
         if (copies_find(copies, topic, partition, node, offset, &found[node])) {
             there |= UINT64_C(1) << node;
         }

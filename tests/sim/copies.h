@@ -7,8 +7,8 @@
  *     C3 what is committed is cut nowhere, as long as its replica is in sync
  *     C4 what is acknowledged is on as many disks as min.insync.replicas says
  *
- * Topics whose logs may begin anywhere are left out. A disk that was replaced is let off until the controllers have
- * learnt of it. */
+ * Compacted topics are left out, and of a trimmed topic the offsets before a replica's first segment. A disk that was
+ * replaced is let off until the controllers have learnt of it. */
 #ifndef SIM_COPIES_H
 #define SIM_COPIES_H
 
