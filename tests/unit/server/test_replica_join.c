@@ -70,7 +70,7 @@ static void the_wait_for_a_joining_follower_ends_by_itself(void **state)
 {
     struct fixture *fixture = *state;
     struct partition *partition = lead(fixture);
-    struct wait waits[2];
+    static struct wait waits[2]; /* outlive a failed assertion */
 
     append(fixture, partition, &waits[0], 0, true, NULL);
     world_run(&fixture->world);

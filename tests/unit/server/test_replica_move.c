@@ -129,7 +129,7 @@ static void batches_that_wait_for_a_cancelled_move_resume(void **state)
 {
     struct fixture *fixture = *state;
     struct partition *partition = begin(fixture);
-    struct load_watch batch = {.loaded = count_resumed};
+    static struct load_watch batch = {.loaded = count_resumed}; /* outlives a failed assertion */
     struct wait wait;
 
     fixture->world.hold_jobs = true;
@@ -154,7 +154,7 @@ static void an_append_that_is_committed_during_a_move_is_acknowledged(void **sta
         .leader = true, .leader_epoch = 6, .replica_count = 2, .isr_count = 2, .replicas = NODES, .isr = NODES};
     struct fixture *fixture = *state;
     struct partition *partition = begin(fixture);
-    struct wait wait;
+    static struct wait wait; /* outlives a failed assertion */
 
     partition_set_role(partition, &role);
     append(fixture, partition, &wait, 0, true, NULL);
