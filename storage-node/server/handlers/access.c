@@ -5,8 +5,6 @@
 #include "common/tls/tls.h"
 #include "storage-node/server/service.h"
 #include "wire/fetch.h"
-#include "wire/list_offsets.h"
-#include "wire/offset_for_leader_epoch.h"
 #include "wire/write_txn_markers.h"
 
 /* From this version on AddPartitionsToTxn is sent by partition leaders (KIP-890). */
@@ -22,20 +20,6 @@ enum rpc_class fetch_access(const struct rpc_request *request)
     const struct fetch_request *body = request->body;
 
     return members_if(body->replica_id >= 0 || body->replica_state.replica_id >= 0);
-}
-
-enum rpc_class list_offsets_access(const struct rpc_request *request)
-{
-    const struct list_offsets_request *body = request->body;
-
-    return members_if(body->replica_id >= 0);
-}
-
-enum rpc_class offset_for_leader_epoch_access(const struct rpc_request *request)
-{
-    const struct offset_for_leader_epoch_request *body = request->body;
-
-    return members_if(body->replica_id >= 0);
 }
 
 enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request)

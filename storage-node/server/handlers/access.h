@@ -6,8 +6,6 @@
 
 /* For members if the request has a replica id. */
 enum rpc_class fetch_access(const struct rpc_request *request);
-enum rpc_class list_offsets_access(const struct rpc_request *request);
-enum rpc_class offset_for_leader_epoch_access(const struct rpc_request *request);
 /* For members from version 4 on. */
 enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request);
 /* For members if any marker commits. Clients may abort: that is how Kafka's tools end a hanging transaction

@@ -10,7 +10,8 @@ static const struct rpc_route ROUTES[] = {
      * compression (KAFKA-18659). */
     {API_PRODUCE, 0, 13, handle_produce, rpc_for_clients},
     {API_FETCH, 4, 18, handle_fetch, fetch_access},
-    {API_LIST_OFFSETS, 1, 11, handle_list_offsets, list_offsets_access},
+    /* This handler and that of OffsetForLeaderEpoch ignore the replica id, which some monitoring agents set. */
+    {API_LIST_OFFSETS, 1, 11, handle_list_offsets, rpc_for_clients},
     {API_METADATA, 0, 13, handle_metadata, rpc_for_clients},
     {API_OFFSET_COMMIT, 2, 10, handle_offset_commit, rpc_for_clients},
     {API_OFFSET_FETCH, 1, 10, handle_offset_fetch, rpc_for_clients},
@@ -27,7 +28,7 @@ static const struct rpc_route ROUTES[] = {
     {API_DELETE_TOPICS, 1, 6, handle_forward, rpc_for_clients},
     {API_DELETE_RECORDS, 0, 2, handle_delete_records, rpc_for_clients},
     {API_INIT_PRODUCER_ID, 0, 5, handle_init_producer_id, rpc_for_clients},
-    {API_OFFSET_FOR_LEADER_EPOCH, 2, 4, handle_offset_for_leader_epoch, offset_for_leader_epoch_access},
+    {API_OFFSET_FOR_LEADER_EPOCH, 2, 4, handle_offset_for_leader_epoch, rpc_for_clients},
     {API_ADD_PARTITIONS_TO_TXN, 0, 5, handle_add_partitions_to_txn, add_partitions_to_txn_access},
     {API_ADD_OFFSETS_TO_TXN, 0, 4, handle_add_offsets_to_txn, rpc_for_clients},
     {API_END_TXN, 0, 5, handle_end_txn, rpc_for_clients},

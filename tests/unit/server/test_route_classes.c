@@ -133,7 +133,7 @@ static void a_client_cannot_fetch_as_a_replica(void **state)
     assert_int_equal(response.responses[0].partitions[0].partition_index, 3);
 }
 
-static void a_client_cannot_look_up_offsets_as_a_replica(void **state)
+static void a_client_may_look_up_offsets_with_any_replica_id(void **state)
 {
     struct list_offsets_request_topics_partitions partition = {0};
     struct list_offsets_request_topics topic = {.name = STRING("t"), .partitions = &partition, .partitions_count = 1};
@@ -146,10 +146,10 @@ static void a_client_cannot_look_up_offsets_as_a_replica(void **state)
     for (int32_t id = -2; id <= 0; id++) {
         ask(*state, API_LIST_OFFSETS, 7,
             &(struct list_offsets_request){.replica_id = id, .topics = &topic, .topics_count = 1}, &offsets);
-        assert_int_equal(offsets.topics[0].partitions[0].error_code, id < 0 ? UNKNOWN : DENIED);
+        assert_int_equal(offsets.topics[0].partitions[0].error_code, UNKNOWN);
         ask(*state, API_OFFSET_FOR_LEADER_EPOCH, 4,
             &(struct offset_for_leader_epoch_request){.replica_id = id, .topics = &epochs, .topics_count = 1}, &ends);
-        assert_int_equal(ends.topics[0].partitions[0].error_code, id < 0 ? UNKNOWN : DENIED);
+        assert_int_equal(ends.topics[0].partitions[0].error_code, UNKNOWN);
     }
 }
 
@@ -258,7 +258,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_route_has_its_class),
         TEST(a_client_cannot_fetch_as_a_replica),
-        TEST(a_client_cannot_look_up_offsets_as_a_replica),
+        TEST(a_client_may_look_up_offsets_with_any_replica_id),
         TEST(a_client_may_abort_but_not_commit_or_speak_for_a_leader),
         TEST(a_client_cannot_fence_the_coordinator_with_an_abort),
         TEST(a_client_id_does_not_open_internal_topics),
