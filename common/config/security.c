@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
+#include "common/sasl/membership.h"
 #include "common/trace/trace.h"
 
 #include <stdio.h>
@@ -152,6 +153,24 @@ static bool needs_client_certificate(const struct config *config, const struct c
            (is_node(config) || voter_count > 1);
 }
 
+/* Refuses a node that would call the controllers anonymously: they would deny its registration for ever. */
+static enum status require_certificate(const struct config *config, const struct secured *secured,
+                                       struct config_problem *problem)
+{
+    const struct tls_source own = settings_of(config, secured).certificates;
+    const struct membership members = {.super_users = string_of(config_string(config, "super.users"))};
+
+    if (secured->accepts || own.path != NULL || own.text.data != NULL ||
+        !needs_client_certificate(config, &secured->listener) || membership_names(&members, STRING("ANONYMOUS"))) {
+        return STATUS_OK;
+    }
+    config_problem_set(problem,
+                       "%s is needed: with the protocol SSL, controllers recognize members by their certificates (for "
+                       "the listener %.*s)",
+                       own.name, STRING_ARGS(secured->listener.name));
+    return STATUS_INVALID;
+}
+
 /* tls_create, which also refuses a certificate that the controllers would refuse. */
 static enum status open_credentials(const struct config *config, struct disk *disk, const struct secured *secured,
                                     const struct tls_settings *settings, struct tls **tls, char why[TLS_PROBLEM_MAX])
@@ -201,6 +220,11 @@ void security_check(struct config *config, struct disk *disk, struct arena *aren
     char(*whys)[TLS_PROBLEM_MAX] = arena_need(arena, count * PARTS + 1, sizeof(*whys));
     size_t reported = 0;
 
+    for (size_t i = 0; i < count; i++) {
+        struct config_problem problem;
+
+        (void)config_passes(config, require_certificate(config, &secured[i], &problem), &problem);
+    }
     for (size_t i = 0; i < count * PARTS; i++) {
         const struct secured *one = &secured[i / PARTS];
         const struct tls_settings whole = settings_of(config, one);
@@ -397,7 +421,8 @@ enum status security_create(struct env *env, const struct config *config, struct
         security->controllers = controllers;
     }
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
-        status = add(security, &secured[i], problem);
+        status = require_certificate(config, &secured[i], problem);
+        status = status == STATUS_OK ? add(security, &secured[i], problem) : status;
     }
     if (status != STATUS_OK) {
         security_destroy(security);

@@ -226,6 +226,16 @@ static void members_that_call_controllers_need_a_client_certificate(void **state
                 NULL);
 }
 
+static void a_node_without_a_certificate_cannot_call_controllers_by_ssl(void **state)
+{
+#define NO_KEYSTORE NODE "listeners=PLAINTEXT://:1\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SSL\n"
+    struct fixture *fixture = *state;
+
+    fixture->inputs.open_keys = true;
+    ASSERT_NODE(NO_KEYSTORE, "ssl.keystore.location is needed", NULL);
+    ASSERT_NODE(NO_KEYSTORE "super.users=User:ANONYMOUS\n", NULL);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -237,6 +247,7 @@ int main(void)
         TEST(all_problems_are_reported_without_their_consequences),
         TEST(a_check_opens_the_key_files),
         TEST(members_that_call_controllers_need_a_client_certificate),
+        TEST(a_node_without_a_certificate_cannot_call_controllers_by_ssl),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
