@@ -48,12 +48,15 @@ static bool transactions_configure(struct scene *scene, void *state)
     style->batches_most = one_in(scene, 2) ? TRANSFERS_BATCHES_MAX : 1;
     style->compacted = one_in(scene, 3);
     style->recompressed = one_in(scene, 3);
-    style->offsets = one_in(scene, 2);
+    style->offsets = !one_in(scene, 3);
     style->impatient = style->recompressed || one_in(scene, 4);
     style->slow = one_in(scene, 4);
     style->ids_expire = one_in(scene, 5);
     style->timeout_ms = style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS;
-    if (style->offsets) {
+    /* The same sweep deletes a group without members and offsets, whose generations then begin anew. The checkers of
+     * groups take a generation for unique. */
+    style->offsets_expire = style->offsets && !scene_draws(scene->seed, "group");
+    if (style->offsets_expire) {
         scene_set(&scene->node_settings, "offsets.retention.check.interval.ms=400");
     }
     if (style->ids_expire) {

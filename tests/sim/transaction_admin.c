@@ -328,7 +328,7 @@ static bool admin_asks(const struct transaction_admin *admin)
         return admin->goal != ADMIN_OFFSETS;
     }
     row = &admin->transfers->rows[admin->question - QUESTION_TRANSFERS];
-    if (admin->goal != ADMIN_OFFSETS && admin->goal != ADMIN_EXPIRED) {
+    if (admin->goal == ADMIN_EXPIRED ? !admin->transfers->style.offsets_expire : admin->goal != ADMIN_OFFSETS) {
         return false;
     }
     return row->kind == TRANSFER_INPUT ? !input_is_repeated(admin->transfers, row) : row->kind == TRANSFER_BOOKMARK;

@@ -218,7 +218,7 @@ static void transactor_offset_pending(struct transactor_run *run)
     if (transactor_transfer(run)->kind != TRANSFER_BOOKMARK) {
         return;
     }
-    if (transactor_chance(run, 2)) {
+    if (!run->transfers->style.offsets_expire || transactor_chance(run, 2)) {
         run->phase = PHASE_ERASE;
     } else {
         transfers_count(run->transfers, TRANSFERS_OUTLIVED);

@@ -46,6 +46,7 @@ struct transfers_style {
     bool impatient;       /* producers sometimes abort while batches are in flight */
     bool slow;            /* producers sometimes let a transaction time out */
     bool ids_expire;      /* within the run */
+    bool offsets_expire;  /* the coordinators look for expired offsets within the run */
 };
 
 enum transfer_end { TRANSFER_OPEN, TRANSFER_COMMITTED, TRANSFER_ABORTED };
