@@ -8,6 +8,7 @@
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
 #include "storage-node/log/directory/checkpoint.h"
+#include "storage-node/log/directory/compaction_file.h"
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/log_journal.h"
@@ -195,6 +196,23 @@ static void metadata_damaged(const struct world *world, struct bytes input)
         if (done(world, partition_metadata_read(world->disk, "/d/own", i == 0 ? UUID_ZERO : id, &found))) {
             ASSERT(found.owner == OWNER_PROVEN && uuid_equal(found.topic_id, id));
         }
+    }
+}
+
+static void compaction(struct world *world, struct bytes text)
+{
+    char directory[] = "/d";
+    const struct log_files files = {.disk = world->disk, .directory = directory};
+    struct compaction_state first;
+    struct compaction_state second;
+    enum compaction_file_kind kind;
+
+    fuzz_loop_file(&world->loop, "/d/" COMPACTED_FILE_NAME, text);
+    if (done(world, compaction_file_read(&files, &first, &kind)) &&
+        done(world, compaction_file_write(&files, &first)) &&
+        done(world, compaction_file_read(&files, &second, &kind))) {
+        ASSERT(first.compacted_end >= 0 && first.purged_end >= 0);
+        ASSERT(kind == COMPACTION_FILE_FULL && memcmp(&first, &second, sizeof(first)) == 0);
     }
 }
 
@@ -437,6 +455,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case KIND_EPOCHS:
         epochs(input);
+        compaction(&world, input);
         break;
     case KIND_NAME:
         name(input);

@@ -3,6 +3,7 @@
  * which. */
 #include "storage-node/coordinator/classic_words.h"
 #include "storage-node/coordinator/group_table.h"
+#include "storage-node/coordinator/subscription.h"
 #include "storage-node/coordinator/topic_pattern.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/server/images.h"
@@ -30,6 +31,7 @@ static void read_words(struct bytes input)
     const struct holdings *holdings;
     struct arena arena;
 
+    ASSERT(subscription_same_topics(input, input));
     arena_init(&arena, (size_t)16 * 1024 * 1024);
     (void)classic_subscription_read(input, fuzz_image(), &arena, &subscription);
     if (classic_assignment_read(input, STRING("range"), fuzz_image(), &arena, &holdings)) {

@@ -6,6 +6,7 @@
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "common/metadata/image.h"
+#include "common/metadata/removals.h"
 #include "tests/fuzz/fuzz.h"
 
 enum flag { FLAG_SNAPSHOT = 1, FLAG_REPAIR = 2, FLAG_OFFSETS = 4, FLAG_VALUES = 8 };
@@ -133,6 +134,16 @@ static void check_snapshot(const struct image *image)
     image_unref(copy);
 }
 
+/* A controller reads the log's batches once more for the removals that an older snapshot lacks. */
+static void recover(struct image **image, struct bytes log)
+{
+    struct bytes batch;
+
+    while (batch_next(&log, &batch) == STATUS_OK) {
+        image_recover_removals(image, batch);
+    }
+}
+
 static void replay(struct image **image, struct bytes log)
 {
     struct bytes batch;
@@ -177,6 +188,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     if ((flags & FLAG_SNAPSHOT) == 0) {
         replay(&image, bytes_of(copy.data, copy.size));
+        recover(&image, bytes_of(copy.data, copy.size));
     } else if (image_load_snapshot(&image, bytes_of(copy.data, copy.size), 100, 3) == STATUS_OK) {
         ASSERT(image_offset(image) == 100 && image_epoch(image) == 3);
     } else {

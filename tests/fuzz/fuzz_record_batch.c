@@ -86,6 +86,24 @@ static bool walk(const struct batch_header *header, struct bytes records)
     return status == STATUS_END;
 }
 
+/* The records that a compacted topic would refuse are listed once each, in order, and only if the batch is whole. */
+static void check_invalid_records(const struct batch_header *header, struct bytes records, bool whole)
+{
+    struct batch_limits limits = batch_limits_none(BATCH_FROM_CLIENT);
+    enum batch_error error = BATCH_ERROR_NONE;
+    struct invalid_record found[4];
+    size_t count;
+
+    limits.key_required = true;
+    limits.timestamp_min = 0;
+    count = batch_find_invalid_records(header, records, &limits, found, ARRAY_COUNT(found), &error);
+    ASSERT(count <= ARRAY_COUNT(found) && (whole || count == 0));
+    ASSERT((count > 0) == batch_error_is_of_records(error));
+    for (size_t i = 0; i < count; i++) {
+        ASSERT(found[i].index < header->record_count && (i == 0 || found[i - 1].index < found[i].index));
+    }
+}
+
 static void check_contents(struct bytes batch, const struct batch_header *header, enum batch_origin origin)
 {
     struct batch_limits limits = batch_limits_none(origin);
@@ -105,6 +123,9 @@ static void check_contents(struct bytes batch, const struct batch_header *header
 
         ASSERT(scratch.size <= DECOMPRESSED_MAX);
         ASSERT(whole || error != BATCH_ERROR_NONE);
+        if (origin == BATCH_FROM_CLIENT) {
+            check_invalid_records(header, records, whole);
+        }
         if (error == BATCH_ERROR_NONE) {
             ASSERT(summary.size == records.size);
             ASSERT(summary.max_timestamp == TIMESTAMP_NONE ||

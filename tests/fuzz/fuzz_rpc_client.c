@@ -1,10 +1,11 @@
 /* The calling side: a server that answers anything at all to the handshake and to calls. Every call ends exactly once,
  * and what it then holds is a decoded response.
  *
- *     byte 0   bit 0: bytes of the server come one by one
+ *     byte 0   bit 0: bytes of the server come one by one; bit 1: calls are forwarded for a client, in Envelopes
  *     steps:   a byte of what happens, with its operands (step below) */
 #include "common/base/memory.h"
 #include "common/rpc/client.h"
+#include "common/rpc/server.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/loop.h"
 #include "tests/fuzz/net.h"
@@ -23,6 +24,7 @@ struct world {
     struct call calls[CALLS_MAX];
     size_t call_count;
     size_t chunk_max;
+    const struct rpc_request *sender;
     size_t answered; /* bytes of requests that were answered */
     bool opened;
     bool closed;
@@ -130,6 +132,7 @@ static void call(struct world *world, uint8_t choice)
     api->request.init(request);
     rpc_call_init(&world->calls[world->call_count].call, call_done, world);
     world->calls[world->call_count].call.patient = (choice & 1) != 0;
+    world->calls[world->call_count].call.sender = world->sender;
     rpc_client_call(world->client, &world->calls[world->call_count++].call, api->key, version, request, 1000);
     memory_free(request);
 }
@@ -173,12 +176,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const struct rpc_client_options options = {
         .host = "server", .port = 9092, .client_id = "fuzz", .connect_timeout_ms = 1000, .response_size_max = 20000};
     struct world *world = memory_alloc_zero(1, sizeof(*world));
+    const struct rpc_request sender = {.principal = RPC_ANONYMOUS};
     struct bytes input = bytes_of(data, size);
+    const uint8_t flags = fuzz_byte(&input);
 
     fuzz_net_init(&world->net);
     world->net.opens = true;
     fuzz_loop_init(&world->loop, &world->net.net);
-    world->chunk_max = (fuzz_byte(&input) & 1) != 0 ? 1 : SIZE_MAX;
+    world->chunk_max = (flags & 1) != 0 ? 1 : SIZE_MAX;
+    world->sender = (flags & 2) != 0 ? &sender : NULL;
     world->client = rpc_client_open(&world->loop.env, &options, &handler, world);
     run(world);
     while (input.size > 0) {

@@ -50,6 +50,13 @@ static enum ending ending_of(const struct rpc_request *request)
     return (enum ending)((uint32_t)request->correlation_id % END_COUNT);
 }
 
+static enum rpc_order order_of(const struct rpc_request *request)
+{
+    static const enum rpc_order orders[] = {RPC_ORDER_ANYTHING, RPC_ORDER_SAME_API, RPC_ORDER_NOTHING};
+
+    return orders[((uint32_t)request->correlation_id >> 5) % ARRAY_COUNT(orders)];
+}
+
 static void finish(struct pending *pending)
 {
     struct rpc_request *request = pending->request;
@@ -88,7 +95,8 @@ static void handle(struct rpc_request *request)
     }
     ASSERT(request->api != NULL && request->version >= 0 && rpc_request_peer(request)[0] != 0);
     if ((ending == END_NOW || ending == END_LATER) && connection->started_count < STARTED_MAX) {
-        connection->started[connection->started_count++] = request->correlation_id;
+        connection->started[connection->started_count++] =
+            request->enveloped ? request->envelope_correlation_id : request->correlation_id;
     }
     switch (ending) {
     case END_NOW:
@@ -254,6 +262,7 @@ static void world_init(struct world *world)
                                          .requests_in_flight_max = 5,
                                          .receive_bytes_max = 200000,
                                          .idle_ns_max = 20 * NS_PER_SECOND,
+                                         .order = order_of,
                                          .upgrade = &upgrade};
 
     *world = (struct world){0};

@@ -168,6 +168,15 @@ def save_server_talks(into, requests):
     frames = b''.join(struct.pack('>i', len(frame)) + frame for frame in many)
     for name, end in (('many-names', [7, 2, 7]), ('many-names-then-gone', [5, 7])):
         save(into, 'rpc_server', name, bytes([1]) + struct.pack('>H', len(frames)) + frames + bytes(end))
+    # Envelopes from a member and from a client, each with the next request inside.
+    frames = b''
+    for number, request in enumerate(requests[:4]):
+        principal = b'\0\0\5User\3al\0\1' + uvarint(10000) + bytes([1, number % 2])
+        parts = (frame_of(request, request.versions[1], number, True)[4:], principal, b'')
+        frame = struct.pack('>hhi', 58, 0, 100 + number) + b'\0\4fuzz\0' + \
+            b''.join(uvarint(len(part) + 1) + part for part in parts) + b'\0'
+        frames += struct.pack('>i', len(frame)) + frame
+    save(into, 'rpc_server', 'envelopes', bytes([1]) + struct.pack('>H', len(frames)) + frames + bytes([7, 2, 7]))
     save(into, 'rpc_server', 'upgrade', bytes([0, 12]) + b'MLRAFT\0\1rest' + bytes([7, 0, 1, 255]))
 
 
@@ -198,6 +207,9 @@ def save_client_talks(into, requests, responses):
         body += Encoder(response, version, True).fields(response.fields)
         save(into, 'rpc_client', kmsg.snake(response.name),
              hello + bytes([3 | number << 3, 1]) + struct.pack('>H', len(body)) + body)
+        body = b'\0' + uvarint(len(body) + 5) + struct.pack('>i', 1) + body + bytes(3)
+        save(into, 'rpc_client', kmsg.snake(response.name) + '-in-envelope',
+             b'\2' + hello[1:] + bytes([3 | number << 3, 1]) + struct.pack('>H', len(body)) + body)
 
 
 NODE = b'node.id=1\nlisteners=PLAINTEXT://localhost:9092\nlog.dirs=/data/a,\\\n  /data/b\n' \
@@ -225,6 +237,7 @@ TEXTS = {
                    b'\3version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ\nmillrace: AAAAAAAAAAAAAAAAAAAAAQ zzzzzzzz\n',
                    b'\3version: 0\ntopic_id: AQIDAAAAAAAAAAAAAAAAAB', b'\3', b'\3\0\0\0', b'\3version: 1\n',
                    b'\3version: 0\ntopic_id: AQIDAAAAAAAAAAAAAAAAAB\nmillrace: AQIDAAAAAAAAAAAAAAAAAC 00000000\n',
+                   b'\x041200\n', b'\x041200 900 3 1700 0 12345\n',
                    b'\x040\n2\n0 0\n3 1200\n', b'\5events-3', b'\5events-3.0123456789abcdef-delete',
                    b'\6life-0', b'\6life-1 ',
                    b'\7events-3\nevents-3.0123456789abcdef-delete\nevents-04\n..-1\nlost+found\n-0\nx-\n',
@@ -392,11 +405,14 @@ def save_damaged_indexes(into):
 
 
 def save_stores(into):
-    for path in sorted(glob.glob(os.path.join(ROOT, 'tests', 'unit', 'tls', 'stores', '*.jks'))):
-        with open(path, 'rb') as file:
-            store = file.read()
-        for flags in range(4):
-            save(into, 'jks', f'{os.path.basename(path)}-{flags}', bytes([flags]) + store)
+    choices = [bytes([flags]) for flags in range(4)]
+    for target, pattern, starts in (('jks', '*.jks', choices), ('pkcs12', '*.p12', choices),
+                                    ('principal', '*.der', [b''])):
+        for path in sorted(glob.glob(os.path.join(ROOT, 'tests', 'unit', 'tls', 'stores', pattern))):
+            with open(path, 'rb') as file:
+                contents = file.read()
+            for number, start in enumerate(starts):
+                save(into, target, f'{os.path.basename(path)}-{number}', start + contents)
 
 
 def main(into):

@@ -24,6 +24,10 @@ export_server() {
 }
 export_server -passout pass:store-secret -out openssl.p12
 export_server -passout pass: -out no-password.p12
+# These two are seeds for the fuzzers.
+export_server -passout pass: -keypbe NONE -certpbe NONE -nomac -out unencrypted.p12
+issue unnamed -subj / -addext 'subjectAltName=DNS:a,IP:10.0.0.1,IP:::1,URI:spiffe://a/b,email:a@b'
+openssl x509 -in "$work/unnamed.crt" -outform DER -out no-subject.der
 openssl pkcs12 -export -nokeys -in "$work/chain.crt" -passout pass:store-secret -out certificates.p12
 issue server-only -addext extendedKeyUsage=serverAuth
 openssl pkcs12 -export -inkey "$work/server-only.key" -in "$work/server-only.crt" -passout pass:store-secret \
