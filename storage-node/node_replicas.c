@@ -13,7 +13,7 @@ static void shard_isr_answered(struct env_message *message)
     if (partition != NULL && !shard->replicas.stopping) {
         if (report->committed) {
             partition_isr_committed(partition, report->leader_epoch, report->partition_epoch, report->isr,
-                                    report->isr_count);
+                                    report->isr_count, report->has_eligible);
         } else {
             partition_isr_answered(partition, report->partition_epoch, report->answer);
         }

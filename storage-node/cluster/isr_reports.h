@@ -25,6 +25,7 @@ struct isr_report {
     int32_t leader_epoch;
     int32_t partition_epoch; /* that the wish builds on; if `committed` the one that came of it */
     bool committed;          /* `isr` is now the ISR; else see `answer` */
+    bool has_eligible;       /* with `committed`: as in struct partition_role */
     enum isr_answer answer;
     int16_t isr_count; /* of a wish without the leader, of what is committed with it */
     struct isr_member isr[PARTITION_REPLICAS_MAX];

@@ -207,6 +207,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
     action->role = (struct partition_role){
         .leader = row.leader == reconciler->options.node_id,
         .lost = uuid_equal(reconcile_assigned(reconciler, &row), DIRECTORY_LOST),
+        .has_eligible = row.elr_count > 0,
         .leader_id = row.leader,
         .leader_epoch = row.leader_epoch,
         .partition_epoch = row.partition_epoch,

@@ -5,7 +5,8 @@
  * Invariants:
  *   F1 the high watermark passes nothing that a member of the ISR has not kept, be it the committed ISR or the one that
  *      was asked for and may be committed by now (the maximal ISR of KIP-497)
- *   F2 with fewer members than min.insync.replicas it does not move at all (KIP-966)
+ *   F2 with fewer members than min.insync.replicas it does not move at all (KIP-966), nor while a replica outside the
+ *      ISR is an eligible leader: after the minimum is raised, the new ISR can reach the leader before the new minimum
  *   F3 who is asked to join has everything below the high watermark, and below the start of the leader's epoch
  *
  * Under load one that is a little slower than the others would always be a little behind the high watermark, and never
@@ -38,6 +39,7 @@ struct followers {
     bool asking;          /* for another ISR; the answer is to come */
     bool uncertain;       /* one that was asked for may have been committed: only another answer tells */
     bool apart;           /* one was refused, perhaps because of one follower: from now on they join one by one */
+    bool has_eligible;    /* as in struct partition_role */
     uint16_t turn;        /* whose turn that is; the next one's who may join */
     uint64_t patience_ns; /* not to be asked again before this time */
     int16_t isr_count;    /* as committed, with the leader */
@@ -107,7 +109,7 @@ int64_t followers_low_watermark(const struct followers *followers, int64_t start
 /* The new high watermark. */
 int64_t followers_committed(const struct followers *followers, const struct leader_state *leader);
 /* Whether fewer replicas are in sync than a write with acks=all needs: of min.insync.replicas as many as there are
- * replicas, but for those that are being added. */
+ * replicas, but for those that are being added. Also true while there are eligible leaders outside the ISR. */
 bool followers_lack(const struct followers *followers, int32_t min_isr);
 
 /* Whether another ISR is to be asked for: without those who lag for longer than `lag_max_ns`, with those who have

@@ -237,9 +237,9 @@ int64_t partition_low_watermark(const struct partition *partition);
 bool partition_review_isr(struct partition *partition);
 /* What came of that, if nothing was committed; `partition_epoch` is the one that the wish was built on. */
 void partition_isr_answered(struct partition *partition, int32_t partition_epoch, enum isr_answer answer);
-/* The controller has committed this ISR, the leader among them. */
+/* The controller has committed this ISR, the leader among them. `has_eligible`: as in struct partition_role. */
 void partition_isr_committed(struct partition *partition, int32_t leader_epoch, int32_t partition_epoch,
-                             const struct isr_member *isr, int16_t count);
+                             const struct isr_member *isr, int16_t count, bool has_eligible);
 /* Following: the leader's answer said so. */
 void partition_follow(struct partition *partition, int64_t leader_watermark);
 /* Following: appends one batch as the leader has it, like partition_append; `wait`, if not NULL, is for it to be

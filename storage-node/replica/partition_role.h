@@ -10,6 +10,7 @@
 struct partition_role {
     bool leader;          /* this node is */
     bool lost;            /* the controllers know that this node's replica has lost records: it does not lead */
+    bool has_eligible;    /* the controllers may elect a replica outside the ISR as one that lacks nothing (KIP-966) */
     int32_t leader_id;    /* -1: nobody leads it */
     int32_t leader_epoch;
     int32_t partition_epoch;

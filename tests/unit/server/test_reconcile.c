@@ -201,6 +201,26 @@ static void a_partition_without_records_goes_where_the_controllers_think_it_is(v
     }
 }
 
+static void a_role_says_whether_replicas_outside_the_isr_are_eligible(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_change_record *record;
+
+    maker_add_topic(&fixture->maker, "mine", 1, 1, NODE);
+    go_on(fixture);
+    assert_false(action_of(fixture, 1, 0, REPLICA_OPEN)->role.has_eligible);
+    record = record_list_add(&fixture->maker.records, METADATA_PARTITION_CHANGE_RECORD);
+    record->topic_id = maker_topic_id(1);
+    record->replicas = (int32_t[]){NODE, 2};
+    record->replicas_count = 2;
+    record->directories = (struct uuid[2]){{{0}}};
+    record->directories_count = 2;
+    record->eligible_leader_replicas = (int32_t[]){2};
+    record->eligible_leader_replicas_count = 1;
+    go_on(fixture);
+    assert_true(action_of(fixture, 1, 0, REPLICA_ROLE)->role.has_eligible);
+}
+
 static void changes_of_leaders_are_roles(void **state)
 {
     struct fixture *fixture = *state;
@@ -351,6 +371,7 @@ int main(void)
         TEST(new_partitions_are_opened_on_their_loops),
         TEST(a_partition_without_records_goes_where_the_controllers_think_it_is),
         TEST(changes_of_leaders_are_roles),
+        TEST(a_role_says_whether_replicas_outside_the_isr_are_eligible),
         TEST(a_topic_that_grows_opens_what_is_new),
         TEST(a_deleted_topic_is_closed_and_removed),
         TEST(a_topic_made_anew_is_closed_before_it_is_opened),

@@ -734,6 +734,24 @@ static void too_few_in_sync_refuse_acks_all(void **state)
     assert_int_equal(error, ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND);
 }
 
+/* The controllers have raised min.insync.replicas to 2, and the leader still has 1. */
+static void a_leader_commits_nothing_while_another_replica_is_eligible(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = events(fixture, 0);
+    int16_t error;
+
+    produce(fixture, 0, -1);
+    partition_isr_committed(partition, 1, partition->role.partition_epoch + 1, &(struct isr_member){.id = 1}, 1, true);
+    world_run(&fixture->box.world);
+    assert_int_equal(partition->high_watermark, 0);
+    assert_false(produced(fixture, &error));
+    assert_true(partition_lacks_replicas(partition));
+    lead(fixture, 0, 1, 1); /* the minimum is 1 again, and nobody is eligible */
+    assert_true(produced(fixture, &error));
+    assert_int_equal(error, ERROR_NONE);
+}
+
 /* What was on its way behind a refused batch is not taken for the producer's first. */
 static void who_was_refused_for_want_of_replicas_begins_with_that_batch(void **state)
 {
@@ -850,6 +868,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(what_the_next_leader_has_is_acknowledged, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_leader_waits_for_the_batch_before, setup, teardown),
         cmocka_unit_test_setup_teardown(too_few_in_sync_refuse_acks_all, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_leader_commits_nothing_while_another_replica_is_eligible, setup, teardown),
         cmocka_unit_test_setup_teardown(who_was_refused_for_want_of_replicas_begins_with_that_batch, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(sessions_are_of_one_connection_and_one_life, setup, teardown),

@@ -95,6 +95,30 @@ static void a_leader_shrinks_and_grows_its_isr(void **state)
     assert_int_equal(partition_of(fixture, "a", 0).isr_count, 3);
 }
 
+static void the_response_says_whether_replicas_outside_the_isr_are_eligible(void **state)
+{
+    struct fixture *fixture = *state;
+    struct feature_level_record *feature;
+    struct config_record *minimum;
+    struct wish wish;
+
+    prepare(fixture, &wish);
+    decide(fixture);
+    feature = record_list_add(&fixture->records, METADATA_FEATURE_LEVEL_RECORD);
+    feature->name = STRING(FEATURE_ELIGIBLE_LEADERS);
+    feature->feature_level = 1;
+    minimum = record_list_add(&fixture->records, METADATA_CONFIG_RECORD);
+    minimum->resource_type = CONFIG_BROKER;
+    minimum->resource_name = STRING("");
+    minimum->name = STRING("min.insync.replicas");
+    minimum->value = STRING("2");
+    commit(fixture);
+    wish.partition.new_isr_with_epochs_count = 2;
+    assert_false(ask(fixture, &wish).has_eligible_leaders);
+    wish.partition.new_isr_with_epochs_count = 1;
+    assert_true(ask(fixture, &wish).has_eligible_leaders);
+}
+
 static void a_wish_for_what_is_changes_nothing(void **state)
 {
     struct fixture *fixture = *state;
@@ -518,6 +542,8 @@ int run_partition_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_shrinks_and_grows_its_isr, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_wish_for_what_is_changes_nothing, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_response_says_whether_replicas_outside_the_isr_are_eligible, fixture_setup,
+                                        fixture_teardown),
         cmocka_unit_test_setup_teardown(version_2_names_ids_alone, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(epochs_tell_who_is_behind, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(what_is_no_isr_is_refused, fixture_setup, fixture_teardown),
