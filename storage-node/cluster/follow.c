@@ -162,11 +162,11 @@ static void follow_kept(struct append_wait *wait, enum status status)
 
 /* Stores one batch as it is. `*epoch` is the leader epoch of the previous batch of the response, and is updated.
  *
- * The leader served the fetch in `fetch_epoch`, when its log had no later epoch and its epochs ascended. A batch that
+ * When the leader served the fetch, its log had no epoch above `epoch_max` and its epochs ascended. A batch that
  * breaks either rule was read after the leader resigned, truncated its log and refilled it (KAFKA-18723). Appended
  * after batches of the old log, it would hide the divergence from the next leader, which compares only the last
  * epoch. */
-static enum status follow_store(struct follow *follow, struct bytes batch, int32_t *epoch)
+static enum status follow_store(struct follow *follow, struct bytes batch, int32_t epoch_max, int32_t *epoch)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
     struct batch_header header;
@@ -176,7 +176,7 @@ static enum status follow_store(struct follow *follow, struct bytes batch, int32
         follow_complain(follow, batch_error_text(error));
         return STATUS_CORRUPT;
     }
-    if (header.partition_leader_epoch > follow->fetch_epoch || header.partition_leader_epoch < *epoch) {
+    if (header.partition_leader_epoch > epoch_max || header.partition_leader_epoch < *epoch) {
         follow_complain(follow, "a batch has a leader epoch that the leader's log cannot have had at this fetch");
         return STATUS_INVALID;
     }
@@ -213,8 +213,10 @@ static void follow_keep(struct follow *follow, size_t size)
     replica_set_mark_dirty(follow->partition->set, follow->partition, false);
 }
 
-static void follow_take(struct follow *follow, struct bytes records)
+/* `first_epoch` is above the epoch of the fetch if the leader has confirmed that its log has such batches. */
+static void follow_take(struct follow *follow, struct bytes records, int32_t first_epoch)
 {
+    const int32_t epoch_max = first_epoch > follow->fetch_epoch ? first_epoch : follow->fetch_epoch;
     struct partition *partition = follow->partition;
     const int64_t end = partition_log_end_offset(partition->log);
     enum status status = STATUS_OK;
@@ -228,7 +230,7 @@ static void follow_take(struct follow *follow, struct bytes records)
         return;
     }
     while (status == STATUS_OK && (status = batch_next(&records, &batch)) == STATUS_OK) {
-        status = follow_store(follow, batch, &epoch);
+        status = follow_store(follow, batch, epoch_max, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
         follow_complain(follow, status_text(status));
@@ -352,7 +354,7 @@ void follow_answered(struct follow *follow, const struct fetch_response_response
             throttle_take(follow->feeds->options.throttle, answer->records.size,
                           env_now_ns(follow->feeds->options.env));
         }
-        follow_take(follow, bytes_of(answer->records.data, answer->records.size));
+        follow_take(follow, bytes_of(answer->records.data, answer->records.size), answer->first_batch_epoch);
     }
     /* Without records that was news of the high watermark alone, and the leader still owes an answer; unless it has
      * deleted records: then it waits to hear that we have. */

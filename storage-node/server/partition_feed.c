@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
 #include "storage-node/server/service.h"
@@ -31,6 +32,7 @@ struct followed {
     int32_t lent_epoch; /* in which we led then */
     bool named; /* the reader waits for an answer */
     bool heard; /* what a follower has kept is known to the partition */
+    bool stuck; /* a follower that was sent records has named the same offset again */
     bool hot;   /* it was at the end of the log: what it gets is in memory */
 };
 
@@ -308,6 +310,7 @@ static void feed_take_wish(struct partition_feed *feed, const struct feed_wish *
         list_init(&followed->link);
         map_insert(&feed->partitions, followed_hash(wish->topic_id, wish->partition), followed);
     }
+    followed->stuck = followed->lent >= 0 && wish->offset == followed->wish.offset;
     followed_take_back(followed, wish);
     if (wish->offset <= followed->wish.offset) {
         /* The follower may have dropped the last response, for example while a worker had its log. */
@@ -467,6 +470,22 @@ static enum status followed_slice(struct followed *followed, size_t size_max, st
     return status;
 }
 
+/* A follower refuses a batch above the epoch of its fetch, as a sign that the log was rewritten under the response. But
+ * the log really has such batches if the controllers were restored from a backup, which lowers the leader epoch. Read
+ * now, while this node leads, the epoch of the first batch tells the follower which case it is. */
+static int32_t followed_first_epoch(const struct followed *followed, const struct log_slice *slice)
+{
+    uint8_t bytes[RECORD_BATCH_HEADER_SIZE];
+    struct batch_header header;
+    size_t got;
+
+    if (file_read(slice->file, slice->position, bytes, sizeof(bytes), &got) != STATUS_OK ||
+        batch_header_read(bytes_of(bytes, got), &header) != STATUS_OK) {
+        return 0;
+    }
+    return header.partition_leader_epoch > followed->partition->role.leader_epoch ? header.partition_leader_epoch : 0;
+}
+
 /* False: it has to be read from the disk first. */
 static bool followed_read(struct followed *followed, int64_t size_max, struct feed_item *item)
 {
@@ -495,6 +514,8 @@ static bool followed_read(struct followed *followed, int64_t size_max, struct fe
     }
     if (status != STATUS_OK) {
         item->error = shard_error_of(status);
+    } else if (followed->stuck && item->slice.size > 0) {
+        item->first_batch_epoch = followed_first_epoch(followed, &item->slice);
     }
     return true;
 }

@@ -56,6 +56,7 @@ struct feed_item {
     int64_t log_start_offset;
     int64_t replicated_end; /* for followers: replica_purge.h */
     int64_t purged_end;
+    int32_t first_batch_epoch; /* for followers: of the slice, if it is known to be above the leader epoch; else 0 */
     int32_t diverging_epoch; /* -1: the logs agree */
     int64_t diverging_end;
     struct log_slice slice; /* whoever has the report releases the file */

@@ -56,6 +56,7 @@ static void answer_item(const struct feed_item *item, struct fetch_response_resp
     answer->log_start_offset = item->log_start_offset;
     answer->replicated_end = item->replicated_end;
     answer->purged_end = item->purged_end;
+    answer->first_batch_epoch = item->first_batch_epoch;
     answer->aborted_transactions_count = -1;
     answer->diverging_epoch.epoch = item->diverging_epoch;
     answer->diverging_epoch.end_offset = item->diverging_end;

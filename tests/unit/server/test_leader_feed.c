@@ -147,6 +147,7 @@ struct told {
     struct bytes records;
     int64_t replicated_end;
     int64_t purged_end;
+    int32_t first_batch_epoch;
 };
 
 /* Answers the last fetch about the partition. */
@@ -171,6 +172,7 @@ static void tell(const struct told *told)
     partition.log_start_offset = told->log_start;
     partition.replicated_end = told->replicated_end;
     partition.purged_end = told->purged_end;
+    partition.first_batch_epoch = told->first_batch_epoch;
     partition.aborted_transactions_count = -1;
     partition.diverging_epoch.epoch = told->diverging_end > 0 ? told->diverging_epoch : -1;
     partition.diverging_epoch.end_offset = told->diverging_end > 0 ? told->diverging_end : -1;
@@ -411,6 +413,19 @@ static void a_batch_above_the_epoch_of_the_fetch_is_refused(void **state)
     assert_int_equal(last_fetch_offset(), 3);
     assert_int_equal(named()->last_fetched_epoch, EPOCH);
     assert_int_equal(named()->current_leader_epoch, EPOCH + 2);
+}
+
+static void a_higher_epoch_that_the_leader_confirms_is_accepted(void **state)
+{
+    struct buffer records;
+
+    (void)state;
+    buffer_init(&records);
+    add_batch(&records, 0, EPOCH + 5, 3);
+    add_batch(&records, 3, EPOCH + 6, 2);
+    tell(&(struct told){.records = buffer_bytes(&records), .first_batch_epoch = EPOCH + 5});
+    buffer_deinit(&records);
+    assert_int_equal(partition_log_end_offset(follower()->log), 3);
 }
 
 static void a_batch_whose_epoch_goes_back_within_a_response_is_refused(void **state)
@@ -892,6 +907,7 @@ int main(void)
         FOLLOWS(what_the_leader_does_not_have_is_cut_by_a_worker),
         FOLLOWS(a_follower_fetches_again_after_truncating_to_a_gap),
         FOLLOWS(a_batch_above_the_epoch_of_the_fetch_is_refused),
+        FOLLOWS(a_higher_epoch_that_the_leader_confirms_is_accepted),
         FOLLOWS(a_batch_whose_epoch_goes_back_within_a_response_is_refused),
         FOLLOWS(a_log_that_is_too_old_begins_where_the_leaders_does),
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),

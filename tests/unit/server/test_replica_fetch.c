@@ -460,6 +460,23 @@ static void a_follower_that_repeats_its_offset_is_sent_the_high_watermark_again(
     }
 }
 
+/* The controllers were restored from a backup, so the log has a higher leader epoch than the metadata. */
+static void a_follower_that_repeats_its_offset_is_sent_the_epoch_of_a_later_batch(void **state)
+{
+    struct fixture *fixture = *state;
+
+    lead(fixture, 1, 7, 2);
+    store(fixture, 1);
+    events(fixture, 1)->role.leader_epoch = 0;
+    lead(fixture, 1, 1, 2);
+    for (int i = 0; i < 2; i++) {
+        name(fixture, 1, 0)->last_fetched_epoch = -1;
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_equal(told(fixture, 1)->first_batch_epoch, i == 0 ? 0 : 7);
+    }
+}
+
 /* Each loop has more of them than fit into one report. */
 static void the_high_watermarks_of_many_idle_partitions_all_arrive(void **state)
 {
@@ -859,6 +876,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_new_replica_that_fetches_before_the_leader_knows_it_is_served, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_follower_that_repeats_its_offset_is_sent_the_high_watermark_again, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_follower_that_repeats_its_offset_is_sent_the_epoch_of_a_later_batch, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_high_watermarks_of_many_idle_partitions_all_arrive, setup, teardown),
         cmocka_unit_test_setup_teardown(consumers_see_what_is_committed, setup, teardown),
