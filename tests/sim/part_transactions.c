@@ -25,7 +25,7 @@ SITUATIONS("input committed in a transaction", "offset unstable", "offset due to
            "pending offset deleted", "abort with batches in flight", "transaction of a dead producer",
            "timeout at the last producer epoch", "producer epochs exhausted", "committed transaction compacted away",
            "ongoing transaction described", "offsets and ids expired", "transaction_timed_out", "marker_stale",
-           "error: INVALID_PRODUCER_ID_MAPPING");
+           "topic deleted in a transaction", "error: INVALID_PRODUCER_ID_MAPPING", "error: OPERATION_NOT_ATTEMPTED");
 
 struct transactions_part {
     struct transfers_style style;
@@ -51,6 +51,7 @@ static bool transactions_configure(struct scene *scene, void *state)
     style->offsets = !one_in(scene, 3);
     style->impatient = style->recompressed || one_in(scene, 4);
     style->slow = one_in(scene, 4);
+    style->scrap = one_in(scene, 4);
     style->ids_expire = one_in(scene, 5);
     style->timeout_ms = style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS;
     /* The same sweep deletes a group without members and offsets, whose generations then begin anew. The checkers of

@@ -125,10 +125,11 @@ static bool admin_check_transaction(struct admin_run *run,
 
     for (int32_t i = 0; i < row->topics_count; i++) {
         right = right && (string_is(row->topics[i].topic, TRANSFERS_TOPIC) ||
+                          string_is(row->topics[i].topic, TRANSFERS_SCRAP_TOPIC) ||
                           string_is(row->topics[i].topic, "__consumer_offsets"));
     }
     /* In the storm a former coordinator may still respond. */
-    if (run->goal != ADMIN_WATCH && row->producer_id == owner->producer_id) {
+    if (run->goal != ADMIN_WATCH && !open && row->producer_id == owner->producer_id) {
         right = right && row->producer_epoch >= owner->epoch;
     }
     if (!right) {

@@ -4,6 +4,7 @@
 #include "tests/sim/transactor_private.h"
 #include "wire/add_partitions_to_txn.h"
 #include "wire/create_topics.h"
+#include "wire/delete_topics.h"
 #include "wire/end_txn.h"
 #include "wire/find_coordinator.h"
 #include "wire/init_producer_id.h"
@@ -213,6 +214,37 @@ static void transactor_create(struct transactor_run *run)
     transactor_send(run, rpc, create_done, API_CREATE_TOPICS, 7, &request);
 }
 
+/* The scrap topic is created and deleted with one attempt each. */
+static void scrap_done(struct rpc_call *call)
+{
+    struct transactor_run *run = call->context;
+    const struct delete_topics_response *deleted = call->response;
+
+    run->pending = false;
+    if (call->key == API_DELETE_TOPICS && call->status == STATUS_OK && deleted->responses[0].error_code == ERROR_NONE) {
+        transfers_count(run->transfers, TRANSFERS_SCRAPPED);
+    }
+    run->phase = run->phase == PHASE_CREATE_SCRAP ? PHASE_JOIN : PHASE_SEND;
+    rpc_call_deinit(call);
+}
+
+static void transactor_scrap(struct transactor_run *run)
+{
+    struct rpc_client *rpc = transactor_coordinator(run, COORDINATOR_OF_TRANSACTION);
+    struct string name = STRING(TRANSFERS_SCRAP_TOPIC);
+    struct create_topics_request_topics topic = {
+        .name = name, .num_partitions = 1, .replication_factor = run->transactor->options.replicas};
+    const struct create_topics_request creation = {.topics = &topic, .topics_count = 1, .timeout_ms = AGENT_TIMEOUT_MS};
+    const struct delete_topics_request deletion = {
+        .topic_names = &name, .topic_names_count = 1, .timeout_ms = AGENT_TIMEOUT_MS};
+
+    if (rpc != NULL && run->phase == PHASE_CREATE_SCRAP) {
+        transactor_send(run, rpc, scrap_done, API_CREATE_TOPICS, 7, &creation);
+    } else if (rpc != NULL) {
+        transactor_send(run, rpc, scrap_done, API_DELETE_TOPICS, 5, &deletion);
+    }
+}
+
 /* --- begin --- */
 
 static void transactor_take_epoch(struct transactor_run *run, int64_t producer_id, int16_t epoch)
@@ -237,6 +269,9 @@ static void begin_done(struct rpc_call *call)
 
     run->pending = false;
     if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : TRANSACTOR_NO_ANSWER)) {
+        if (run->invalid) {
+            transfers_fail(run->transfers, "a transaction timeout above transaction.max.timeout.ms is accepted");
+        }
         transactor_take_epoch(run, response->producer_id, response->producer_epoch);
         if (owner->producer_id == run->producer_id ? owner->epoch < run->producer_epoch
                                                    : owner->asked_ns < run->asked_ns) {
@@ -261,7 +296,8 @@ static void transactor_begin(struct transactor_run *run)
     }
     init_producer_id_request_init(&request);
     request.transactional_id = transactional_id(run);
-    request.transaction_timeout_ms = run->transfers->style.timeout_ms;
+    run->invalid = transactor_chance(run, 40);
+    request.transaction_timeout_ms = run->invalid ? INT32_MAX : run->transfers->style.timeout_ms;
     if (run->producer_id >= 0 && version >= BUMPING_VERSION && transactor_chance(run, 2)) {
         request.producer_id = run->producer_id;
         request.producer_epoch = run->producer_epoch;
@@ -293,10 +329,14 @@ static void transactor_open(struct transactor_run *run)
     run->commit = !transactor_chance(run, 4);
     run->partition = transactor_next_partition(run, 0);
     run->acknowledged = 0;
-    run->phase = row.kind == TRANSFER_INPUT      ? PHASE_RESUME
-                 : row.kind == TRANSFER_BOOKMARK ? PHASE_BOOKMARK
-                                                 : PHASE_JOIN;
-    if (run->phase != PHASE_JOIN && !string_is(transfers_group(run->transfers, run->number, group), run->group)) {
+    run->scrap = false;
+    if (row.kind != TRANSFER_INPUT && row.kind != TRANSFER_BOOKMARK) {
+        run->scrap = run->transfers->style.scrap && run->version == 1 && transactor_chance(run, 4);
+        run->phase = run->scrap && !transactor_chance(run, 4) ? PHASE_CREATE_SCRAP : PHASE_JOIN;
+        return;
+    }
+    run->phase = row.kind == TRANSFER_INPUT ? PHASE_RESUME : PHASE_BOOKMARK;
+    if (!string_is(transfers_group(run->transfers, run->number, group), run->group)) {
         memcpy(run->group, group, sizeof(group));
         run->coordinators[COORDINATOR_OF_GROUP].port = 0;
     }
@@ -314,17 +354,23 @@ static void join_done(struct rpc_call *call)
     if (call->status == STATUS_OK) {
         error = response->results_by_topic_v3_and_below[0].results_by_partition[0].partition_error_code;
     }
-    if (!transactor_refused(run, error)) {
-        run->phase = PHASE_SEND;
+    if (error == ERROR_OPERATION_NOT_ATTEMPTED && run->scrap) {
+        ledger_error(run->transactor->options.ledger, error);
+        run->scrap = false; /* it does not exist, so no partition has joined */
+    } else if (!transactor_refused(run, error)) {
+        run->phase = run->scrap ? PHASE_DELETE_SCRAP : PHASE_SEND;
     }
     rpc_call_deinit(call);
 }
 
 static void transactor_join(struct transactor_run *run)
 {
-    struct add_partitions_to_txn_request_v3_and_below_topics topic = {.name = STRING(TRANSFERS_TOPIC)};
-    struct add_partitions_to_txn_request request;
     int32_t partitions[TRANSFERS_PARTITIONS];
+    int32_t first = 0;
+    struct add_partitions_to_txn_request_v3_and_below_topics topics[] = {
+        {.name = STRING(TRANSFERS_TOPIC), .partitions = partitions},
+        {.name = STRING(TRANSFERS_SCRAP_TOPIC), .partitions = &first, .partitions_count = 1}};
+    struct add_partitions_to_txn_request request;
     struct rpc_client *rpc;
 
     if (run->version == 2) {
@@ -337,15 +383,14 @@ static void transactor_join(struct transactor_run *run)
         return;
     }
     for (int32_t i = run->partition; i < TRANSFERS_PARTITIONS; i = transactor_next_partition(run, i + 1)) {
-        partitions[topic.partitions_count++] = i;
+        partitions[topics[0].partitions_count++] = i;
     }
-    topic.partitions = partitions;
     add_partitions_to_txn_request_init(&request);
     request.v3_and_below_transactional_id = transactional_id(run);
     request.v3_and_below_producer_id = run->producer_id;
     request.v3_and_below_producer_epoch = run->producer_epoch;
-    request.v3_and_below_topics = &topic;
-    request.v3_and_below_topics_count = 1;
+    request.v3_and_below_topics = topics;
+    request.v3_and_below_topics_count = run->scrap ? 2 : 1;
     transactor_send(run, rpc, join_done, API_ADD_PARTITIONS_TO_TXN, transactor_version(run, 0, 3), &request);
 }
 
@@ -428,7 +473,9 @@ static void transactor_act(struct transactor_run *run)
         [PHASE_RESUME] = transactor_fetch_offset,
         [PHASE_READ] = transactor_read,
         [PHASE_BOOKMARK] = transactor_bookmark,
+        [PHASE_CREATE_SCRAP] = transactor_scrap,
         [PHASE_JOIN] = transactor_join,
+        [PHASE_DELETE_SCRAP] = transactor_scrap,
         [PHASE_SEND] = transactor_write,
         [PHASE_ADD_OFFSETS] = transactor_add_offsets,
         [PHASE_COMMIT_OFFSETS] = transactor_commit_offsets,

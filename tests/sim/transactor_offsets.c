@@ -13,6 +13,7 @@
 
 #define STABLE_FETCH_VERSION 7 /* of OffsetFetch: the first with require_stable, and the last with one group */
 #define RETENTION_VERSION 4    /* of OffsetCommit: the last with a retention time */
+#define MEMBER_VERSION 3       /* of TxnOffsetCommit: the first that names the member (KIP-447) */
 #define JOINING_VERSION 5      /* of TxnOffsetCommit: no AddOffsetsToTxn from here on */
 #define TOPIC_ID_VERSION 6     /* of TxnOffsetCommit */
 #define FETCH_VERSION 12
@@ -230,10 +231,19 @@ static void commit_done(struct rpc_call *call)
 {
     struct transactor_run *run = call->context;
     const struct txn_offset_commit_response *response = call->response;
+    int16_t error = call->status == STATUS_OK ? ERROR_NONE : TRANSACTOR_NO_ANSWER;
 
     run->pending = false;
-    if (!transactor_refused(run, call->status == STATUS_OK ? response->topics[0].partitions[0].error_code
-                                                           : TRANSACTOR_NO_ANSWER)) {
+    for (int32_t i = 0; error == ERROR_NONE && i < response->topics[0].partitions_count; i++) {
+        error = response->topics[0].partitions[i].error_code;
+    }
+    if (run->invalid && (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_ILLEGAL_GENERATION ||
+                         error == ERROR_GROUP_ID_NOT_FOUND)) {
+        ledger_error(run->transactor->options.ledger, error);
+    } else if (!transactor_refused(run, error)) {
+        if (run->invalid) {
+            transfers_fail(run->transfers, "T5: %s accepts an offset of a consumer that is no member", run->group);
+        }
         transactor_offset_pending(run);
     }
     rpc_call_deinit(call);
@@ -243,7 +253,7 @@ void transactor_commit_offsets(struct transactor_run *run)
 {
     struct rpc_client *rpc = transactor_coordinator(run, COORDINATOR_OF_GROUP);
     const struct transfer *row = transactor_transfer(run);
-    struct txn_offset_commit_request_topics_partitions partition;
+    struct txn_offset_commit_request_topics_partitions partitions[TRANSFERS_PARTITIONS];
     struct txn_offset_commit_request_topics topic;
     struct txn_offset_commit_request request;
     int16_t version = transactor_version(run, 0, JOINING_VERSION - 1);
@@ -256,13 +266,20 @@ void transactor_commit_offsets(struct transactor_run *run)
     }
     txn_offset_commit_request_init(&request);
     txn_offset_commit_request_topics_init(&topic);
-    txn_offset_commit_request_topics_partitions_init(&partition);
-    partition.partition_index = row->input;
-    partition.committed_offset = row->kind == TRANSFER_INPUT ? row->to : BOOKMARK_INSIDE;
     topic.name = STRING(TRANSFERS_TOPIC);
     topic.topic_id = run->transfers->topic->id;
-    topic.partitions = &partition;
-    topic.partitions_count = 1;
+    topic.partitions = partitions;
+    topic.partitions_count = row->kind == TRANSFER_INPUT ? 1 : TRANSFERS_PARTITIONS;
+    for (int32_t i = 0; i < topic.partitions_count; i++) {
+        txn_offset_commit_request_topics_partitions_init(&partitions[i]);
+        partitions[i].partition_index = row->input + topic.partitions_count - 1 - i; /* the checked one is last */
+        partitions[i].committed_offset = row->kind == TRANSFER_INPUT ? row->to : BOOKMARK_INSIDE;
+    }
+    run->invalid = version >= MEMBER_VERSION && transactor_chance(run, 12);
+    if (run->invalid) {
+        request.member_id = STRING("removed");
+        request.generation_id_or_member_epoch = 1;
+    }
     request.transactional_id = transfers_transactional_id(run->transactor->options.id);
     request.group_id = string_of(run->group);
     request.producer_id = run->producer_id;

@@ -11,14 +11,16 @@
 /* The last epoch that a producer is given. */
 #define TRANSACTOR_EPOCH_LAST (INT16_MAX - 1)
 
-/* Each is one request, which is repeated until it succeeds or the transfer is given up. */
+/* Each is one request. Those of the producer are repeated until they succeed or the transfer is given up. */
 enum transactor_phase {
     PHASE_BEGIN,
     PHASE_IDLE,
     PHASE_RESUME,
     PHASE_READ,
     PHASE_BOOKMARK,
+    PHASE_CREATE_SCRAP,
     PHASE_JOIN,
+    PHASE_DELETE_SCRAP,
     PHASE_SEND,
     PHASE_ADD_OFFSETS,
     PHASE_COMMIT_OFFSETS,
@@ -55,6 +57,7 @@ struct transactor_run {
     } coordinators[COORDINATOR_TYPES];
     enum coordinator_type asked; /* the coordinator that the present request goes to or looks for */
     uint64_t asked_ns;
+    bool invalid;        /* the present request must be refused */
     bool outdone;        /* somebody had begun after this one when the present request was sent */
     int64_t producer_id; /* -1: none yet */
     int16_t producer_epoch;
@@ -64,6 +67,7 @@ struct transactor_run {
     /* The present transfer. */
     uint64_t number;
     bool commit;
+    bool scrap;    /* TRANSFERS_SCRAP_TOPIC joins it */
     bool doubtful; /* a request without an answer may still be on its way: the next epoch keeps it out */
     char group[TRANSFERS_GROUP_SIZE];
     int32_t partition;     /* that is written to */

@@ -46,6 +46,7 @@ const char *transfers_event_name(enum transfers_event event)
         [TRANSFERS_OUTLIVED] = "offset due to expire while pending",
         [TRANSFERS_ERASED] = "pending offset deleted",
         [TRANSFERS_ABORTED_IN_FLIGHT] = "abort with batches in flight",
+        [TRANSFERS_SCRAPPED] = "topic deleted in a transaction",
         [TRANSFERS_ABANDONED] = "transaction of a dead producer",
         [TRANSFERS_LAST_EPOCH_TIMEOUT] = "timeout at the last producer epoch",
         [TRANSFERS_ID_EXHAUSTED] = "producer epochs exhausted",

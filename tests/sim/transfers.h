@@ -19,13 +19,15 @@
 #include "tests/sim/ledger.h"
 
 #define TRANSFERS_TOPIC "transfers"
+/* Joins some transactions and is deleted before they end. The ledger ignores names of this length. */
+#define TRANSFERS_SCRAP_TOPIC "deleted-while-it-is-in-a-transaction"
 #define TRANSFERS_PARTITIONS 3
 #define TRANSFERS_BATCHES_MAX 3 /* of a transfer in one partition */
 #define TRANSFERS_IDS 2
 #define TRANSFERS_SHARED_KEYS 4
 #define TRANSFERS_VALUE_SIZE 9 /* the transfer's number, then that of the batch */
 #define TRANSFERS_GROUP_SIZE 32
-/* What a bookmark's group commits for partition 0: before the transaction with a short retention, and in it. */
+/* What a bookmark's group commits: before the transaction, for partition 0 with a short retention; in it, for all. */
 #define BOOKMARK_BEFORE 1
 #define BOOKMARK_INSIDE 2
 
@@ -45,6 +47,7 @@ struct transfers_style {
     bool offsets;         /* transfers have an input or a bookmark */
     bool impatient;       /* producers sometimes abort while batches are in flight */
     bool slow;            /* producers sometimes let a transaction time out */
+    bool scrap;           /* TRANSFERS_SCRAP_TOPIC is used */
     bool ids_expire;      /* within the run */
     bool offsets_expire;  /* the coordinators look for expired offsets within the run */
 };
@@ -87,6 +90,7 @@ enum transfers_event {
     TRANSFERS_OUTLIVED,
     TRANSFERS_ERASED,
     TRANSFERS_ABORTED_IN_FLIGHT,
+    TRANSFERS_SCRAPPED,
     TRANSFERS_ABANDONED,
     TRANSFERS_LAST_EPOCH_TIMEOUT,
     TRANSFERS_ID_EXHAUSTED,
