@@ -170,20 +170,29 @@ struct consumer_pattern *consumer_pattern_find(const struct consumer_group *grou
     return NULL;
 }
 
+static void pattern_count_reads(struct consumer_group *group, const struct consumer_pattern *pattern, int32_t change)
+{
+    for (int32_t i = 0; i < pattern->topic_count; i++) {
+        reads_count(group, pattern->topics[i], 0, change);
+    }
+}
+
+/* The group subscribes to a pattern's topics only while a member has the pattern: the assignors need a subscriber for
+ * every topic. A pattern has none when its heartbeat was refused, and in the middle of a replay. */
 void consumer_pattern_set_topics(struct consumer_group *group, struct consumer_pattern *pattern,
                                  const struct string *topics, int32_t count)
 {
     struct string *names = consumer_names_make(topics, &count);
 
-    for (int32_t i = 0; i < count; i++) {
-        reads_count(group, names[i], 0, 1);
-    }
-    for (int32_t i = 0; i < pattern->topic_count; i++) {
-        reads_count(group, pattern->topics[i], 0, -1);
+    if (pattern->members > 0) {
+        pattern_count_reads(group, pattern, -1);
     }
     memory_free(pattern->topics);
     pattern->topics = names;
     pattern->topic_count = count;
+    if (pattern->members > 0) {
+        pattern_count_reads(group, pattern, 1);
+    }
 }
 
 struct consumer_pattern *consumer_pattern_need(struct consumer_group *group, struct string text)
@@ -207,9 +216,12 @@ static void pattern_count(struct consumer_group *group, struct string text, int3
         return;
     }
     pattern = consumer_pattern_need(group, text);
+    if (pattern->members == 0) {
+        pattern_count_reads(group, pattern, 1);
+    }
     pattern->members += members;
     if (pattern->members == 0) {
-        consumer_pattern_set_topics(group, pattern, NULL, 0);
+        pattern_count_reads(group, pattern, -1);
         pattern->changed = pattern->changed || pattern->resolved;
     }
 }

@@ -7,7 +7,7 @@
 struct read_topic {
     struct string name;  /* owned */
     int32_t by_name;     /* members that name it */
-    int32_t by_pattern;  /* patterns that match it */
+    int32_t by_pattern;  /* patterns of members that match it */
 };
 
 struct owned_topic {

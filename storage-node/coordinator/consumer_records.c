@@ -138,6 +138,7 @@ static void put_patterns(struct record_writer *record, struct consumer_group *gr
         pattern->changed = false;
         if (pattern->members == 0) {
             list_remove(&pattern->link);
+            memory_free(pattern->topics);
             free_string(pattern->text);
             memory_free(pattern);
         }

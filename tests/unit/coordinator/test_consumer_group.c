@@ -6,6 +6,7 @@
 #include "common/wire/writer.h"
 #include "storage-node/coordinator/classic_words.h"
 #include "storage-node/coordinator/consumer_classic.h"
+#include "storage-node/coordinator/consumer_members.h"
 #include "storage-node/coordinator/consumer_records.h"
 #include "tests/unit/coordinator/tests.h"
 #include "tests/unit/server/images.h"
@@ -622,6 +623,43 @@ static void a_partition_has_one_owner(void **state)
     }
 }
 
+static void resolve_pattern(struct consumer_group *group)
+{
+    struct consumer_pattern *pattern = consumer_pattern_need(group, STRING("b+"));
+    const struct string topic = STRING("b");
+
+    consumer_pattern_set_topics(group, pattern, &topic, 1);
+    pattern->resolved = true;
+    pattern->changed = true;
+}
+
+/* The coordinator resolves a pattern before it knows whether it accepts the heartbeat that brings it. */
+static void a_pattern_without_members_subscribes_to_nothing(void **state)
+{
+    struct fixture *fixture = *state;
+
+    resolve_pattern(fixture->group);
+    assert_false(consumer_group_reads(fixture->group, STRING("b")));
+    write_down(fixture);
+    assert_false(consumer_group_reads(fixture->group, STRING("b")));
+}
+
+/* The log has the tombstone of a static member's old id before the record of its new one. */
+static void a_pattern_keeps_its_topics_when_a_replacement_is_replayed(void **state)
+{
+    struct fixture *fixture = *state;
+    struct consumer_member *member = consumer_member_add(fixture->group, STRING("old"));
+
+    resolve_pattern(fixture->group);
+    assert_true(consumer_member_set_pattern(fixture->group, member, STRING("b+")));
+    consumer_member_changed(fixture->group, member, CONSUMER_CHANGE_ALL);
+    write_down(fixture);
+    consumer_member_rename(fixture->group, member, STRING("new"));
+    write_down(fixture);
+    fail_over(fixture);
+    assert_true(consumer_group_reads(fixture->group, STRING("b")));
+}
+
 int test_consumer_group(void)
 {
     const struct CMUnitTest tests[] = {
@@ -632,6 +670,8 @@ int test_consumer_group(void)
         cmocka_unit_test_setup_teardown(the_fenced_cannot_commit, setup, teardown),
         cmocka_unit_test_setup_teardown(members_of_both_protocols_share, setup, teardown),
         cmocka_unit_test_setup_teardown(a_partition_has_one_owner, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pattern_without_members_subscribes_to_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_pattern_keeps_its_topics_when_a_replacement_is_replayed, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
