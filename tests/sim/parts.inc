@@ -10,6 +10,7 @@ PART(quiet_write)
 
 /* Groups. */
 PART(group)
+PART(subscribers)
 
 /* Transactions. */
 PART(transactions)
