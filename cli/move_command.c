@@ -97,7 +97,7 @@ int move_plan_command(struct cli *cli)
 
     if (topics != NULL) {
         move_plan_init(&plan, cluster, topics);
-        if (fill_plan(cli, &plan, from, replicas)) {
+        if (moves_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;
         }

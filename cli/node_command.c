@@ -100,6 +100,19 @@ static int64_t count_replicas(struct server *server, int32_t id)
     return count;
 }
 
+/* Plans and applies the moves that empty the node; false after an error line. */
+static bool move_replicas_off(struct cli *cli, struct server *server, struct move_plan *plan, int32_t id)
+{
+    if (!move_plan_empty(plan, id)) {
+        cli_error("the other nodes are too few for as many replicas as some topics have");
+        cli_hint("add or undrain a node, or give these topics fewer: millrace move plan --replicas N");
+        cli_note("  internal topics grow back to offsets.topic.replication.factor and "
+                 "transaction.state.log.replication.factor: lower these in the nodes' files first");
+        return false;
+    }
+    return moves_apply(cli, server, plan->rows, plan->row_count) == (int64_t)move_plan_changes(plan);
+}
+
 /* Begins the moves; false after an error line. */
 static bool empty_node(struct cli *cli, struct server *server, struct server *teller, int32_t id)
 {
@@ -116,11 +129,8 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
         if (!move_plan_knows(&plan, id)) {
             cli_error("the cluster has no node %d", id);
             cli_hint("millrace node ls lists the nodes");
-        } else if (!move_plan_empty(&plan, id)) {
-            cli_error("the other nodes are too few for as many replicas as some topics have");
-            cli_hint("add a node, or give these topics fewer: millrace move plan --replicas N");
         } else {
-            begun = moves_apply(cli, server, plan.rows, plan.row_count) == (int64_t)move_plan_changes(&plan);
+            begun = moves_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
         }
         move_plan_deinit(&plan);
     }

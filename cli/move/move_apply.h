@@ -12,5 +12,8 @@ int64_t moves_apply(const struct cli *cli, struct server *server, const struct m
 /* The moves under way, or NULL after an error line. The reply is for reply_deinit in any case. */
 const struct list_partition_reassignments_response *moves_list(const struct cli *cli, struct server *server,
                                                                struct reply *reply);
+/* Tells a new plan what Metadata does not show: nodes that are drained get no replicas, and partitions that are being
+ * moved count with their target replicas. False after an error line. */
+bool moves_prepare_plan(const struct cli *cli, struct server *server, struct move_plan *plan);
 
 #endif

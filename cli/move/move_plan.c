@@ -181,6 +181,37 @@ static void drop(const struct move_plan *plan, struct move_row *row, int32_t at)
     row->changed = true;
 }
 
+static void drop_leaving(const struct move_plan *plan, struct move_row *row,
+                         const struct list_partition_reassignments_response_topics_partitions *move)
+{
+    for (int32_t i = 0; i < move->removing_replicas_count; i++) {
+        for (int32_t at = row->count - 1; at >= 0 && row->count > 1; at--) {
+            if (row->replicas[at] == move->removing_replicas[i]) {
+                drop(plan, row, at);
+            }
+        }
+    }
+    row->changed = false;
+}
+
+void move_plan_assume_finished(struct move_plan *plan, const struct list_partition_reassignments_response *moves)
+{
+    for (size_t i = 0; i < plan->row_count; i++) {
+        struct move_row *row = &plan->rows[i];
+
+        for (int32_t j = 0; j < moves->topics_count; j++) {
+            const struct list_partition_reassignments_response_topics *topic = &moves->topics[j];
+            const int32_t count = string_equal(topic->name, row->topic) ? topic->partitions_count : 0;
+
+            for (int32_t k = 0; k < count; k++) {
+                if (topic->partitions[k].partition_index == row->partition) {
+                    drop_leaving(plan, row, &topic->partitions[k]);
+                }
+            }
+        }
+    }
+}
+
 bool move_plan_replicas(struct move_plan *plan, int32_t count)
 {
     bool complete = true;

@@ -7,6 +7,7 @@
 
 #include "common/base/bytes.h"
 #include "wire/describe_cluster.h"
+#include "wire/list_partition_reassignments.h"
 #include "wire/metadata.h"
 
 #define MOVE_REPLICAS_MAX 32
@@ -38,6 +39,9 @@ void move_plan_init(struct move_plan *plan, const struct describe_cluster_respon
                     const struct metadata_response *topics);
 void move_plan_deinit(struct move_plan *plan);
 
+/* Metadata lists both the old and the new replicas of a partition that is being moved. Removes the old ones from a plan
+ * that has no changes yet, so that it starts from the targets of `moves`; that counts as no change. */
+void move_plan_assume_finished(struct move_plan *plan, const struct list_partition_reassignments_response *moves);
 /* Whether the node is registered or has replicas. */
 bool move_plan_knows(const struct move_plan *plan, int32_t node);
 /* Everything leaves the node. False if there is no place for a replica; the others are planned all the same. */

@@ -85,6 +85,14 @@ class Commands:
         expect('result', {'transactions': [{'id': 'stuck', 'aborted': True}, {'id': 'other', 'aborted': False}]},
                self.result('txn', 'abort', 'stuck', 'other', '--yes', code=1))
 
+    def drained_node_gets_no_replicas(self):
+        self.result('node', 'drain', '2')
+        expect('moves of a balancing plan', [], self.result('move', 'plan')['partitions'])
+        self.refused('too few', 'move', 'plan', '--replicas', '2')
+        self.refused('too few', 'node', 'drain', '1')
+        self.result('node', 'undrain', '2')
+        expect('moves after undrain', 2, len(self.result('move', 'plan')['partitions']))
+
     def node_commands(self):
         expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
         expect('node undrain', {'node': 1, 'state': 'undrained'}, self.result('node', 'undrain', '1'))
@@ -101,8 +109,8 @@ def run(suite):
         commands = Commands(folder)
         try:
             commands.start()
-            for test in (commands.unknown_names_fail, commands.plan_with_log_dirs, commands.aborted_transaction,
-                         commands.node_commands):
+            for test in (commands.unknown_names_fail, commands.plan_with_log_dirs,
+                         commands.drained_node_gets_no_replicas, commands.aborted_transaction, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')

@@ -117,6 +117,32 @@ static void a_fenced_node_gets_nothing(void **state)
     move_plan_deinit(&world.plan);
 }
 
+static void a_plan_starts_from_the_targets_of_running_moves(void **state)
+{
+    int32_t leaving = 1;
+    struct list_partition_reassignments_response_topics_partitions move = {
+        .partition_index = 3, .removing_replicas = &leaving, .removing_replicas_count = 1};
+    struct list_partition_reassignments_response_topics topics[] = {
+        {.name = STRING("other"), .partitions = &move, .partitions_count = 1},
+        {.name = STRING("a"), .partitions = &move, .partitions_count = 1}};
+    struct list_partition_reassignments_response moves = {.topics = topics, .topics_count = 1};
+    struct world world;
+
+    (void)state;
+    prepare(&world, 2);
+    move_plan_assume_finished(&world.plan, &moves);
+    check_rows(&world.plan, 2);
+    moves.topics_count = 2;
+    move_plan_assume_finished(&world.plan, &moves);
+    assert_int_equal(move_plan_changes(&world.plan), 0);
+    assert_int_equal(world.plan.nodes[0].replicas, PARTITIONS - 1);
+    assert_true(move_plan_empty(&world.plan, 1));
+    assert_false(world.plan.rows[3].changed);
+    assert_int_equal(world.plan.rows[3].count, 1);
+    assert_int_equal(world.plan.rows[3].replicas[0], 2);
+    move_plan_deinit(&world.plan);
+}
+
 int test_move_plan(void)
 {
     const struct CMUnitTest tests[] = {
@@ -124,6 +150,7 @@ int test_move_plan(void)
         cmocka_unit_test(nodes_come_to_hold_equally_much),
         cmocka_unit_test(a_partition_gets_more_replicas_or_fewer),
         cmocka_unit_test(a_fenced_node_gets_nothing),
+        cmocka_unit_test(a_plan_starts_from_the_targets_of_running_moves),
     };
 
     return cmocka_run_group_tests_name("move plan", tests, NULL, NULL);
