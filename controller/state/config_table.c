@@ -22,6 +22,12 @@
 
 enum operation { OPERATION_SET = 0, OPERATION_DELETE = 1, OPERATION_APPEND = 2, OPERATION_SUBTRACT = 3 };
 
+/* A topic that loses its own min.insync.replicas, and follows the cluster's from now on. */
+struct released_topic {
+    struct released_topic *next;
+    const struct topic_image *topic;
+};
+
 /* A request, whichever it is, and the resource of it that is judged. */
 struct alteration {
     const struct decision *decision;
@@ -33,6 +39,8 @@ struct alteration {
     struct string text;
     int hints; /* topic_config_unknown; of the whole request */
     struct unsynced_marks marks; /* of the whole request */
+    struct released_topic *released; /* likewise */
+    struct string cluster_minimum;   /* what the request makes the cluster's min.insync.replicas; null: no change */
 };
 
 /* The next resource of the request. */
@@ -354,7 +362,15 @@ static void add_consequences(struct alteration *alteration, const struct config_
     const struct broker_image *broker =
         alteration->type == CONFIG_BROKER ? named_broker(decision->image, alteration->name) : NULL;
 
-    if (string_is(change->name, MIN_INSYNC_REPLICAS)) {
+    if (string_is(change->name, MIN_INSYNC_REPLICAS) && topic != NULL && change->value.data == NULL) {
+        struct released_topic *released = arena_need(decision->arena, 1, sizeof(*released));
+
+        *released = (struct released_topic){.next = alteration->released, .topic = topic};
+        alteration->released = released;
+    } else if (string_is(change->name, MIN_INSYNC_REPLICAS)) {
+        if (alteration->type == CONFIG_BROKER && alteration->name.size == 0) {
+            alteration->cluster_minimum = eligible_leaders_cluster_minimum(decision->image, change->value);
+        }
         eligible_leaders_settle(decision, topic, change->value);
     } else if (string_is(change->name, topic != NULL ? "durability" : REPORTED_DURABILITY)) {
         node_settings_class_changes(decision, &alteration->marks, topic, broker != NULL ? broker->id : -1,
@@ -379,6 +395,14 @@ static void add_records(struct alteration *alteration)
         record->name = change->name;
         record->value = change->value;
         add_consequences(alteration, change);
+    }
+}
+
+/* At the end of the request, because any of its resources may have changed the minimum that these topics follow. */
+static void settle_released(const struct alteration *alteration)
+{
+    for (const struct released_topic *released = alteration->released; released != NULL; released = released->next) {
+        eligible_leaders_settle(alteration->decision, released->topic, alteration->cluster_minimum);
     }
 }
 
@@ -424,6 +448,7 @@ void config_table_alter(const struct decision *decision, const struct incrementa
         response->responses[i].error_code = (int16_t)alteration->error;
         response->responses[i].error_message = alteration->text;
     }
+    settle_released(alteration);
 }
 
 /* What is set now and not named in the request goes. */
@@ -484,4 +509,5 @@ void config_table_replace(const struct decision *decision, const struct alter_co
         response->responses[i].error_code = (int16_t)alteration->error;
         response->responses[i].error_message = alteration->text;
     }
+    settle_released(alteration);
 }

@@ -48,6 +48,13 @@ static void settle_topic(const struct decision *decision, const struct topic_ima
     }
 }
 
+struct string eligible_leaders_cluster_minimum(const struct image *image, struct string dynamic)
+{
+    const struct string minimum = dynamic.data != NULL ? dynamic : reported_value(image, -1, REPORTED_MIN_ISR);
+
+    return minimum.data != NULL ? minimum : STRING("1");
+}
+
 void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, struct string minimum)
 {
     const struct image *image = decision->image;
@@ -60,9 +67,7 @@ void eligible_leaders_settle(const struct decision *decision, const struct topic
                      minimum.data != NULL ? read_minimum(minimum) : eligible_leaders_minimum(decision, NULL));
         return;
     }
-    if (minimum.data == NULL) {
-        minimum = reported_value(image, -1, REPORTED_MIN_ISR);
-    }
+    minimum = eligible_leaders_cluster_minimum(image, minimum);
     for (size_t i = 0; i < image_topic_count(image); i++) {
         topic = image_topic_at(image, i);
         if (image_config(image, CONFIG_TOPIC, topic_image_name(topic), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {

@@ -16,6 +16,8 @@
 bool eligible_leaders_kept(const struct image *image);
 /* The topic's minimum; NULL: of topics without configs of their own. */
 int32_t eligible_leaders_minimum(const struct decision *decision, const struct topic_image *topic);
+/* The cluster's minimum if its dynamic setting is `dynamic`, or is not set if that is null. Borrowed; never null. */
+struct string eligible_leaders_cluster_minimum(const struct image *image, struct string dynamic);
 /* The minimum becomes `minimum`, or what counts without it if that is null: for `topic`, or for all that have none of
  * their own if it is NULL. Adds the records for partitions that have enough in sync now. */
 void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, struct string minimum);

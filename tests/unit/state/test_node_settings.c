@@ -319,6 +319,42 @@ static void an_internal_topic_gets_no_more_partitions(void **state)
     assert_int_equal(fixture->records.count, 0);
 }
 
+/* Whether node 2 stays eligible when one request removes the topic's minimum of 2 and changes the cluster's. */
+static bool eligible_after_both(struct fixture *fixture, bool topic_first, const char *before, const char *after)
+{
+    struct incremental_alter_configs_request_resources_configs configs[] = {
+        {.name = STRING(MIN_INSYNC_REPLICAS), .config_operation = 1},
+        {.name = STRING(MIN_INSYNC_REPLICAS), .value = string_of(after)}};
+    struct incremental_alter_configs_request_resources rows[2];
+    struct incremental_alter_configs_response response;
+
+    rows[!topic_first] = (struct incremental_alter_configs_request_resources){
+        .resource_type = CONFIG_TOPIC, .resource_name = STRING("t"), .configs_count = 1, .configs = &configs[0]};
+    rows[topic_first] = (struct incremental_alter_configs_request_resources){
+        .resource_type = CONFIG_BROKER, .resource_name = STRING(""), .configs_count = 1, .configs = &configs[1]};
+    set_config(fixture, CONFIG_BROKER, "", MIN_INSYNC_REPLICAS, before);
+    heartbeat(fixture, 2, true, false);
+    assert_true(is_eligible(fixture, 2));
+    config_table_alter(decide(fixture),
+                       &(struct incremental_alter_configs_request){.resources_count = 2, .resources = rows}, &response);
+    commit(fixture);
+    return is_eligible(fixture, 2);
+}
+
+static void a_topic_that_loses_its_minimum_follows_a_lower_one_of_the_same_request(void **state)
+{
+    start_with(*state, 1, 2, NULL, NULL);
+    create_pair(*state);
+    assert_false(eligible_after_both(*state, true, "2", "1"));
+}
+
+static void a_topic_that_loses_its_minimum_follows_a_higher_one_of_the_same_request(void **state)
+{
+    start_with(*state, 1, 2, NULL, NULL);
+    create_pair(*state);
+    assert_true(eligible_after_both(*state, false, "1", "2"));
+}
+
 int run_node_setting_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -339,6 +375,10 @@ int run_node_setting_tests(void)
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(the_highest_minimum_in_the_files_counts_for_all, fixture_setup,
                                         fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_topic_that_loses_its_minimum_follows_a_lower_one_of_the_same_request,
+                                        fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_topic_that_loses_its_minimum_follows_a_higher_one_of_the_same_request,
+                                        fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_bad_value_is_refused_and_an_unknown_key_ignored, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(an_internal_topic_grows_as_nodes_join, fixture_setup, fixture_teardown),
