@@ -182,5 +182,8 @@ bool moves_prepare_plan(const struct cli *cli, struct server *server, struct mov
         move_plan_assume_finished(plan, moves);
     }
     reply_deinit(&reply);
-    return moves != NULL && exclude_drained(server, plan);
+    /* Only nodes describe the settings of nodes. */
+    struct server *node = moves != NULL ? session_node(server->session) : NULL;
+
+    return node != NULL && exclude_drained(node, plan);
 }

@@ -3,6 +3,8 @@
 
 #include "common/base/memory.h"
 
+#include <stdlib.h>
+
 static struct move_node *find_node(const struct move_plan *plan, int32_t id)
 {
     for (size_t i = 0; i < plan->node_count; i++) {
@@ -194,22 +196,39 @@ static void drop_leaving(const struct move_plan *plan, struct move_row *row,
     row->changed = false;
 }
 
+static int compare_rows(const void *left, const void *right)
+{
+    const struct move_row *a = *(const struct move_row *const *)left;
+    const struct move_row *b = *(const struct move_row *const *)right;
+
+    if (a->partition != b->partition) {
+        return a->partition < b->partition ? -1 : 1;
+    }
+    return string_compare(a->topic, b->topic);
+}
+
 void move_plan_assume_finished(struct move_plan *plan, const struct list_partition_reassignments_response *moves)
 {
+    struct move_row **sorted = memory_alloc_zero(plan->row_count + 1, sizeof(struct move_row *));
+
     for (size_t i = 0; i < plan->row_count; i++) {
-        struct move_row *row = &plan->rows[i];
+        sorted[i] = &plan->rows[i];
+    }
+    qsort(sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
 
-        for (int32_t j = 0; j < moves->topics_count; j++) {
-            const struct list_partition_reassignments_response_topics *topic = &moves->topics[j];
-            const int32_t count = string_equal(topic->name, row->topic) ? topic->partitions_count : 0;
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct move_row wanted = {.topic = topic->name, .partition = topic->partitions[j].partition_index};
+            const struct move_row *key = &wanted;
+            struct move_row **found = bsearch(&key, sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
 
-            for (int32_t k = 0; k < count; k++) {
-                if (topic->partitions[k].partition_index == row->partition) {
-                    drop_leaving(plan, row, &topic->partitions[k]);
-                }
+            if (found != NULL) {
+                drop_leaving(plan, *found, &topic->partitions[j]);
             }
         }
     }
+    memory_free(sorted);
 }
 
 bool move_plan_replicas(struct move_plan *plan, int32_t count)

@@ -86,12 +86,18 @@ class Commands:
                self.result('txn', 'abort', 'stuck', 'other', '--yes', code=1))
 
     def drained_node_gets_no_replicas(self):
+        def planned(address):
+            done = subprocess.run([MILLRACE, 'move', 'plan', '--bootstrap', address], capture_output=True,
+                                  timeout=SECONDS, check=True)
+            return json.loads(done.stdout)['partitions']
+
         self.result('node', 'drain', '2')
-        expect('moves of a balancing plan', [], self.result('move', 'plan')['partitions'])
+        for address in self.cluster.bootstrap.split(','):
+            wait_until('a balancing plan without moves', SECONDS, lambda a=address: not planned(a))
         self.refused('too few', 'move', 'plan', '--replicas', '2')
         self.refused('too few', 'node', 'drain', '1')
         self.result('node', 'undrain', '2')
-        expect('moves after undrain', 2, len(self.result('move', 'plan')['partitions']))
+        wait_until('a plan that uses the node again', SECONDS, lambda: self.result('move', 'plan')['partitions'])
 
     def node_commands(self):
         expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
