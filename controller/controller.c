@@ -8,6 +8,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/config/controller_config.h"
 #include "common/config/logins.h"
 #include "common/config/security.h"
@@ -24,7 +25,7 @@
 #define HAND_OVER_NS (500 * NS_PER_MS)
 /* Less room than this and the first preallocated log file would already fail. */
 #define SPACE_MIN ((uint64_t)64 * 1024 * 1024)
-#define REQUESTS_IN_FLIGHT_MAX 64
+#define REQUESTS_IN_FLIGHT_MAX THRESHOLD("controller.requests_in_flight", 64, 2, 4)
 #define FORWARDED_MAX 4096
 
 struct controller;

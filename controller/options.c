@@ -1,10 +1,11 @@
 /* From configuration to options. */
 #include "controller/controller.h"
 
+#include "common/base/threshold.h"
 #include "common/config/controller_config.h"
 
 /* Batches for nodes that follow the log: a node that was away for minutes still finds its place. */
-#define LOG_BYTES_MAX ((size_t)64 * 1024 * 1024)
+#define LOG_BYTES_MAX THRESHOLD("metadata.log_bytes", (size_t)64 * 1024 * 1024, 500, 8000)
 
 static bool copy_text(char *into, size_t size, struct string text)
 {

@@ -9,6 +9,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/config/node_config.h"
 #include "common/config/logins.h"
 #include "common/config/security.h"
@@ -33,7 +34,7 @@ _Static_assert(NODE_LOG_DIRS_MAX <= DIRECTORIES_MAX, "what is accepted can be op
 #define NODE_DESCRIPTORS_FOR_FILES_PERCENT 40
 /* What is left is for connections of our own, directories, and files that are open for a moment. */
 #define NODE_DESCRIPTORS_FOR_CLIENTS_PERCENT 50
-#define NODE_REQUESTS_IN_FLIGHT 128
+#define NODE_REQUESTS_IN_FLIGHT THRESHOLD("node.requests_in_flight", 128, 4, 8)
 #define NODE_CONNECTIONS_WAITING_MAX 1024
 /* How long a clean stop waits for the controllers' leave. */
 #define NODE_STOP_PATIENCE_NS (5 * NS_PER_SECOND)

@@ -8,6 +8,7 @@
 #ifndef STORAGE_NODE_NODE_H
 #define STORAGE_NODE_NODE_H
 
+#include "common/base/threshold.h"
 #include "common/config/config.h"
 #include "common/env/env.h"
 #include "common/sasl/scram.h"
@@ -18,7 +19,7 @@ struct node;
 #define NODE_PROBLEM_MAX 512
 
 /* Partitions that the first loop deals with in one turn when the metadata changes: about a fifth of a millisecond. */
-#define NODE_PARTITIONS_AT_ONCE 128
+#define NODE_PARTITIONS_AT_ONCE THRESHOLD("node.partitions_per_turn", 128, 1, 4)
 
 struct node_options {
     struct env *const *envs; /* one for each loop; the first also ties the node to the cluster */

@@ -10,6 +10,7 @@
  * nobody has asked for yet or on its loop. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/leader_feed.h"
 #include "storage-node/cluster/marker_sender.h"
@@ -29,7 +30,7 @@
 
 /* Parts on their way to the loops and back. The others wait where they are small: loops may take longer for theirs than
  * the first one takes to begin it, and images may come without end. */
-#define PARTS_UNDER_WAY_MAX 2
+#define PARTS_UNDER_WAY_MAX THRESHOLD("metadata.parts_in_flight", 2, 1, 1)
 
 /* A loop's list of actions, and where it is. */
 struct publication_share {

@@ -17,9 +17,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* `name` is a string literal, "area.what". The result has the type of `usual`; 0 <= least <= most. */
-#define THRESHOLD(name, usual, least, most) \
-    ((__typeof__(usual))threshold_value("" name, (int64_t)(usual), (least), (most)))
+/* `name` is a string literal, "area.what". The result has the type of `usual`; no argument is negative. */
+#define THRESHOLD(name, usual, least, most) THRESHOLD_AS(usual, threshold_value("" name, (int64_t)(usual), least, most))
+/* The mask tells the compiler that an int is not negative, so that it compares with sizes as a constant does. */
+#define THRESHOLD_AS(usual, value) \
+    _Generic((usual), int: (int)(value) & INT32_MAX, default: (__typeof__(usual))(value))
 
 /* NULL in the programs. */
 extern int64_t (*threshold_source)(const char *name, int64_t usual, int64_t least, int64_t most);

@@ -21,6 +21,7 @@
 #include "common/base/heap.h"
 #include "common/base/list.h"
 #include "common/base/status.h"
+#include "common/base/threshold.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -187,7 +188,7 @@ static inline void env_spend(const struct env *env, struct env_budget *budget, u
     if (budget->turn != env->turn) {
         *budget = (struct env_budget){.turn = env->turn};
     }
-    budget->spent += cost;
+    budget->spent += cost * THRESHOLD("turn.cost_factor", 1U, 10, 200);
 }
 
 /* How much that was up to now. */

@@ -7,6 +7,7 @@
 #include "common/metadata/replay.h"
 
 #include "common/base/assert.h"
+#include "common/base/threshold.h"
 
 enum status image_replay_records(struct image *image, const struct batch_header *header, struct bytes batch,
                                  struct arena *arena)
@@ -47,7 +48,7 @@ enum status image_replay_records(struct image *image, const struct batch_header 
 }
 
 /* Of so many records a copy is made even if nobody else holds the image. */
-#define RECORDS_MANY 256
+#define RECORDS_MANY THRESHOLD("metadata.records_in_place", 256, 0, 4)
 
 /* Replays the records into *image, or leaves it as it was. */
 static enum status apply_to_copy(struct image **image, const struct batch_header *header, struct bytes batch,

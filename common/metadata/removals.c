@@ -3,9 +3,10 @@
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/metadata/replay.h"
 
-#define REMOVALS_PER_RECORD 256
+#define REMOVALS_PER_RECORD THRESHOLD("metadata.removals_per_record", 256, 1, 3)
 
 struct removal_item {
     struct counted counted;

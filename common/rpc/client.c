@@ -12,6 +12,7 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/base/version.h"
 #include "common/env/net.h"
 #include "common/rpc/entrance.h"
@@ -26,7 +27,7 @@
 #define RPC_CLIENT_ARENA_BASE (16 * 1024 * 1024)
 #define RPC_CLIENT_ARENA_PER_BYTE 16
 /* So many bytes are decoded at once, whatever the call says. */
-#define RPC_CLIENT_DECODE_AT_ONCE ((size_t)4 * 1024)
+#define RPC_CLIENT_DECODE_AT_ONCE THRESHOLD("rpc.client_decode_bytes", (size_t)4 * 1024, 0, 500)
 /* ApiVersions is asked in this version first; a server that does not know it answers in version 0 (KIP-511). */
 #define RPC_CLIENT_GREETING_VERSION 3
 
@@ -60,7 +61,7 @@ struct rpc_client {
 };
 
 /* Answers of many kilobytes would cost fresh pages each. More is not kept. */
-#define RPC_CLIENT_SPARE_MIN ((size_t)16 * 1024)
+#define RPC_CLIENT_SPARE_MIN THRESHOLD("rpc.client_spare_bytes", (size_t)16 * 1024, 16, 1000)
 #define RPC_CLIENT_SPARE_MAX ((size_t)2 * 1024 * 1024)
 
 /* One encoded request on its way. */

@@ -14,6 +14,7 @@
 #include "common/base/buffer.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/access.h"
 #include "common/rpc/envelope.h"
 #include "common/trace/trace.h"
@@ -22,12 +23,12 @@
 
 #define RPC_FRAME_TRUSTED (2 * 1024 * 1024)
 /* Of frames from this size on no receive brings a part that would have to be moved, if it can be foreseen. */
-#define RPC_FRAME_ALIGNED_MIN ((size_t)16 * 1024)
+#define RPC_FRAME_ALIGNED_MIN THRESHOLD("rpc.aligned_frame_bytes", (size_t)16 * 1024, 64, 1000)
 /* Smaller frames move to their request's arena: thousands of waiting fetches must not hold a receive block each. */
-#define RPC_FRAME_COPIED_MAX 4096
+#define RPC_FRAME_COPIED_MAX THRESHOLD("rpc.copied_frame_bytes", 4096, 16, 500)
 /* With this much on its way to the client no further request of it is started: answers take memory until they are
  * sent. */
-#define RPC_UNSENT_MAX (1024 * 1024)
+#define RPC_UNSENT_MAX THRESHOLD("rpc.unsent_bytes", 1024 * 1024, 1, 2000)
 /* What decoding may allocate beside the frame: structures are larger than the bytes they come from. */
 #define RPC_ARENA_BASE (16 * 1024 * 1024)
 #define RPC_ARENA_PER_BYTE 16
@@ -37,7 +38,7 @@
 #define RPC_REQUEST_ELEMENTS_MAX (1U << 17)
 /* Of these a frame that is not small may name so many to be decoded at once; if it turns out to name more, a worker
  * begins anew. */
-#define RPC_REQUEST_ELEMENTS_FEW 512
+#define RPC_REQUEST_ELEMENTS_FEW THRESHOLD("rpc.decoded_on_loop", 512, 1, 8)
 /* Kafka's request header needs at least key, version and correlation id. */
 #define RPC_FRAME_SIZE_MIN 8
 

@@ -2,6 +2,7 @@
 #ifndef RPC_CONNECTION_H
 #define RPC_CONNECTION_H
 
+#include "common/base/threshold.h"
 #include "common/rpc/block.h"
 #include "common/rpc/login.h"
 #include "common/rpc/server.h"
@@ -36,7 +37,7 @@
 #define RPC_COST_BYTES 1024
 #define RPC_COST_RECEIVED (16 * 1024)
 /* Request objects kept for reuse. */
-#define RPC_REQUESTS_KEPT 64
+#define RPC_REQUESTS_KEPT THRESHOLD("rpc.requests_kept", 64, 0, 2)
 
 /* What a worker may be wanted for: there can be room for the one and not for the other. */
 enum rpc_work {

@@ -3,11 +3,12 @@
 #ifndef RPC_LOOK_H
 #define RPC_LOOK_H
 
+#include "common/base/threshold.h"
 #include "common/metadata/image.h"
 #include "common/rpc/server.h"
 
 /* A request about no more things than this is done at once: about a tenth of a millisecond. */
-#define RPC_LOOK_AT_ONCE 256
+#define RPC_LOOK_AT_ONCE THRESHOLD("rpc.look_at_once", 256, 0, 4)
 
 /* Calls `look` with the image as it is now: here and now if the request is about few `things` (topics, partitions,
  * settings), else on a worker. `look` ends with rpc_request_complete, or with rpc_request_run_on for what is to be done

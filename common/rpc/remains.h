@@ -4,6 +4,7 @@
 #define RPC_REMAINS_H
 
 #include "common/base/arena.h"
+#include "common/base/threshold.h"
 #include "common/env/env.h"
 #include "common/wire/writer.h"
 
@@ -11,7 +12,7 @@
 #include <stdint.h>
 
 /* Bytes from which on it is worth a job. */
-#define RPC_REMAINS_LARGE ((size_t)512 * 1024)
+#define RPC_REMAINS_LARGE THRESHOLD("rpc.freed_on_loop_bytes", (size_t)512 * 1024, 1000, 20000)
 
 struct rpc_remains {
     struct arena arena;

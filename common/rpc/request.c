@@ -9,16 +9,17 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/envelope.h"
 #include "common/rpc/remains.h"
 
 #include "wire/sasl_authenticate.h"
 
 /* An answer's encoding buffer larger than this is not kept with the request object. */
-#define RPC_WRITER_KEPT (16 * 1024)
+#define RPC_WRITER_KEPT THRESHOLD("rpc.writer_kept_bytes", 16 * 1024, 0, 500)
 #define RPC_SPLICES_KEPT 64
 /* An answer from so much memory is encoded on a worker. */
-#define RPC_ANSWER_LARGE (256 * 1024)
+#define RPC_ANSWER_LARGE THRESHOLD("rpc.large_response_bytes", 256 * 1024, 200, 8000)
 
 struct rpc_request *rpc_request_acquire(struct rpc_connection *connection)
 {

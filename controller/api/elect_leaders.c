@@ -21,7 +21,7 @@ static size_t size(const struct rpc_request *request)
 {
     const struct elect_leaders_request *body = request->body;
 
-    return body->topic_partitions_count < 0 ? RPC_LOOK_AT_ONCE + 1 : request->named;
+    return body->topic_partitions_count < 0 ? (uint32_t)RPC_LOOK_AT_ONCE + 1 : request->named;
 }
 
 const struct api_write api_elect_leaders = {

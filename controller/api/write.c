@@ -5,12 +5,13 @@
 #include "controller/api/api.h"
 
 #include "common/base/assert.h"
+#include "common/base/threshold.h"
 #include "common/rpc/forward.h"
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
 
 /* Decisions that are made anew on a worker so often; then the loop makes them, which nothing can come between. */
-#define DELIBERATIONS_MAX 3
+#define DELIBERATIONS_MAX THRESHOLD("controller.deliberations", 3, 1, 2)
 
 /* A write on its way; lives in the request's arena. */
 struct api_pending {

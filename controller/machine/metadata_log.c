@@ -3,8 +3,9 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 
-#define METADATA_BLOCK_SIZE ((size_t)256 * 1024)
+#define METADATA_BLOCK_SIZE THRESHOLD("metadata.block_bytes", (size_t)256 * 1024, 1, 2000)
 
 void metadata_log_init(struct metadata_log *log, size_t bytes_max)
 {

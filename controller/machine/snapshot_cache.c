@@ -4,9 +4,10 @@
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 
 /* Batches of a snapshot: large enough to cost nothing, small enough to be decoded in steps. */
-#define SNAPSHOT_BATCH_BYTES ((size_t)64 * 1024)
+#define SNAPSHOT_BATCH_BYTES THRESHOLD("metadata.snapshot_batch_bytes", (size_t)64 * 1024, 1, 1000)
 #define SNAPSHOT_KEEP_NS (60 * NS_PER_SECOND)
 #define SNAPSHOT_VERSION 1
 #define SNAPSHOT_HEADER_SIZE 16

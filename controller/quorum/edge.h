@@ -29,6 +29,7 @@
 #ifndef QUORUM_EDGE_H
 #define QUORUM_EDGE_H
 
+#include "common/base/threshold.h"
 #include "controller/quorum/log.h"
 #include "controller/quorum/quorum.h"
 
@@ -40,10 +41,10 @@
 #define EDGE_TERM_JUMP_MAX (UINT64_C(1) << 32)
 /* Entries of one message that share a frame; more go into the next. */
 #define EDGE_APPEND_BYTES_MAX (1024 * 1024)
-#define EDGE_APPEND_COUNT_MAX 4096
+#define EDGE_APPEND_COUNT_MAX THRESHOLD("quorum.append_entries", 4096, 1, 4)
 /* What one AppendEntries of the library may become in frames. The rest is left out, as if it had been lost. */
 #define EDGE_APPEND_TOTAL_MAX ((size_t)16 * 1024 * 1024)
-#define EDGE_CHUNK_BYTES_MAX (1024 * 1024)
+#define EDGE_CHUNK_BYTES_MAX THRESHOLD("quorum.chunk_bytes", 1024 * 1024, 100, 2000)
 #define EDGE_CONFIGURATION_BYTES_MAX 512
 
 enum edge_kind {

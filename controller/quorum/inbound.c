@@ -8,10 +8,11 @@
 #include "controller/quorum/quorum_state.h"
 
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/env.h"
 #include "common/trace/trace.h"
 
-#define QUORUM_INBOUND_GROW_MAX ((size_t)64 * 1024)
+#define QUORUM_INBOUND_GROW_MAX THRESHOLD("quorum.inbound_kept_bytes", (size_t)64 * 1024, 0, 1000)
 /* Connections that have not said yet who sends. Links between followers say nothing for months, so it is not time that
  * ends them, but newer ones. */
 #define QUORUM_STRANGERS_MAX 16

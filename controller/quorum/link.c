@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/entrance.h"
 #include "common/trace/trace.h"
 
@@ -22,7 +23,7 @@
 /* A snapshot that takes longer is overtaken by a newer one: meanwhile the log grows. */
 #define LINK_SNAPSHOT_PATIENCE_NS (300 * NS_PER_SECOND)
 /* Before the connection is up only the newest messages are worth anything. */
-#define LINK_CLOSED_BYTES_MAX ((size_t)256 * 1024)
+#define LINK_CLOSED_BYTES_MAX THRESHOLD("quorum.closed_link_bytes", (size_t)256 * 1024, 200, 2000)
 
 const uint8_t quorum_preamble[QUORUM_PREAMBLE_SIZE] = {'M', 'L', 'R', 'A', 'F', 'T', 0, 1};
 

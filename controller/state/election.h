@@ -3,6 +3,7 @@
 #ifndef STATE_ELECTION_H
 #define STATE_ELECTION_H
 
+#include "common/base/threshold.h"
 #include "controller/state/decision.h"
 #include "controller/state/partition_change.h"
 
@@ -29,7 +30,7 @@ bool election_knows_longest(const struct decision *decision, struct uuid topic_i
                             struct partition_rules *rules);
 /* What decision.elections_max is, so that nobody waits long behind one entry of the log; and what the record of one
  * partition may take there, by which it is less if entries are small. */
-#define ELECTION_PARTITIONS_MAX 10000
+#define ELECTION_PARTITIONS_MAX THRESHOLD("controller.elections_per_entry", 10000, 1, 4)
 #define ELECTION_RECORD_BYTES 400
 
 /* Adds the records for the partitions of `node`, up to elections_max of the decision. Returns how many. If there are

@@ -2,9 +2,10 @@
 #ifndef STATE_PRODUCER_IDS_H
 #define STATE_PRODUCER_IDS_H
 
+#include "common/base/threshold.h"
 #include "controller/state/decision.h"
 
-#define PRODUCER_ID_BLOCK_SIZE 1000
+#define PRODUCER_ID_BLOCK_SIZE THRESHOLD("controller.producer_id_block", 1000, 1, 4)
 
 struct allocate_producer_ids_request;
 struct allocate_producer_ids_response;

@@ -3,11 +3,13 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/client.h"
 #include "common/trace/trace.h"
 
 #define CONNECT_TIMEOUT_MS 3000
 #define RESPONSE_SIZE_MAX (16U * 1024 * 1024)
+#define REQUESTS_IN_FLIGHT THRESHOLD("errands.in_flight", ERRANDS_REQUESTS, 1, 2)
 #define ARENA_MAX ((size_t)64 * 1024 * 1024)
 
 struct errands_request {
@@ -148,7 +150,7 @@ static void errands_node_run(void *context)
         errands_connect(node);
         return;
     }
-    for (size_t i = 0; node->open && i < ERRANDS_REQUESTS && !list_empty(&node->waiting); i++) {
+    for (size_t i = 0; node->open && i < REQUESTS_IN_FLIGHT && !list_empty(&node->waiting); i++) {
         if (list_empty(&node->requests[i].errands)) {
             errands_ask(node, &node->requests[i]);
         }

@@ -4,6 +4,7 @@
 #include "common/base/arena.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -21,12 +22,12 @@
 #define FEED_VERSION_MIN 15
 #define FEED_VERSION_MAX 18
 /* One waits at the leader, the others bring or fetch. */
-#define FEED_FETCHES_MAX 4
+#define FEED_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 2, 3)
 /* Partitions that one fetch names, and that are taken from an answer in a turn. */
-#define FEED_PARTITIONS_AT_ONCE 1024
-#define FEED_BYTES_AT_ONCE ((size_t)1024 * 1024)
+#define FEED_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
+#define FEED_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
 /* Of answers as large as they may be: what is being written and synced in a log directory while more is fetched. */
-#define FEEDS_KEEPING_MAX 4
+#define FEEDS_KEEPING_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
 
 /* A fetch, and its answer until all of it is stored. */
 struct feed_call {

@@ -3,13 +3,14 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/trace/trace.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/errands.h"
 #include "wire/write_txn_markers.h"
 
-#define MARKERS_PER_REQUEST 512
+#define MARKERS_PER_REQUEST THRESHOLD("transactions.markers_per_request", 512, 1, 2)
 /* Of a request; the leader answers sooner, if it is there. */
 #define MARKERS_TIMEOUT_MS 5000
 /* The pause before markers are sent again. */

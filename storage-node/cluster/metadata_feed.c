@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/metadata/records.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
@@ -14,9 +15,9 @@
 
 #define FEED_CONNECT_TIMEOUT_MS 3000
 #define FEED_RESPONSE_MAX (64 * 1024 * 1024)
-#define FEED_BYTES_MAX (8 * 1024 * 1024)
+#define FEED_BYTES_MAX THRESHOLD("metadata.fetch_bytes", 8 * 1024 * 1024, 1, 1000)
 /* Of a snapshot at once: each piece has to arrive within a request's time, also over a slow link. */
-#define FEED_PIECE_MAX (512 * 1024)
+#define FEED_PIECE_MAX THRESHOLD("metadata.snapshot_piece_bytes", 512 * 1024, 100, 2000)
 #define FEED_WAIT_MS 2000
 /* A snapshot larger than this is refused: it is not one of ours. */
 #define FEED_SNAPSHOT_MAX ((int64_t)1024 * 1024 * 1024)

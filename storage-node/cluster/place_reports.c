@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/map.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/metadata/image.h"
 #include "common/rpc/client.h"
 #include "common/trace/trace.h"
@@ -14,7 +15,7 @@
 #include "wire/assign_replicas_to_dirs.h"
 
 /* Replicas in one request. */
-#define PLACES_AT_ONCE 1000
+#define PLACES_AT_ONCE THRESHOLD("reports.directories", 1000, 1, 3)
 /* What a partition opens in a moment goes together. */
 #define PLACES_GATHER_NS (50 * NS_PER_MS)
 #define PLACES_RETRY_NS NS_PER_SECOND

@@ -3,11 +3,12 @@
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "wire/broker_heartbeat.h"
 
 #include <string.h>
 
-#define TOLD_AT_ONCE 1000
+#define TOLD_AT_ONCE THRESHOLD("reports.log_ends", 1000, 1, 3)
 
 void told_ends_deinit(struct told_ends *told)
 {

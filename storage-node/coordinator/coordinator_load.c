@@ -2,12 +2,13 @@
  * machine is theirs until it is back. Reading and replaying are jobs of their own: a slow disk holds up nobody's
  * computing, a long replay nobody's reading. */
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/coordinator/coordinator_private.h"
 
 /* So much of the log is one part. */
-#define PART_SIZE ((size_t)1024 * 1024)
+#define PART_SIZE THRESHOLD("coordinator.load_bytes", (size_t)1024 * 1024, 1, 2000)
 #define RETRY_NS NS_PER_SECOND
 /* Of one batch; our own are not compressed, but the topic may have been Kafka's. */
 #define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)

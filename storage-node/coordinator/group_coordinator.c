@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/consumer_classic.h"
 
@@ -201,7 +202,7 @@ void group_step_end(struct group_coordinator *groups, struct group *group, struc
 }
 
 /* Groups that are due in one turn; the others have theirs in the next. */
-#define TICKS_PER_TURN 64
+#define TICKS_PER_TURN THRESHOLD("groups.ticks_per_turn", 64, 1, 2)
 
 static void groups_tick(void *context)
 {

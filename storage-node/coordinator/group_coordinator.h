@@ -5,6 +5,7 @@
 #ifndef COORDINATOR_GROUP_COORDINATOR_H
 #define COORDINATOR_GROUP_COORDINATOR_H
 
+#include "common/base/threshold.h"
 #include "common/config/config.h"
 #include "common/metadata/image.h"
 #include "storage-node/coordinator/coordinator.h"
@@ -20,7 +21,7 @@
 
 #define GROUP_TOPIC "__consumer_offsets"
 /* Offsets in one batch. A larger commit, which may have a hundred thousand, is appended batch after batch. */
-#define GROUP_COMMITS_PER_BATCH 1024
+#define GROUP_COMMITS_PER_BATCH THRESHOLD("groups.commits_per_batch", 1024, 1, 3)
 
 /* What may be set for a single streams group. */
 enum streams_setting {

@@ -1,6 +1,7 @@
 /* Groups and offsets go: because somebody says so, or because they have been kept for long enough. What is taken back
  * is written down in parts: a group may have a hundred thousand offsets. */
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/metadata/removals.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -9,7 +10,7 @@
 #include "storage-node/coordinator/subscription.h"
 
 /* Offsets that one batch takes back. */
-#define ERASED_PER_BATCH 1024
+#define ERASED_PER_BATCH THRESHOLD("groups.erased_per_batch", 1024, 1, 3)
 /* Offsets that are looked at in a microsecond. */
 #define OFFSETS_PER_COST 5
 /* Topics that are deleted within this share a round, and so long after it the next one begins. */

@@ -1,6 +1,7 @@
 /* Decisions on transactions, carried out: written down, then answered, then told to the transaction's partitions. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction_private.h"
@@ -13,7 +14,7 @@
 /* Until it is tried again to write down what could not be. */
 #define RETRY_MS 100
 /* Transactions that are aborted, or whose markers are sent anew, in one turn. */
-#define TRANSACTIONS_PER_TURN 64
+#define TRANSACTIONS_PER_TURN THRESHOLD("transactions.per_turn", 64, 1, 2)
 
 /* The markers of one transaction on their way. */
 struct transaction_ending {

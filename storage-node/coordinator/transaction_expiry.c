@@ -1,5 +1,6 @@
 /* Transactional ids that nobody has used for long are forgotten. */
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction_private.h"
 
@@ -7,8 +8,8 @@
 #define SWEEP_MS_MAX INT64_C(3600000)
 #define SWEEP_MS_MIN INT64_C(1000)
 /* Transactions that one turn looks at, and those that it has taken back at most. */
-#define LOOKS_PER_TURN 1000
-#define ERASED_PER_TURN 64
+#define LOOKS_PER_TURN THRESHOLD("transactions.expiry_looks", 1000, 1, 3)
+#define ERASED_PER_TURN THRESHOLD("transactions.erased_per_turn", 64, 1, 2)
 
 struct expiry {
     struct transaction *transaction; /* until that is written down */

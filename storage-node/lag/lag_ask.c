@@ -2,6 +2,7 @@
 #include "storage-node/lag/lag_ask.h"
 
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/rpc/client.h"
 #include "common/wire/error.h"
 #include "wire/list_offsets.h"
@@ -12,8 +13,8 @@
 /* So long a round waits for answers. */
 #define ROUND_NS (700 * NS_PER_MS)
 /* Partitions in a request, and offsets whose times are asked for with each. */
-#define CALL_PARTITIONS 2000
-#define CALL_TIMES 64
+#define CALL_PARTITIONS THRESHOLD("lag.partitions_per_request", 2000, 1, 3)
+#define CALL_TIMES THRESHOLD("lag.times_per_request", 64, 1, 2)
 /* A request may name a partition only once, so one with more offsets is asked for in several passes, up to so many. */
 #define PASSES_MAX 64
 #define ANSWER_BYTES_MAX (16U << 20)

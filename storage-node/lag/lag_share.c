@@ -2,9 +2,10 @@
 #include "storage-node/lag/lag_share.h"
 
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 
 /* Offsets that are told of in a turn, and what each costs: one (env_spend) for so many. */
-#define OFFSETS_PER_TURN 512
+#define OFFSETS_PER_TURN THRESHOLD("lag.offsets_per_turn", 512, 1, 4)
 #define OFFSETS_PER_COST 8
 
 static void share_back(struct env_message *message)

@@ -10,6 +10,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 
 /* What a slice may hold. */
@@ -424,7 +425,7 @@ static enum status slice_of_batch(struct partition_log *log, struct segment *seg
 }
 
 /* A walk over headers looks at so many that count: it holds up everybody whom the loop serves. */
-#define SEARCH_BATCHES_MAX 4096
+#define SEARCH_BATCHES_MAX THRESHOLD("log.search_batches", 4096, 1, 8)
 
 /* What a walk over headers looks for. */
 struct time_search {

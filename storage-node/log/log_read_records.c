@@ -6,10 +6,11 @@
  * run. */
 #include "storage-node/log/log_state.h"
 
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 
 /* Batch headers that one read inspects at most, on a loop that serves other clients: a megabyte of tiny batches. */
-#define HEADERS_MAX 16384
+#define HEADERS_MAX THRESHOLD("log.read_headers", 16384, 2, 200)
 /* Looking up one more slice costs about as much as this many headers. */
 #define LOOKUP_COST 64
 

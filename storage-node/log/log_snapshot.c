@@ -5,18 +5,19 @@
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 
 /* The journal hears of a log when so many index entries' bytes, ... */
-#define UNSAVED_ENTRIES 16
+#define UNSAVED_ENTRIES THRESHOLD("journal.unsaved_entries", 16, 0, 2)
 /* ... and so many times what the entry may take, have been written. */
 #define UNSAVED_FACTOR 16
 #define PRODUCER_SAVED_SIZE (PRODUCER_WINDOW * 46)
 
 /* More producers than this are not written down at every roll, but once in a while. */
-#define SNAPSHOT_PRODUCERS_FEW 256
+#define SNAPSHOT_PRODUCERS_FEW THRESHOLD("producers.snapshot_few", 256, 0, 2)
 #define SNAPSHOT_PAUSE_MS 60000
 
 /* Clients make up as many producers as they like, and the times and offsets that have a log roll: going through all of

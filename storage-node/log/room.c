@@ -21,13 +21,14 @@
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 
 /* Blocks of file systems; the rest of one costs nothing. */
 #define ROOM_BLOCK 4096U
 #define ROOM_MAX (256U << 10)
 /* A write of more bytes makes no room: what the sync of its file's size costs is little beside it. */
-#define ROOM_WRITE_MAX (128U << 10)
+#define ROOM_WRITE_MAX THRESHOLD("log.room_write_bytes", 128U << 10, 100, 2000)
 
 #define ZEROS_SIZE (64U << 10)
 _Static_assert(ROOM_MAX / ZEROS_SIZE + 1 == LOG_ROOM_PARTS, "the parts hold the room and the rest of a block");

@@ -4,6 +4,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/log_copy.h"
@@ -12,9 +13,9 @@
 #include <stdio.h>
 
 /* What a worker copies before it looks whether somebody has changed his mind. */
-#define MOVE_PART (16U << 20)
+#define MOVE_PART THRESHOLD("move.part_bytes", 16U << 20, 500, 8000)
 /* The log leaves its loop with no more than this to be copied. */
-#define MOVE_LAST (2U << 20)
+#define MOVE_LAST THRESHOLD("move.last_bytes", 2U << 20, 2000, 8000)
 #define MOVE_RETRY_NS NS_PER_SECOND
 /* New batches wait while the log comes to rest, but not for longer than this at a time. */
 #define MOVE_HOLD_TRIES 500

@@ -5,9 +5,11 @@
  * all. A log keeps its file open until it is synced, so few of them wait for that, and the others to be written. */
 #include "storage-node/replica/replica_set.h"
 
+#include "common/base/threshold.h"
+
 /* Logs of such requests that are being synced: about what the workers do at a time, and as many that wait for them. */
-#define BULK_SYNCS_MAX 4
-#define BULK_UNSYNCED_MAX 256
+#define BULK_SYNCS_MAX THRESHOLD("replica.bulk_syncs", 4, 1, 2)
+#define BULK_UNSYNCED_MAX THRESHOLD("replica.bulk_unsynced", 256, 1, 3)
 
 void replica_set_forget_sync(struct replica_set *set, struct partition *partition)
 {

@@ -1,9 +1,11 @@
 /* From a topic's effective configs to what its logs do. */
 #include "storage-node/replica/topic_log.h"
 
+#include "common/base/threshold.h"
+
 /* Who looks for an offset or a time goes over the batches between two entries of an index, on the loop that serves
  * everybody: a topic may not make that long. */
-#define INDEX_INTERVAL_MAX (64 << 10)
+#define INDEX_INTERVAL_MAX THRESHOLD("index.interval_bytes", 64 << 10, 1, 500)
 /* A full index closes its segment: with room for one entry each batch would be four files. */
 #define INDEX_BYTES_MIN 4096
 /* Kafka's flush.ms is endless by default, since there it is the replicas that count. */
@@ -11,12 +13,14 @@
 
 void topic_log_config(const struct topic_config *topic, int64_t producer_expiry_ms, struct log_config *log)
 {
+    const int64_t index_bytes =
+        topic->segment_index_bytes > INDEX_BYTES_MIN ? topic->segment_index_bytes : INDEX_BYTES_MIN;
+
     *log = (struct log_config){
         .segment_bytes = (uint32_t)topic->segment_bytes,
         .segment_ms = topic->segment_ms,
         .segment_jitter_ms = topic->segment_jitter_ms,
-        .segment_index_bytes = (uint32_t)(
-            topic->segment_index_bytes > INDEX_BYTES_MIN ? topic->segment_index_bytes : INDEX_BYTES_MIN),
+        .segment_index_bytes = THRESHOLD("index.bytes", (uint32_t)index_bytes, 60, 400),
         .index_interval_bytes = (uint32_t)(
             topic->index_interval_bytes < INDEX_INTERVAL_MAX ? topic->index_interval_bytes : INDEX_INTERVAL_MAX),
         .retention_ms = topic->retention_ms,

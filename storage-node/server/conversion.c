@@ -3,11 +3,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "storage-node/replica/partition.h"
 
 /* More workers than there are would not help, and each may be about to add a copy. */
-#define CONVERSIONS_WORKING_MAX 16
-#define CONVERSIONS_COPIED_MAX ((size_t)32 * 1024 * 1024)
+#define CONVERSIONS_WORKING_MAX THRESHOLD("conversion.workers", 16, 1, 2)
+#define CONVERSIONS_COPIED_MAX THRESHOLD("conversion.copied_bytes", (size_t)32 * 1024 * 1024, 1, 2000)
 
 struct conversion_queue {
     struct conversions *conversions;

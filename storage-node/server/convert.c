@@ -3,12 +3,13 @@
 
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/batch/compression.h"
 #include "common/env/env.h"
 
 /* Measured: a record takes some forty nanoseconds to look at, a kilobyte of gzip four microseconds. */
-#define QUICK_RECORDS_MAX 2048
-#define QUICK_BYTES_MAX 16384
+#define QUICK_RECORDS_MAX THRESHOLD("conversion.quick_records", 2048, 0, 4)
+#define QUICK_BYTES_MAX THRESHOLD("conversion.quick_bytes", 16384, 1, 400)
 
 struct batch_limits topic_batch_limits(const struct topic_config *config, int64_t now_ms)
 {

@@ -8,6 +8,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/base/prng.h"
+#include "common/base/threshold.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
 
@@ -17,7 +18,7 @@ struct fetch_request;
  * min.incremental.fetch.session.eviction.ms: else more consumers than sessions would only drive each other out. */
 #define FETCH_SESSION_EVICTION_NS (UINT64_C(120) * 1000 * 1000 * 1000)
 /* Partitions that a session takes in within a turn. */
-#define FETCH_SESSION_UPDATE_MAX 512
+#define FETCH_SESSION_UPDATE_MAX THRESHOLD("fetch.session_update", 512, 1, 3)
 /* Partitions that all sessions of a loop may hold together; a full fetch that finds no room is answered without a
  * session. */
 #define FETCH_SESSION_PARTITIONS_MAX 200000

@@ -1,10 +1,11 @@
 /* The way to a group. */
 #include "storage-node/server/group_request.h"
 
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 
 /* A request may name thousands. */
-#define GROUPS_PER_TURN 32
+#define GROUPS_PER_TURN THRESHOLD("groups.requested_per_turn", 32, 1, 2)
 
 struct group_place group_place_find(const struct image *image, struct string group_id)
 {

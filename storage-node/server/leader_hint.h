@@ -3,12 +3,13 @@
 #ifndef SERVER_LEADER_HINT_H
 #define SERVER_LEADER_HINT_H
 
+#include "common/base/threshold.h"
 #include "storage-node/server/shard.h"
 
 /* Leaders named in one answer. */
 #define LEADER_HINT_MAX 64
 /* Partitions of one answer that are looked up: whoever asks for more finds out about the others by Metadata. */
-#define LEADER_HINT_LOOKS 256
+#define LEADER_HINT_LOOKS THRESHOLD("leader_hint.looks", 256, 0, 2)
 
 struct leader_hint {
     struct shard *shard;

@@ -13,6 +13,7 @@
 
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "common/base/threshold.h"
 #include "common/base/uuid.h"
 #include "common/env/env.h"
 #include "storage-node/log/partition_log.h"
@@ -21,7 +22,7 @@ struct shard;
 struct partition_feed;
 
 /* Partitions in a report, and bytes of their records in one unless the first batch is larger. */
-#define FEED_ITEMS_MAX 256
+#define FEED_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
 
 /* What a fetch says of one partition. */
 struct feed_wish {

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/errands.h"
@@ -11,7 +12,7 @@
 #include "storage-node/server/group_request.h"
 #include "wire/add_partitions_to_txn.h"
 
-#define QUESTIONS_PER_REQUEST 512
+#define QUESTIONS_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
 #define QUESTIONS_TIMEOUT_MS 5000
 /* The transaction before may not have ended everywhere: so often, and for so long, it is asked again. Then the client
  * tries again. */

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/log_state.h"
@@ -11,14 +12,15 @@
 
 /* Bytes that one slice reads, some ten milliseconds; as much is synced at a time, so that others' syncs do not wait for
  * gigabytes. */
-#define SLICE_SIZE ((uint64_t)8 << 20)
-#define WINDOW_SIZE ((size_t)128 << 10)
-#define WRITE_SIZE ((size_t)256 << 10)
+#define SLICE_SIZE THRESHOLD("compaction.slice_bytes", (uint64_t)8 << 20, 200, 4000)
+#define WINDOW_SIZE THRESHOLD("compaction.window_bytes", (size_t)128 << 10, 100, 2000)
+#define WRITE_SIZE THRESHOLD("compaction.write_bytes", (size_t)256 << 10, 1, 2000)
 /* Bytes after which others have the processor if they want it. */
-#define BURST_SIZE ((uint64_t)64 << 10)
+#define BURST_SIZE THRESHOLD("compaction.burst_bytes", (uint64_t)64 << 10, 500, 4000)
 #define OPEN_MAX 8
 /* Sources of one target: the loop renames the files of all of them in one turn. */
 #define JOINED_MAX 32
+#define JOINED_LIMIT THRESHOLD("compaction.joined", JOINED_MAX, 2, 4)
 
 /* Sorted by the worker. */
 static void job_copy_producers(struct compaction_job *job, const struct producer_state *state)
@@ -283,7 +285,7 @@ static bool source_goes_on(const struct compaction_job *job)
     const struct compaction_source *source = &job->sources[job->at];
     const struct compaction_source *next = source + 1;
 
-    return job->at + 1 < job->source_count && job->at + 1 - job->first < JOINED_MAX && !source->aborted &&
+    return job->at + 1 < job->source_count && job->at + 1 - job->first < JOINED_LIMIT && !source->aborted &&
            !next->aborted && next->size > 0 && next->end_offset - job->target->base_offset <= INT32_MAX &&
            (uint64_t)job->target->size + source->size + next->size <= job->size_max;
 }

@@ -7,10 +7,11 @@
 #define LOG_TRANSACTION_FATES_H
 
 #include "common/base/map.h"
+#include "common/base/threshold.h"
 #include "storage-node/log/segment/txn_index.h"
 
 /* Aborted transactions that are remembered, 24 bytes each; plus those that were open when the last of them ended. */
-#define TRANSACTION_FATES_MAX ((size_t)1 << 20)
+#define TRANSACTION_FATES_MAX THRESHOLD("compaction.transactions", (size_t)1 << 20, 1, 8)
 
 struct aborted_records {
     int64_t producer_id;

@@ -33,6 +33,7 @@
 #define LOG_LOG_JOURNAL_H
 
 #include "common/base/buffer.h"
+#include "common/base/threshold.h"
 #include "common/base/uuid.h"
 #include "storage-node/log/producers/producer_state.h"
 
@@ -42,7 +43,7 @@ struct log_journal;
 
 #define LOG_JOURNAL_WRITERS_MAX 64
 /* A writer whose file has grown to this, and to several times what is in use, writes it anew. */
-#define LOG_JOURNAL_SIZE_MIN (4U << 20)
+#define LOG_JOURNAL_SIZE_MIN THRESHOLD("journal.rewrite_bytes", 4U << 20, 200, 8000)
 
 /* A segment at rest, as struct segment has it. */
 struct segment_rest {

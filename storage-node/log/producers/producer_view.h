@@ -2,6 +2,8 @@
 #ifndef LOG_PRODUCER_VIEW_H
 #define LOG_PRODUCER_VIEW_H
 
+#include "common/base/threshold.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -35,7 +37,7 @@ enum marker_verdict {
 };
 
 /* Producers that are looked at in one call, about a tenth of a millisecond: there may be 250,000. */
-#define PRODUCERS_PER_LOOK 1024
+#define PRODUCERS_PER_LOOK THRESHOLD("producers.per_look", 1024, 1, 4)
 
 /* Active producers, for DescribeProducers. */
 struct producer_view {

@@ -23,11 +23,12 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
 
-#define RECOVERY_BUFFER_SIZE (256U << 10)
+#define RECOVERY_BUFFER_SIZE THRESHOLD("recovery.buffer_bytes", 256U << 10, 128, 4000)
 #define RECOVERY_OPEN_MAX 8
 
 static bool name_ends(const char *name, const char *ending)

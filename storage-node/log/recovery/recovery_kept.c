@@ -14,6 +14,7 @@
  * disk. */
 #include "storage-node/log/recovery/recovery.h"
 
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/text_fields.h"
@@ -21,7 +22,7 @@
 #define CHECKED_TAIL (64U << 10)
 #define HEADER_BUFFER_SIZE 4096
 /* Batches of so many index entries are looked at one by one sooner than another half is found. */
-#define WALKED_ENTRIES 32
+#define WALKED_ENTRIES THRESHOLD("recovery.walked_entries", 32, 1, 4)
 
 /* A missing file is an empty one: entries wait in memory before it is made. */
 static enum status resume_index(struct log_files *files, struct index_file *index)

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/segment/cold_read.h"
 #include "storage-node/log/segment/log_slice.h"
@@ -12,7 +13,7 @@
 #include <zlib.h>
 
 /* Of batches larger than this each header is read alone: copying what lies between them costs more than a call. */
-#define SPARSE_BATCH_MIN 2048
+#define SPARSE_BATCH_MIN THRESHOLD("log.sparse_batch_bytes", 2048, 64, 400)
 /* So many batches of the last one's size are read ahead if they are smaller. */
 #define SPARSE_AHEAD 8
 

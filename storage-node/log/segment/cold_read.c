@@ -1,11 +1,12 @@
 /* Reads that do not wait. */
 #include "storage-node/log/segment/cold_read.h"
 
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/segment/log_slice.h"
 
 /* A search goes on in the neighbourhood: bringing that along spares a few rounds. */
-#define COLD_AROUND ((uint64_t)64 << 10)
+#define COLD_AROUND THRESHOLD("log.cold_bytes", (uint64_t)64 << 10, 64, 4096)
 
 enum status cold_read(struct log_slice *cold, struct file *file, uint64_t position, void *into, size_t size,
                       size_t *got)

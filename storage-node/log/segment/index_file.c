@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/segment/cold_read.h"
 
@@ -10,7 +11,8 @@
 #define INDEX_WAITING_MIN 4
 /* Look-ups halve the file until this many are left, which one read brings in: of an offset index what a slice of
  * 1 MiB in batches of 4 KiB goes by. */
-#define BLOCK_ENTRIES 256
+#define BLOCK_ENTRIES_MAX 256
+#define BLOCK_ENTRIES THRESHOLD("index.block_entries", BLOCK_ENTRIES_MAX, 2, 8)
 
 void index_file_init(struct index_file *index, int64_t base_offset, enum segment_part part, size_t entry_size)
 {
@@ -277,7 +279,7 @@ static bool index_search_try(struct index_search *search, const struct index_fil
 static enum status index_search_block(struct log_files *files, struct index_file *index, struct index_search *search,
                                       uint32_t first, uint32_t count)
 {
-    UNINITIALIZED uint8_t block[BLOCK_ENTRIES * INDEX_ENTRY_SIZE_MAX];
+    UNINITIALIZED uint8_t block[BLOCK_ENTRIES_MAX * INDEX_ENTRY_SIZE_MAX];
     const size_t size = (size_t)count * index->entry_size;
     struct file *file;
     uint32_t n = 0;

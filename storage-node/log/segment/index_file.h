@@ -7,13 +7,14 @@
 #include "common/base/attributes.h"
 #include "common/base/bytes.h"
 #include "common/base/status.h"
+#include "common/base/threshold.h"
 #include "storage-node/log/segment/file_cache.h"
 #include "storage-node/log/segment/segment_name.h"
 
 #define INDEX_ENTRY_SIZE_MAX 12
 /* So many entries that wait in memory are to be written: 1 KiB of an offset index, which stands for 512 KiB of log or
  * more. The start after a kill has to walk that much. */
-#define INDEX_WAITING_DUE 128
+#define INDEX_WAITING_DUE THRESHOLD("index.waiting", (uint16_t)128, 1, 8)
 /* So many are written by whoever adds another one, also where that was left to a worker. */
 #define INDEX_WAITING_MAX 2048
 /* `stored` before anybody looked. */

@@ -3,13 +3,14 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 
 /* Bytes between the entries of an index that is made anew after a look-up found it wrong. */
 #define REINDEX_INTERVAL 4096
 /* Suffix of a copy that is to replace a .log. Recovery removes it; compaction uses RENEWED_ENDING alone. */
 #define PREFIX_ENDING ".prefix" RENEWED_ENDING
-#define COPY_BUFFER_SIZE (1U << 20)
+#define COPY_BUFFER_SIZE THRESHOLD("segment.copy_bytes", 1U << 20, 100, 4000)
 
 struct segment *segment_create(int64_t base_offset, int64_t now_ms)
 {

@@ -3,6 +3,7 @@
 
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "storage-node/log/segment/cold_read.h"
 
 /* Two million aborted transactions in one segment. */
@@ -188,7 +189,7 @@ enum status txn_index_walk(const struct log_files *files, int64_t base_offset, i
         status = walk_seek(&walk, from, &at);
     }
     while (status == STATUS_OK && got > 0) {
-        status = walk_read(&walk, at, WALK_AT_ONCE, entries, &got);
+        status = walk_read(&walk, at, THRESHOLD("index.transactions_per_read", WALK_AT_ONCE, 1, 3), entries, &got);
         at += got;
         for (size_t i = 0; i < got; i++) {
             if (!each(context, &entries[i])) {

@@ -2,6 +2,7 @@
 #ifndef HANDLERS_FETCH_H
 #define HANDLERS_FETCH_H
 
+#include "common/base/threshold.h"
 #include "storage-node/server/fetch_session.h"
 #include "storage-node/server/shard.h"
 #include "wire/fetch.h"
@@ -10,9 +11,9 @@
 #define fetch_aborted fetch_response_responses_partitions_aborted_transactions
 
 /* Slices of one share: each holds a file open until the answer is sent. What is left out comes with the next fetch. */
-#define FETCH_SLICES_MAX 512
+#define FETCH_SLICES_MAX THRESHOLD("fetch.slices", 512, 1, 3)
 /* So often what a look-up needs is brought into memory; then it waits for the disk: memory must be very short. */
-#define FETCH_WARMINGS_MAX 32
+#define FETCH_WARMINGS_MAX THRESHOLD("fetch.warmings", 32, 0, 2)
 
 enum fetch_state { FETCH_READING, FETCH_WATCHING, FETCH_WARMING, FETCH_ANSWERED };
 

@@ -9,6 +9,7 @@
  * once, and go on so. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/server/feed_reader.h"
 #include "storage-node/server/handlers/fetch.h"
@@ -19,7 +20,7 @@
 #include "wire/fetch.h"
 
 /* With fewer partitions it is cheaper to look at all. */
-#define NEWS_PARTITIONS_MIN 32
+#define NEWS_PARTITIONS_MIN THRESHOLD("fetch.news_partitions", 32, 1, 3)
 /* A client that does not wait wants to know what is there now, not what was when it asked last. */
 #define NEWS_WAIT_MIN_MS 10
 

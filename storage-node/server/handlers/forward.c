@@ -5,6 +5,7 @@
  * others have their turn between them. */
 #include "common/rpc/forward.h"
 
+#include "common/base/threshold.h"
 #include "common/rpc/failure.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -12,7 +13,7 @@
 #include "storage-node/server/service.h"
 
 #define FORWARD_TIMEOUT_MS 30000
-#define FORWARDS_MAX 4
+#define FORWARDS_MAX THRESHOLD("forward.in_flight", 4, 1, 2)
 
 /* A request that waits for its turn, then for the controllers; in its arena. It is never cancelled, so that place is
  * free to find this by. */

@@ -1,10 +1,11 @@
 /* ListGroups: of this node, by state and type if asked. Every loop has some. */
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/server/handlers/handlers.h"
 #include "storage-node/server/tour.h"
 
 /* Groups that are looked at in one turn. */
-#define GROUPS_PER_TURN 500
+#define GROUPS_PER_TURN THRESHOLD("groups.listed_per_turn", 500, 1, 2)
 
 /* How far the list has come. */
 struct list_walk {

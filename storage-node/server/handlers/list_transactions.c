@@ -1,11 +1,12 @@
 /* ListTransactions (KIP-664, KIP-994, KIP-1152): those that this node coordinates. Every loop has some. */
+#include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/topic_pattern.h"
 #include "storage-node/server/handlers/handlers.h"
 #include "storage-node/server/tour.h"
 
 /* Transactions that are looked at in one turn. */
-#define TRANSACTIONS_PER_TURN 1000
+#define TRANSACTIONS_PER_TURN THRESHOLD("transactions.listed_per_turn", 1000, 1, 2)
 #define PROBLEM_MAX 256
 
 /* How far the list has come. */

@@ -9,6 +9,7 @@
  * many, or of more than a megabyte, each turn appends a part. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/batch/compression.h"
 #include "common/batch/record_batch.h"
 #include "common/metadata/topic_name.h"
@@ -23,10 +24,10 @@
 #include "wire/produce.h"
 
 /* Batches of one request that a loop appends within a turn. If there are more, they are written by and by as well. */
-#define PRODUCE_ITEMS_PER_TURN 64
+#define PRODUCE_ITEMS_PER_TURN THRESHOLD("produce.batches_per_turn", 64, 1, 2)
 /* And their bytes, unless it is one batch: they are read for the checksum, and copied. Clients send a megabyte at most
  * unless they are told otherwise. */
-#define PRODUCE_BYTES_PER_TURN ((size_t)1088 << 10)
+#define PRODUCE_BYTES_PER_TURN THRESHOLD("produce.bytes_per_turn", (size_t)1088 << 10, 1, 1000)
 
 /* Within that an election that others know of has reached this node. */
 #define ELECTION_PATIENCE_NS (50 * NS_PER_MS)
