@@ -38,12 +38,18 @@ void loop_assert_owned(const struct sim_loop *loop)
     ASSERT(scene->loop == loop || scene->loop == NULL);
 }
 
+/* Workers may read this one, too. */
+static uint64_t loop_clock_ns(struct env *env)
+{
+    const struct sim_process *process = loop_of_env(env)->process;
+
+    return clock_local_ns(&process->clock, process->world->now_ns);
+}
+
 static uint64_t loop_now_ns(struct env *env)
 {
-    const struct sim_loop *loop = loop_of_env(env);
-
-    loop_assert_owned(loop);
-    return clock_local_ns(&loop->process->clock, loop->process->world->now_ns);
+    loop_assert_owned(loop_of_env(env));
+    return loop_clock_ns(env);
 }
 
 static int64_t loop_wall_ms(struct env *env)
@@ -92,6 +98,7 @@ static const struct env_ops loop_env_ops = {
     .submit = lane_submit,
     .post = loop_post,
     .stop = loop_stop,
+    .clock_ns = loop_clock_ns,
 };
 
 void sim_task_init(struct sim_task *task, void (*handle)(struct sim_task *task))

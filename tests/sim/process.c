@@ -212,11 +212,14 @@ static void process_finish(struct sim_process *process)
     process_end(process, SIM_KILL);
 }
 
-/* Nothing is left that could call back. */
+/* Nothing is left that could call back, and the workers have finished the jobs that do not. */
 static bool process_quiet(const struct sim_process *process)
 {
     bool quiet = process->jobs == 0;
 
+    for (int i = 0; i < ENV_LANE_COUNT; i++) {
+        quiet = quiet && process->lanes[i].running == 0;
+    }
     for (unsigned i = 0; i < process->loop_count; i++) {
         quiet = quiet && list_empty(&process->loops[i].streams) && !loop_has_work(&process->loops[i]);
     }
