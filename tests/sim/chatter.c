@@ -24,6 +24,7 @@ struct conversation {
     struct send_part part;
     bool busy; /* a job or a send has the block */
     bool closed;
+    uint64_t offset; /* of the block in the file: a socket may still refer to what lies before */
     size_t size;
     uint8_t block[BLOCK_SIZE];
 };
@@ -53,7 +54,7 @@ static void conversation_work(struct env_job *job)
     struct conversation *conversation = CONTAINER_OF(job, struct conversation, job);
     const struct bytes part = bytes_of(conversation->block, conversation->size);
 
-    conversation->job_status = file_write(conversation->file, 0, &part, 1);
+    conversation->job_status = file_write(conversation->file, conversation->offset, &part, 1);
     if (conversation->job_status == STATUS_OK) {
         conversation->job_status = file_sync(conversation->file);
     }
@@ -76,7 +77,8 @@ static void conversation_worked(struct env_job *job)
     }
     conversation->part = (struct send_part){.data = conversation->block, .size = conversation->size};
     if (env_random(conversation->env) % 2 == 0) {
-        conversation->part = (struct send_part){.file = conversation->file, .size = conversation->size};
+        conversation->part = (struct send_part){
+            .file = conversation->file, .offset = conversation->offset, .size = conversation->size};
     }
     conversation->send = (struct send){.parts = &conversation->part, .part_count = 1, .sent = conversation_sent};
     stream_send(conversation->stream, &conversation->send);
@@ -94,6 +96,7 @@ static void conversation_received(void *context, size_t size)
     struct conversation *conversation = context;
 
     conversation->busy = true;
+    conversation->offset += conversation->size;
     conversation->size = size;
     conversation->job.work = conversation_work;
     conversation->job.done = conversation_worked;
@@ -119,7 +122,7 @@ static void conversation_begin(struct env_message *message)
     char path[32];
 
     snprintf(path, sizeof(path), "echo-%u", conversation->number);
-    if (disk_open(env->disk, path, FILE_WRITE | FILE_CREATE, &conversation->file) != STATUS_OK) {
+    if (disk_open(env->disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &conversation->file) != STATUS_OK) {
         net_refuse(env->net, conversation->accepted);
         memory_free(conversation);
         return;

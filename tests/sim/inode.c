@@ -33,6 +33,7 @@ struct sim_inode *inode_create(struct list *inodes, enum disk_kind kind)
     inode->references = 1;
     inode->kind = kind;
     list_init(&inode->writes);
+    list_init(&inode->loans);
     list_init(&inode->cached_names);
     list_init(&inode->durable_names);
     list_append(inodes, &inode->all);
@@ -55,6 +56,43 @@ static void inode_forget_writes(struct sim_inode *inode)
     inode->write_count = 0;
 }
 
+static void inode_end_loans(struct sim_inode *inode)
+{
+    while (!list_empty(&inode->loans)) {
+        list_remove(inode->loans.next);
+    }
+}
+
+/* The cache's bytes in [offset, offset + size) become `data`. */
+static void inode_change_loans(struct sim_inode *inode, uint64_t offset, const uint8_t *data, size_t size)
+{
+    LIST_EACH(link, &inode->loans) {
+        struct inode_loan *loan = LIST_ENTRY(link, struct inode_loan, link);
+        const uint64_t start = offset > loan->offset ? offset : loan->offset;
+        const uint64_t end = offset + size < loan->offset + loan->size ? offset + size : loan->offset + loan->size;
+
+        if (start < end && memcmp(loan->bytes + (start - loan->offset), data + (start - offset), end - start) != 0) {
+            memcpy(loan->bytes + (start - loan->offset), data + (start - offset), end - start);
+            loan->changed = true;
+        }
+    }
+}
+
+static void inode_truncate_loans(struct sim_inode *inode, uint64_t size)
+{
+    static const uint8_t zeros[SIM_PAGE_SIZE];
+    const uint64_t end = (size + SIM_PAGE_SIZE - 1) / SIM_PAGE_SIZE * SIM_PAGE_SIZE;
+
+    inode_change_loans(inode, size, zeros, end - size);
+    LIST_EACH(link, &inode->loans) {
+        struct inode_loan *loan = LIST_ENTRY(link, struct inode_loan, link);
+
+        if (loan->offset + loan->size > end) {
+            loan->size = end > loan->offset ? end - loan->offset : 0;
+        }
+    }
+}
+
 void inode_unref(struct sim_inode *inode)
 {
     ASSERT(inode->references > 0);
@@ -63,6 +101,7 @@ void inode_unref(struct sim_inode *inode)
         return;
     }
     list_remove(&inode->all);
+    inode_end_loans(inode);
     names_clear(&inode->cached_names);
     names_clear(&inode->durable_names);
     inode_forget_writes(inode);
@@ -90,6 +129,7 @@ void inode_write(struct sim_inode *inode, uint64_t offset, const uint8_t *data, 
     if (size > 0) {
         inode_add_write(inode, offset, data, size);
         content_write(&inode->cached, offset, data, size);
+        inode_change_loans(inode, offset, data, size);
     }
 }
 
@@ -97,6 +137,7 @@ void inode_truncate(struct sim_inode *inode, uint64_t size)
 {
     inode_add_write(inode, size, NULL, 0)->cut = true;
     content_truncate(&inode->cached, size);
+    inode_truncate_loans(inode, size);
 }
 
 uint64_t inode_sync(struct sim_inode *inode)
@@ -221,6 +262,7 @@ void inode_power_cut(struct sim_inode *inode, struct prng *prng)
 {
     inode_write_back(inode, prng);
     content_copy(&inode->cached, &inode->durable);
+    inode_end_loans(inode);
     inode->locker = NULL;
 }
 

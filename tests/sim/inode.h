@@ -13,6 +13,17 @@
 
 struct sim_handle;
 
+/* A range of a file that sendfile has put into a socket. The socket holds the cache's pages, not a copy, so the peer
+ * reads what they contain by then: later writes show in `bytes`. Truncation zeroes the rest of the page that it falls
+ * into, and leaves the pages behind that one to the socket alone. Embedded in its owner, who may unlink it. */
+struct inode_loan {
+    struct list link; /* in the inode's loans, or alone */
+    uint64_t offset;
+    size_t size; /* of the part whose pages are still the file's */
+    uint8_t *bytes;
+    bool changed; /* `bytes` differ from what was sent */
+};
+
 struct sim_inode {
     struct list all; /* in the disk's inodes */
     unsigned references; /* names, handles and pending changes that show it */
@@ -20,6 +31,7 @@ struct sim_inode {
     struct sim_content cached;
     struct sim_content durable;
     struct list writes; /* of struct inode_write: in the cache only */
+    struct list loans;  /* of struct inode_loan */
     size_t write_count;
     int64_t written_ms; /* wall clock of the last write */
     uint64_t reserved; /* bytes that file_allocate has set aside */

@@ -17,6 +17,8 @@ struct mover {
     bool resting;
     uint64_t count;
     struct controller *controller; /* of the present move */
+    int32_t from;                  /* these two: of mover_hand_over; otherwise 0 */
+    int32_t to;
 };
 
 struct move {
@@ -45,12 +47,27 @@ static int32_t move_choose(struct prng *prng, const struct image *image, const s
     return broker != NULL && !broker->fenced && id != partition->leader ? id : -1;
 }
 
+/* The successor of a hand-over if it may lead that partition, or -1. */
+static int32_t move_successor(const struct mover *mover, const struct image *image,
+                              const struct partition_image *partition)
+{
+    const struct broker_image *broker = image_broker(image, mover->to);
+
+    for (int16_t i = 0; partition->leader == mover->from && i < partition->isr_count; i++) {
+        if (partition->isr[i] == mover->to && broker != NULL && !broker->fenced) {
+            return mover->to;
+        }
+    }
+    return -1;
+}
+
 /* What becomes of a partition; false: nothing. */
 static bool mover_change(const struct mover *mover, struct prng *prng, const struct image *image,
                          const struct partition_image *partition, struct partition_next *next)
 {
-    const int32_t id = move_choose(prng, image, partition);
-    const bool leaves = partition->isr_count > mover->options.replicas_min && prng_below(prng, 3) == 0;
+    const int32_t id = mover->to > 0 ? move_successor(mover, image, partition) : move_choose(prng, image, partition);
+    const bool leaves =
+        mover->to == 0 && partition->isr_count > mover->options.replicas_min && prng_below(prng, 3) == 0;
 
     if (id < 0 || partition->leader < 0 || partition->elr_count > 0 || partition->last_known_elr_count > 0) {
         return false;
@@ -101,6 +118,57 @@ static void mover_decide(void *context)
     }
 }
 
+static void mover_decide_all(void *context)
+{
+    struct mover *mover = context;
+    struct machine *machine = controller_machine(mover->controller);
+    const struct image *image = machine_newest(machine);
+    struct move *move = memory_alloc_zero(1, sizeof(*move));
+    struct record_list records;
+    struct decision decision;
+    bool any = false;
+
+    arena_init(&move->arena, ARENA_BYTES);
+    move->write.done = move_done;
+    machine_begin(machine, &move->arena, &records, &decision);
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+        struct partition_image partition;
+        struct partition_next next;
+
+        for (int32_t j = 0; topic_image_partition(topic, j, &partition); j++) {
+            if (mover_change(mover, sim_prng(mover->world), image, &partition, &next)) {
+                any = partition_change_add(&decision, topic_image_id(topic), j, &partition, &next) || any;
+            }
+        }
+    }
+    if (any) {
+        machine_propose(machine, &decision, &move->write);
+    } else {
+        move_free(move);
+    }
+}
+
+/* Runs `decide` in the active controller, if there is one. */
+static void mover_act(struct mover *mover, void (*decide)(void *context))
+{
+    for (unsigned i = 0; i < cluster_controller_count(mover->cluster); i++) {
+        struct sim_process *process = cluster_controller(mover->cluster, i);
+
+        mover->controller = cluster_controller_running(mover->cluster, i);
+        if (mover->controller != NULL && process->state == PROCESS_RUNNING && !process->paused &&
+            controller_is_active(mover->controller)) {
+            sim_process_run(process, 0, decide, mover);
+            break;
+        }
+    }
+}
+
+void mover_hand_over(struct sim_world *world, struct cluster *cluster, int32_t from, int32_t to)
+{
+    mover_act(&(struct mover){.world = world, .cluster = cluster, .from = from, .to = to}, mover_decide_all);
+}
+
 static void mover_move(void *context)
 {
     struct mover *mover = context;
@@ -108,16 +176,7 @@ static void mover_move(void *context)
     if (mover->resting) {
         return;
     }
-    for (unsigned i = 0; i < cluster_controller_count(mover->cluster); i++) {
-        struct sim_process *process = cluster_controller(mover->cluster, i);
-
-        mover->controller = cluster_controller_running(mover->cluster, i);
-        if (mover->controller != NULL && process->state == PROCESS_RUNNING && !process->paused &&
-            controller_is_active(mover->controller)) {
-            sim_process_run(process, 0, mover_decide, mover);
-            break;
-        }
-    }
+    mover_act(mover, mover_decide);
     sim_at(mover->world, sim_between(mover->world, 0, mover->options.pace_most_ns), mover_move, mover);
 }
 

@@ -15,6 +15,8 @@ struct mover_options {
 
 /* Moves from now on; borrows the cluster. */
 struct mover *mover_create(struct sim_world *world, struct cluster *cluster, const struct mover_options *options);
+/* Once, now: node `to` leads every partition that node `from` leads, where it is in sync. Both are node ids. */
+void mover_hand_over(struct sim_world *world, struct cluster *cluster, int32_t from, int32_t to);
 /* Nothing more is decided. */
 void mover_rest(struct mover *mover);
 /* After the world is destroyed. */

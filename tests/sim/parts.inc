@@ -3,6 +3,8 @@
 /* The cluster and its administration. */
 
 /* Faults and thresholds. */
+PART(late)
+PART(refill)
 
 /* Logs and their clients. */
 PART(bulk)

@@ -16,6 +16,7 @@
 #define SIM_SIM_H
 
 #include "common/base/attributes.h"
+#include "common/base/bytes.h"
 #include "common/base/prng.h"
 #include "common/base/status.h"
 #include "common/env/disk.h"
@@ -159,6 +160,30 @@ void sim_isolate(struct sim_process *process, bool blocked);
 void sim_heal(struct sim_world *world);
 /* Resets every connection between two processes. */
 void sim_reset_connections(struct sim_process *a, struct sim_process *b);
+
+/* What the network does to one request, and to everything behind it on its connection. All zero: nothing. */
+struct sim_mishap {
+    uint64_t request_ns;  /* the request arrives no sooner than this */
+    uint64_t response_ns; /* nor does anything that the server sends from now on */
+    /* If not 0: after this time a middlebox resets the client's end alone. Responses in flight are lost; requests in
+     * flight still arrive, and the server learns of the reset only some time after them. */
+    uint64_t reset_ns;
+    /* Counted (sim_reached) if a request arrives after the client has given the connection up, or if a response is
+     * lost. Static; may be NULL. */
+    const char *situation;
+};
+
+/* Called when the end that has connected sends something; `head` is the first part of the send. It must not call
+ * into a program. */
+typedef struct sim_mishap sim_tap(void *context, const struct sim_process *client, const struct sim_process *server,
+                                  struct bytes head);
+/* A world has one tap; NULL: none. */
+void sim_tap_set(struct sim_world *world, sim_tap *tap, void *context);
+/* What `server` sends from now on, on the connections that `client` has to it now, arrives no sooner than after
+ * `delay_ns`: a slow receiver. */
+void sim_hold_responses(struct sim_process *server, struct sim_process *client, uint64_t delay_ns);
+/* Everything that a mishap or sim_hold_responses delays arrives in the next moments. */
+void sim_release_held(struct sim_world *world);
 
 /* What a disk does beyond its duty. All zero: nothing. */
 struct sim_disk_faults {

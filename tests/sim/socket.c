@@ -3,6 +3,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/threshold.h"
+#include "tests/sim/inode.h"
 #include "tests/sim/listener.h"
 #include "tests/sim/stream.h"
 
@@ -10,8 +12,11 @@
 #include <string.h>
 
 #define SEGMENT_MOST 16384
-#define CAPACITY_LEAST (16 * 1024)
-#define CAPACITY_MOST (256 * 1024)
+/* Of a socket's buffer. With small ones, responses wait in the program while their files change. */
+#define CAPACITY_LEAST THRESHOLD("socket.buffer_bytes", (size_t)16 * 1024, 200, 2000)
+#define CAPACITY_SPREAD 15
+/* The server hears that a client is gone at most so long after the last request that was held. */
+#define LINGER_MOST_NS (500 * NS_PER_MS)
 #define BYTES_PER_US 1000
 
 enum segment_kind { SEGMENT_DATA, SEGMENT_END, SEGMENT_RESET };
@@ -22,6 +27,7 @@ struct sim_segment {
     uint64_t arrives_ns;
     size_t start; /* bytes that were read */
     size_t size;
+    struct inode_loan loan; /* if the bytes are a file's */
     uint8_t bytes[];
 };
 
@@ -32,12 +38,18 @@ static struct sim_socket *socket_peer(struct sim_socket *socket)
     return socket == &ends[0] ? &ends[1] : &ends[0];
 }
 
+static void segment_free(struct sim_segment *segment)
+{
+    list_remove(&segment->loan.link);
+    sim_free(segment);
+}
+
 static void segments_free(struct list *segments)
 {
     struct list *link;
 
     while ((link = list_take_first(segments)) != NULL) {
-        sim_free(LIST_ENTRY(link, struct sim_segment, link));
+        segment_free(LIST_ENTRY(link, struct sim_segment, link));
     }
 }
 
@@ -47,6 +59,11 @@ static void socket_drop_flight(struct sim_socket *socket)
     segments_free(&socket->flight);
 }
 
+static bool socket_has_held(const struct sim_socket *socket)
+{
+    return socket->held && !list_empty(&socket->flight);
+}
+
 static void connection_free(struct sim_connection *connection)
 {
     for (int i = 0; i < 2; i++) {
@@ -54,6 +71,7 @@ static void connection_free(struct sim_connection *connection)
         segments_free(&connection->ends[i].received);
     }
     sim_event_cancel(connection->world, &connection->handshake);
+    sim_event_cancel(connection->world, &connection->sever);
     list_remove(&connection->link);
     sim_free(connection);
 }
@@ -87,7 +105,8 @@ static void socket_plan_arrival(struct sim_socket *socket)
                        first->arrives_ns > world->now_ns ? first->arrives_ns - world->now_ns : 0);
 }
 
-static void socket_launch(struct sim_socket *socket, enum segment_kind kind, const uint8_t *data, size_t size)
+static struct sim_segment *socket_launch(struct sim_socket *socket, enum segment_kind kind, const uint8_t *data,
+                                         size_t size)
 {
     struct sim_world *world = socket->connection->world;
     struct sim_process *to = socket_peer(socket)->host;
@@ -96,6 +115,7 @@ static void socket_launch(struct sim_socket *socket, enum segment_kind kind, con
 
     segment->kind = kind;
     segment->size = size;
+    list_init(&segment->loan.link);
     if (size > 0) {
         memcpy(segment->bytes, data, size);
         if (cable_corrupts(socket->host, to)) {
@@ -108,6 +128,15 @@ static void socket_launch(struct sim_socket *socket, enum segment_kind kind, con
     socket->last_arrival_ns = arrives_ns;
     list_append(&socket->flight, &segment->link);
     socket_plan_arrival(socket);
+    return segment;
+}
+
+static void socket_end(struct sim_socket *socket)
+{
+    if (socket_has_held(socket)) {
+        socket->last_arrival_ns += sim_between(socket->connection->world, 0, LINGER_MOST_NS);
+    }
+    socket_launch(socket, SEGMENT_END, NULL, 0);
 }
 
 /* A reset overtakes and drops what is in flight. */
@@ -120,14 +149,14 @@ static void socket_reset(struct sim_socket *socket)
 static void socket_receive(struct sim_socket *socket, struct sim_segment *segment)
 {
     struct sim_world *world = socket->connection->world;
-    const bool answer = socket->closed && segment->kind != SEGMENT_RESET;
+    const bool answer = socket->closed && segment->kind != SEGMENT_RESET && !socket_has_held(socket);
 
     sim_note(world, socket->host->index + UINT64_C(0x5e6), crc32c(segment->bytes, segment->size));
     world->counters.segments++;
     world->counters.bytes += segment->size;
     switch (segment->kind) {
     case SEGMENT_DATA:
-        if (!socket->closed) {
+        if (!socket->closed && !socket->severed) {
             list_append(&socket->received, &segment->link);
             socket_tell(socket);
             return;
@@ -144,7 +173,7 @@ static void socket_receive(struct sim_socket *socket, struct sim_segment *segmen
         socket_fail(socket, STATUS_CLOSED);
         break;
     }
-    sim_free(segment);
+    segment_free(segment);
     if (answer) {
         socket_reset(socket);
     }
@@ -187,6 +216,12 @@ static void socket_arrival(struct sim_event *event)
         return;
     }
     list_remove(&segment->link);
+    if (socket->connection->late_request != NULL && socket == &socket->connection->ends[0] &&
+        segment->kind == SEGMENT_DATA && (socket->closed || socket->severed) && !peer->closed) {
+        sim_reached(socket->connection->world, socket->connection->late_request);
+        socket->connection->late_request = NULL;
+    }
+    socket->held = socket->held && socket->last_arrival_ns > socket->connection->world->now_ns;
     socket_plan_arrival(socket);
     socket_receive(peer, segment);
 }
@@ -196,7 +231,7 @@ size_t socket_room(const struct sim_socket *socket)
     return socket->unread < socket->capacity ? socket->capacity - socket->unread : 0;
 }
 
-void socket_send(struct sim_socket *socket, const uint8_t *data, size_t size)
+void socket_send(struct sim_socket *socket, const uint8_t *data, size_t size, struct sim_inode *file, uint64_t offset)
 {
     struct prng *prng = &socket->connection->world->prng;
 
@@ -208,8 +243,14 @@ void socket_send(struct sim_socket *socket, const uint8_t *data, size_t size)
         const size_t most = prng_below(prng, 32) == 0 ? 8 : SEGMENT_MOST;
         const size_t drawn = 1 + (size_t)prng_below(prng, most);
         const size_t step = drawn < size ? drawn : size;
+        struct sim_segment *segment = socket_launch(socket, SEGMENT_DATA, data, step);
 
-        socket_launch(socket, SEGMENT_DATA, data, step);
+        if (file != NULL) {
+            segment->loan = (struct inode_loan){.offset = offset, .size = step, .bytes = segment->bytes};
+            list_init(&segment->loan.link);
+            list_append(&file->loans, &segment->loan.link);
+        }
+        offset += step;
         data += step;
         size -= step;
     }
@@ -242,8 +283,11 @@ size_t socket_read(struct sim_socket *socket, uint8_t *into, size_t size)
         segment->start += step;
         got += step;
         if (segment->start == segment->size) {
+            if (segment->loan.changed) {
+                sim_reached(socket->connection->world, "file changed under a response in flight");
+            }
             list_remove(&segment->link);
-            sim_free(segment);
+            segment_free(segment);
         }
     }
     peer->unread -= got;
@@ -259,7 +303,7 @@ static void socket_init(struct sim_socket *socket, struct sim_connection *connec
     struct sim_world *world = connection->world;
 
     socket->connection = connection;
-    socket->capacity = CAPACITY_LEAST + (size_t)prng_below(&world->prng, CAPACITY_MOST - CAPACITY_LEAST);
+    socket->capacity = CAPACITY_LEAST + (size_t)prng_below(&world->prng, CAPACITY_SPREAD * CAPACITY_LEAST);
     list_init(&socket->received);
     list_init(&socket->flight);
     sim_event_init(&socket->arrival, socket_arrival);
@@ -280,12 +324,110 @@ void socket_close(struct sim_socket *socket)
     }
     if (peer->host == NULL || peer->closed) {
         connection_free(connection);
-    } else if (unread) {
+    } else if (unread && !socket_has_held(socket)) {
         socket_reset(socket);
     } else if (socket->failed == STATUS_OK) {
-        socket_launch(socket, SEGMENT_END, NULL, 0);
+        socket_end(socket);
     }
 }
+
+/* --- mishaps --- */
+
+static void socket_hold(struct sim_socket *socket, uint64_t delay_ns)
+{
+    const uint64_t until_ns = socket->connection->world->now_ns + delay_ns;
+
+    if (delay_ns > 0 && until_ns > socket->last_arrival_ns) {
+        socket->last_arrival_ns = until_ns;
+        socket->held = true;
+    }
+}
+
+static void connection_sever(struct sim_event *event)
+{
+    struct sim_connection *connection = CONTAINER_OF(event, struct sim_connection, sever);
+    struct sim_socket *client = &connection->ends[0];
+    struct sim_socket *server = &connection->ends[1];
+
+    if (client->closed || client->failed != STATUS_OK) {
+        return;
+    }
+    sim_say(connection->world, "%s loses a connection to %s", client->host->name, server->host->name);
+    if (connection->lost_response != NULL && !list_empty(&server->flight)) {
+        sim_reached(connection->world, connection->lost_response);
+    }
+    socket_end(client);
+    client->severed = true;
+    client->failed = STATUS_CLOSED;
+    socket_tell(client);
+}
+
+void socket_tap(struct sim_socket *socket, struct bytes head)
+{
+    struct sim_connection *connection = socket->connection;
+    struct sim_world *world = connection->world;
+    struct sim_socket *server = &connection->ends[1];
+    struct sim_mishap mishap;
+
+    if (world->tap == NULL || socket == server || socket->failed != STATUS_OK ||
+        sim_event_scheduled(&connection->sever)) {
+        return;
+    }
+    mishap = world->tap(world->tap_context, socket->host, server->host, head);
+    socket_hold(socket, mishap.request_ns);
+    socket_hold(server, mishap.response_ns);
+    if (mishap.request_ns > 0 || mishap.response_ns > 0) {
+        connection->late_request = mishap.request_ns > 0 ? mishap.situation : NULL;
+        connection->lost_response = mishap.request_ns > 0 ? NULL : mishap.situation;
+    }
+    if (mishap.reset_ns > 0) {
+        sim_event_schedule(world, &connection->sever, mishap.reset_ns);
+    }
+}
+
+void sim_tap_set(struct sim_world *world, sim_tap *tap, void *context)
+{
+    world->tap = tap;
+    world->tap_context = context;
+}
+
+void sim_hold_responses(struct sim_process *server, struct sim_process *client, uint64_t delay_ns)
+{
+    LIST_EACH(link, &server->world->connections) {
+        struct sim_socket *ends = LIST_ENTRY(link, struct sim_connection, link)->ends;
+
+        if (ends[0].host == client && ends[1].host == server) {
+            socket_hold(&ends[1], delay_ns);
+        }
+    }
+}
+
+static void socket_release(struct sim_socket *socket)
+{
+    struct sim_world *world = socket->connection->world;
+
+    socket->last_arrival_ns = world->now_ns;
+    LIST_EACH(link, &socket->flight) {
+        LIST_ENTRY(link, struct sim_segment, link)->arrives_ns = ++socket->last_arrival_ns;
+    }
+    sim_event_cancel(world, &socket->arrival);
+    socket_plan_arrival(socket);
+}
+
+void sim_release_held(struct sim_world *world)
+{
+    LIST_EACH(link, &world->connections) {
+        struct sim_socket *ends = LIST_ENTRY(link, struct sim_connection, link)->ends;
+
+        for (int i = 0; i < 2; i++) {
+            if (ends[i].held) {
+                socket_release(&ends[i]);
+            }
+        }
+    }
+}
+
+/* --- the life of a connection --- */
 
 static struct sim_process *connection_target(const struct sim_connection *connection)
 {
@@ -371,6 +513,7 @@ struct sim_socket *connection_start(struct sim_process *host, struct sim_stream 
     connection->ends[0].stream = stream;
     snprintf(connection->ends[0].peer, sizeof(connection->ends[0].peer), "%s:%u", name, port);
     sim_event_init(&connection->handshake, connection_handshake);
+    sim_event_init(&connection->sever, connection_sever);
     list_append(&world->connections, &connection->link);
     target = connection_target(connection);
     sim_event_schedule(world, &connection->handshake, cable_delay_ns(host, target != NULL ? target : host));

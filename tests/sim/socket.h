@@ -16,6 +16,7 @@
 
 struct sim_stream;
 struct sim_connection;
+struct sim_inode;
 
 /* One end of a connection. */
 struct sim_socket {
@@ -24,6 +25,8 @@ struct sim_socket {
     struct sim_stream *stream; /* NULL: nobody's (yet) */
     bool closed;               /* the program is done with it, or gone */
     bool ended;                /* the peer's end of data came */
+    bool held;                 /* something in flight was delayed on purpose: closing does not drop it */
+    bool severed;              /* a middlebox has reset this end alone: nothing reaches it any more */
     enum status failed;        /* why the system gave the connection up, or STATUS_OK */
     struct list received;      /* of struct sim_segment */
     struct list flight;        /* of struct sim_segment */
@@ -46,6 +49,10 @@ struct sim_connection {
     uint64_t started_ns;
     char host[NET_HOST_MAX + 1];
     uint16_t port;
+    /* The last mishap: */
+    struct sim_event sever;
+    const char *late_request;  /* the situations to count, or NULL */
+    const char *lost_response;
 };
 
 /* Starts a connection of `host`, whose end is returned. Its stream hears of the outcome. */
@@ -58,8 +65,11 @@ void connections_abandon(struct sim_process *process, enum sim_crash how);
 
 /* Bytes that the system would take now. */
 size_t socket_room(const struct sim_socket *socket);
-/* Takes `size` bytes, at most socket_room. */
-void socket_send(struct sim_socket *socket, const uint8_t *data, size_t size);
+/* Takes `size` bytes, at most socket_room. If `file` is not NULL they are its bytes from `offset`, and follow its
+ * changes until the peer reads them: see struct inode_loan. */
+void socket_send(struct sim_socket *socket, const uint8_t *data, size_t size, struct sim_inode *file, uint64_t offset);
+/* The program is about to send something that begins with `head`: asks the world's tap for a mishap. */
+void socket_tap(struct sim_socket *socket, struct bytes head);
 /* Bytes that wait to be read. */
 size_t socket_available(const struct sim_socket *socket);
 /* Gives up to `size` of them. */

@@ -1,0 +1,152 @@
+/* Part `late`: the network picks on single requests, of clients and of servers alike.
+ *
+ *     late request    the sender loses its connection and retries on another one; the first copy arrives afterwards
+ *     lost response   the request is carried out, and the sender loses its connection instead of learning that
+ *     slow            the request or the response is delayed for seconds, which some senders do not wait for
+ *
+ * Each kind of request has its own schedule, so a rare one is hit as often as a frequent one. No promise is weaker for
+ * any of this, so the part has no checker of its own. */
+#include "common/base/endian.h"
+#include "common/wire/api.h"
+#include "tests/sim/scene.h"
+#include "tests/sim/situations.h"
+
+/* Size, API key, version. */
+#define HEAD_SIZE 8
+#define FIRST_RETRY_NS (10 * NS_PER_MS)
+#define SLOW_MOST_NS (8 * NS_PER_SECOND)
+/* A kind of request is left alone for up to so long after a mishap: one of these for each kind and seed. */
+#define GAP_LEAST_NS (500 * NS_PER_MS)
+#define GAP_DOUBLINGS 7
+#define AIMED_GAP_DOUBLINGS 4
+
+SITUATIONS("late request: Produce", "late request: EndTxn", "late request: WriteTxnMarkers",
+           "late request: AlterPartition", "late request: BrokerHeartbeat", "late request: other",
+           "lost response: Produce", "lost response: EndTxn", "lost response: WriteTxnMarkers",
+           "lost response: AlterPartition", "lost response: BrokerHeartbeat", "lost response: BrokerRegistration",
+           "lost response: AllocateProducerIds", "lost response: other");
+
+/* Requests that change something and are retried: the ones that this part aims at. */
+static const struct aim {
+    int16_t key;
+    const char *late;
+    const char *lost;
+} aims[] = {
+    {API_PRODUCE, "late request: Produce", "lost response: Produce"},
+    {API_END_TXN, "late request: EndTxn", "lost response: EndTxn"},
+    {API_WRITE_TXN_MARKERS, "late request: WriteTxnMarkers", "lost response: WriteTxnMarkers"},
+    {API_ALTER_PARTITION, "late request: AlterPartition", "lost response: AlterPartition"},
+    {API_BROKER_HEARTBEAT, "late request: BrokerHeartbeat", "lost response: BrokerHeartbeat"},
+    {API_BROKER_REGISTRATION, "late request: BrokerRegistration", "lost response: BrokerRegistration"},
+    {API_ALLOCATE_PRODUCER_IDS, "late request: AllocateProducerIds", "lost response: AllocateProducerIds"},
+};
+static const struct aim others = {-1, "late request: other", "lost response: other"};
+
+struct schedule {
+    uint64_t gap_ns; /* 0: no such request was seen yet */
+    uint64_t next_ns;
+};
+
+struct late_part {
+    struct scene *scene;
+    struct schedule schedules[2][API_KEY_MAX + 1]; /* [sent by a node][API key] */
+};
+
+static const struct aim *aim_of(int16_t key)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(aims); i++) {
+        if (aims[i].key == key) {
+            return &aims[i];
+        }
+    }
+    return &others;
+}
+
+static bool is_node(const struct cluster *cluster, const struct sim_process *process)
+{
+    for (unsigned i = 0; i < cluster_node_count(cluster); i++) {
+        if (cluster_node(cluster, i) == process) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Between `least_ns` and 2^doublings times as much, each order of magnitude alike. */
+static uint64_t draw_ns(struct prng *prng, uint64_t least_ns, unsigned doublings)
+{
+    const uint64_t base_ns = least_ns << prng_below(prng, doublings);
+
+    return base_ns + prng_below(prng, base_ns);
+}
+
+static struct sim_mishap mishap_draw(struct prng *prng, const struct aim *aim)
+{
+    const uint64_t kind = prng_below(prng, 10);
+    const uint64_t slow_ns = 1 + prng_below(prng, SLOW_MOST_NS);
+    const uint64_t reset_ns = draw_ns(prng, FIRST_RETRY_NS, 5);
+
+    if (kind < 5) {
+        const uint64_t late_ns = draw_ns(prng, 4 * FIRST_RETRY_NS, 6);
+
+        return (struct sim_mishap){.reset_ns = reset_ns, .request_ns = reset_ns + late_ns, .situation = aim->late};
+    }
+    if (kind < 8) {
+        return (struct sim_mishap){.reset_ns = reset_ns, .response_ns = reset_ns + 1, .situation = aim->lost};
+    }
+    return kind == 8 ? (struct sim_mishap){.request_ns = slow_ns, .situation = aim->late}
+                     : (struct sim_mishap){.response_ns = slow_ns};
+}
+
+static bool schedule_is_due(struct schedule *schedule, struct sim_world *world, bool aimed)
+{
+    struct prng *prng = sim_prng(world);
+
+    if (schedule->gap_ns == 0) {
+        schedule->gap_ns = draw_ns(prng, GAP_LEAST_NS, aimed ? AIMED_GAP_DOUBLINGS : GAP_DOUBLINGS) * (aimed ? 2 : 8);
+        schedule->next_ns = sim_now_ns(world) + (prng_below(prng, 4) == 0 ? 0 : prng_below(prng, schedule->gap_ns));
+    }
+    if (sim_now_ns(world) < schedule->next_ns || prng_below(prng, 2) == 0) {
+        return false;
+    }
+    schedule->next_ns = sim_now_ns(world) + prng_below(prng, schedule->gap_ns);
+    return true;
+}
+
+static struct sim_mishap late_tap(void *context, const struct sim_process *client, const struct sim_process *server,
+                                  struct bytes head)
+{
+    struct late_part *part = context;
+    struct sim_world *world = part->scene->world;
+    const struct api *api = head.size >= HEAD_SIZE ? api_find(load_i16(head.data + 4)) : NULL;
+    struct sim_mishap mishap = {.situation = NULL};
+
+    if (api != NULL && schedule_is_due(&part->schedules[is_node(part->scene->cluster, client)][api->key], world,
+                                       aim_of(api->key) != &others)) {
+        mishap = mishap_draw(sim_prng(world), aim_of(api->key));
+        sim_say(world, "%s to %s: request held for %llu ms, responses for %llu ms, reset after %llu ms", api->name,
+                sim_process_name(server), (unsigned long long)(mishap.request_ns / NS_PER_MS),
+                (unsigned long long)(mishap.response_ns / NS_PER_MS),
+                (unsigned long long)(mishap.reset_ns / NS_PER_MS));
+    }
+    return mishap;
+}
+
+static void late_storm(struct scene *scene, void *state, struct nemesis_options *faults)
+{
+    struct late_part *part = state;
+
+    (void)faults;
+    part->scene = scene;
+    sim_tap_set(scene->world, late_tap, part);
+}
+
+static void late_rest(struct scene *scene, void *state)
+{
+    (void)state;
+    sim_tap_set(scene->world, NULL, NULL);
+    sim_release_held(scene->world);
+}
+
+const struct scene_part part_late = {
+    .name = "late", .percent = 40, .size = sizeof(struct late_part), .storm = late_storm, .rest = late_rest};
