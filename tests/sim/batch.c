@@ -8,6 +8,7 @@
 #include "tests/sim/thresholds.h"
 
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,8 @@
 
 #define SEED_TEXT_MAX 96
 #define NARRATED_FAILURES_MAX 20
+#define HEAP_KEPT (512 << 20)
+#define HEAP_BLOCK_MAX (16 << 20)
 
 struct totals {
     uint64_t runs;
@@ -268,6 +271,9 @@ bool batch_run(const struct batch_options *options)
     if (totals == NULL) {
         return false;
     }
+    /* The next seed needs the same memory again: giving it back to the system costs a tenth of the time. */
+    (void)mallopt(M_TRIM_THRESHOLD, HEAP_KEPT);
+    (void)mallopt(M_MMAP_THRESHOLD, HEAP_BLOCK_MAX);
     signal(SIGABRT, tell_seed);
     signal(SIGSEGV, tell_seed);
     if (options->first == options->last) {

@@ -98,6 +98,7 @@ static void scene_draw_shape(struct scene *scene)
                                                 "log.roll.ms=2000",
                                                 "log.cleaner.min.cleanable.ratio=0.01",
                                                 "log.cleaner.backoff.ms=1000",
+                                                "log.cleaner.dedupe.buffer.size=1048576",
                                                 /* Rests of some ten milliseconds. */
                                                 "log.cleaner.io.max.bytes.per.second=200000",
                                                 NULL};

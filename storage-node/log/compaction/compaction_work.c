@@ -94,8 +94,10 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
 static enum status job_begin(struct compaction_job *job)
 {
     if (job->rules.keys == NULL) {
+        const size_t map_size = THRESHOLD("compaction.key_map_bytes", (size_t)job->place->map_size, 500, 2000);
+
         job->files.cache = file_cache_create(job->files.disk, OPEN_MAX);
-        job->rules.keys = key_map_create(job->place->map_size, job->rules.compacted_end);
+        job->rules.keys = key_map_create(map_size, job->rules.compacted_end);
         job->rules.keys_end = job->rules.compacted_end;
         job->rules.producers = job->producers;
         qsort(job->producers, job->rules.producer_count, sizeof(*job->producers), producer_window_compare);
