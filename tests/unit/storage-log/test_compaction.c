@@ -4,6 +4,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/base/prng.h"
+#include "common/base/threshold.h"
 #include "common/batch/batch_builder.h"
 #include "common/batch/control_record.h"
 #include "storage-node/log/compaction/compaction.h"
@@ -746,6 +747,48 @@ static void compaction_rests_as_long_as_it_is_told(void **state)
     (void)check_log(world, &model, false);
 }
 
+static int64_t one_batch_per_slice(const char *name, int64_t usual, int64_t least, int64_t most)
+{
+    (void)least;
+    (void)most;
+    return strcmp(name, "compaction.slice_bytes") == 0 ? 1 : usual;
+}
+
+static void a_log_may_close_before_the_loop_sees_a_slice_that_ended_within_a_segment(void **state)
+{
+    struct world *world = *state;
+    struct env_job *job = NULL;
+    struct outcome outcome;
+    struct model model;
+
+    model_init(&model, 7);
+    outcome_init(&outcome);
+    open_compacted(world);
+    for (int i = 0; i < 60; i++) {
+        send_keys(world, &model, 1, COMPRESSION_NONE);
+    }
+    assert_true(world_sync(world));
+    world->now_ns += 20 * NS_PER_SECOND;
+    threshold_source = one_batch_per_slice;
+    partition_log_compact(world->log, world->wall_ms, partition_log_end_offset(world->log), &outcome.place);
+    do {
+        if (job != NULL) {
+            job->done(job);
+        }
+        assert_false(list_empty(&world->jobs));
+        job = LIST_ENTRY(list_take_first(&world->jobs), struct env_job, link);
+        job->work(job);
+    } while (world_count_files(world, ".cleaned") == 0);
+    threshold_source = NULL;
+    world_close(world);
+    job->done(job);
+    world_work(world);
+    assert_false(outcome.place.taken);
+    assert_int_equal(world_count_files(world, ".cleaned"), 0);
+    world_open(world, false);
+    (void)check_log(world, &model, false);
+}
+
 /* Random appends, compactions, kills, power cuts and stops. */
 static void run_seed(uint64_t seed)
 {
@@ -875,6 +918,8 @@ int test_compaction(void)
         cmocka_unit_test_setup_teardown(a_batch_with_a_wrong_offset_ends_a_compaction, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(a_small_map_takes_more_rounds, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(compaction_rests_as_long_as_it_is_told, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(a_log_may_close_before_the_loop_sees_a_slice_that_ended_within_a_segment,
+                                        world_setup, world_teardown),
         cmocka_unit_test(no_seed_loses_the_newest_record),
         cmocka_unit_test(a_power_cut_at_any_moment_loses_nothing),
     };
