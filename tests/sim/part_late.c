@@ -138,13 +138,13 @@ static void late_storm(struct scene *scene, void *state, struct nemesis_options 
 
     (void)faults;
     part->scene = scene;
-    sim_tap_set(scene->world, late_tap, part);
+    sim_tap_set(scene->world, (struct sim_tap){late_tap, part});
 }
 
 static void late_rest(struct scene *scene, void *state)
 {
     (void)state;
-    sim_tap_set(scene->world, NULL, NULL);
+    sim_tap_set(scene->world, (struct sim_tap){NULL, NULL});
     sim_release_held(scene->world);
 }
 

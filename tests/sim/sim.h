@@ -173,12 +173,16 @@ struct sim_mishap {
     const char *situation;
 };
 
-/* Called when the end that has connected sends something; `head` is the first part of the send. It must not call
- * into a program. */
-typedef struct sim_mishap sim_tap(void *context, const struct sim_process *client, const struct sim_process *server,
-                                  struct bytes head);
-/* A world has one tap; NULL: none. */
-void sim_tap_set(struct sim_world *world, sim_tap *tap, void *context);
+struct sim_tap {
+    /* Called when the end that has connected sends something; `head` is the first part of the send. It must not call
+     * into a program. NULL: no tap. */
+    struct sim_mishap (*see)(void *context, const struct sim_process *client, const struct sim_process *server,
+                             struct bytes head);
+    void *context;
+};
+
+/* A world has one tap. */
+void sim_tap_set(struct sim_world *world, struct sim_tap tap);
 /* What `server` sends from now on, on the connections that `client` has to it now, arrives no sooner than after
  * `delay_ns`: a slow receiver. */
 void sim_hold_responses(struct sim_process *server, struct sim_process *client, uint64_t delay_ns);

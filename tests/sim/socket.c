@@ -369,11 +369,11 @@ void socket_tap(struct sim_socket *socket, struct bytes head)
     struct sim_socket *server = &connection->ends[1];
     struct sim_mishap mishap;
 
-    if (world->tap == NULL || socket == server || socket->failed != STATUS_OK ||
+    if (world->tap.see == NULL || socket == server || socket->failed != STATUS_OK ||
         sim_event_scheduled(&connection->sever)) {
         return;
     }
-    mishap = world->tap(world->tap_context, socket->host, server->host, head);
+    mishap = world->tap.see(world->tap.context, socket->host, server->host, head);
     socket_hold(socket, mishap.request_ns);
     socket_hold(server, mishap.response_ns);
     if (mishap.request_ns > 0 || mishap.response_ns > 0) {
@@ -385,10 +385,9 @@ void socket_tap(struct sim_socket *socket, struct bytes head)
     }
 }
 
-void sim_tap_set(struct sim_world *world, sim_tap *tap, void *context)
+void sim_tap_set(struct sim_world *world, struct sim_tap tap)
 {
     world->tap = tap;
-    world->tap_context = context;
 }
 
 void sim_hold_responses(struct sim_process *server, struct sim_process *client, uint64_t delay_ns)

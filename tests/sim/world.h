@@ -40,8 +40,7 @@ struct sim_world {
     unsigned process_count;
     struct sim_link links[SIM_PROCESSES_MAX][SIM_PROCESSES_MAX]; /* [from][to] */
     struct list connections; /* of struct sim_connection */
-    sim_tap *tap;
-    void *tap_context;
+    struct sim_tap tap;
     struct list errands;     /* of sim_at */
     struct ownership ownership;
     struct sim_scene scene;
