@@ -174,10 +174,6 @@ static bool group_has_room(const struct classic_group *group, const struct class
 
 static int16_t join_error(const struct classic_group *group, const struct join_group_request *request)
 {
-    if (request->session_timeout_ms < group->limits->session_timeout_min_ms ||
-        request->session_timeout_ms > group->limits->session_timeout_max_ms) {
-        return ERROR_INVALID_SESSION_TIMEOUT;
-    }
     if (group->state == CLASSIC_DEAD) {
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     }

@@ -251,6 +251,11 @@ void group_coordinator_join(struct group_coordinator *groups, const struct join_
     struct group *group = group_table_find(&groups->table, request->group_id);
     struct group_step step;
 
+    if (request->session_timeout_ms < groups->service->limits.session_timeout_min_ms ||
+        request->session_timeout_ms > groups->service->limits.session_timeout_max_ms) {
+        refuse_join(groups, request->member_id, ERROR_INVALID_SESSION_TIMEOUT, wait);
+        return;
+    }
     if (group == NULL && request->member_id.size > 0) {
         refuse_join(groups, request->member_id, ERROR_UNKNOWN_MEMBER_ID, wait);
         return;

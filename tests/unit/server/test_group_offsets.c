@@ -558,6 +558,32 @@ static void list_offsets_sees_the_produce_before_it(void **state)
     assert_int_equal(listed.topics[0].partitions[0].offset, 3);
 }
 
+static int16_t join_with_short_session(struct fixture *fixture)
+{
+    struct join_group_request_protocols protocol = {.name = STRING("range"),
+                                                    .metadata = bytes_of("\0\0\0\0\0\0\0\0\0\0", 10)};
+    const struct join_group_request request = {.group_id = STRING("g"),
+                                               .session_timeout_ms = 1,
+                                               .protocol_type = STRING("consumer"),
+                                               .protocols = &protocol,
+                                               .protocols_count = 1};
+    struct join_group_response response;
+
+    box_send(&fixture->box, fixture->stream, API_JOIN_GROUP, 3, &request);
+    take(fixture, API_JOIN_GROUP, 3, &response);
+    return response.error_code;
+}
+
+static void an_invalid_session_timeout_creates_no_group_and_joins_none(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(join_with_short_session(fixture), ERROR_INVALID_SESSION_TIMEOUT);
+    assert_int_equal(delete_group(fixture), ERROR_GROUP_ID_NOT_FOUND);
+    consumer_heartbeat(fixture, 0);
+    assert_int_equal(join_with_short_session(fixture), ERROR_INVALID_SESSION_TIMEOUT);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -580,6 +606,7 @@ int main(void)
         TEST(a_deletion_stays_between_the_requests_around_it),
         TEST(small_commits_are_appended_without_waiting_for_each_other),
         TEST(list_offsets_sees_the_produce_before_it),
+        TEST(an_invalid_session_timeout_creates_no_group_and_joins_none),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
