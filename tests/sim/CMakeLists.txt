@@ -11,7 +11,7 @@ millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.
     tally.c transactor.c transfers.c wakeups.c watch.c workload.c workload_chatter.c workload_cluster.c workload_majority.c workload_orders.c workload_retention.c LINK sim controller node config rpc batch wire env base)
 target_sources(sim_cluster PRIVATE bulk_producer.c peek.c)
 target_sources(sim_cluster PRIVATE caller.c claims.c offset_batch.c subscriber.c subscriber_classic.c subscriber_consumer.c
-    subscriber_streams.c)
+    subscriber_streams.c scrape.c)
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)
 target_sources(sim_cluster PRIVATE scene.c ${parts})
 target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c transactor_offsets.c)

@@ -13,6 +13,10 @@ PART(quiet_write)
 /* Groups. */
 PART(group)
 PART(subscribers)
+PART(observer)
 
 /* Transactions. */
 PART(transactions)
+
+/* Last, because it advances the clocks in its audit. */
+PART(group_admin)

@@ -1,0 +1,12 @@
+/* The metrics pages of a node, made by the node's own code for lag, facts and pages. It stands in for node_monitor.c,
+ * whose HTTP thread waits for the loops in real time. For the calm spell. */
+#ifndef SIM_SCRAPE_H
+#define SIM_SCRAPE_H
+
+#include "tests/sim/scene.h"
+
+/* Runs the lag service on that running node and scrapes it each second, until the pages have all `lines`, which ends
+ * with NULL. Fails the world after `limit_ns`. */
+bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns);
+
+#endif
