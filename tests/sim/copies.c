@@ -5,11 +5,11 @@
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/batch/record_batch.h"
-#include "common/metadata/image.h"
-#include "controller/controller.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"
 #include "tests/sim/process.h"
+#include "tests/sim/stored_log.h"
+#include "tests/sim/transfers.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,7 +19,20 @@
 #define LOOK_MOST_NS (60 * NS_PER_MS)
 /* Of the committed batches so many are looked at when the replicas in sync change: the newest, and as many others. */
 #define LOOK_BATCHES 24
-#define SEGMENT_NAME_SIZE 20
+#define DIRECTORY_SIZE (LEDGER_NAME_MAX + 16)
+#define UNLISTED_TOPICS 3
+#define TOPICS_MAX (LEDGER_TOPICS_MAX + UNLISTED_TOPICS)
+
+/* Topics that are looked at although the ledger does not list them. */
+static const char *const unlisted_names[UNLISTED_TOPICS] = {"__consumer_offsets", "__transaction_state",
+                                                            TRANSFERS_TOPIC};
+
+/* What a disk has of a committed batch. */
+enum presence {
+    COPY_MISSING,
+    COPY_FOUND,
+    COPY_REMOVED, /* by retention or compaction, as far as can be told */
+};
 
 /* A batch as it lies on a disk. */
 struct copy {
@@ -44,6 +57,9 @@ struct copied {
     int32_t leader_epoch;
     uint64_t members; /* a bit for each node that was in sync or eligible */
     uint64_t excused; /* ... whose disk was replaced since */
+    int64_t trimmed;  /* the highest base offset that the first segment of a replica has had */
+    int64_t watermark; /* of an unlisted topic: the highest high watermark that was checked */
+    bool shrunk;       /* a replica has just renamed a segment */
     struct place places[CLUSTER_NODES_MAX];
 };
 
@@ -56,7 +72,9 @@ struct copies {
     void (*changed)(void *context);
     void *context;
     int64_t replaced[CLUSTER_NODES_MAX]; /* the registration of which the disk was replaced; 0: none was */
-    struct copied partitions[LEDGER_TOPICS_MAX][LEDGER_PARTITIONS_MAX];
+    bool shrunk;                         /* some partition has, and the look at it is scheduled */
+    struct ledger_topic unlisted[UNLISTED_TOPICS]; /* only name, id, `compacts` and the partition count are used */
+    struct copied partitions[TOPICS_MAX][LEDGER_PARTITIONS_MAX];
 };
 
 /* --- logs on disks --- */
@@ -94,68 +112,117 @@ static bool copy_is_whole(const struct sim_content *content, uint64_t position, 
     return whole;
 }
 
-/* The durable segment that would hold `offset`. */
-static const struct sim_inode *log_segment(const struct sim_inode *log, int64_t offset)
+/* Where a batch is looked for. */
+struct search {
+    char directory[DIRECTORY_SIZE];
+    bool cached; /* in the page cache; else in what a disk would have if the power went now */
+    bool compacts;
+    int64_t offset;
+};
+
+static const struct list *search_names(const struct search *search, const struct sim_inode *directory)
 {
-    const struct sim_inode *newest = NULL;
-    int64_t newest_base = -1;
-
-    LIST_EACH(link, &log->durable_names) {
-        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
-        char *end;
-        const int64_t base = strtoll(name->text, &end, 10);
-
-        if (end == name->text + SEGMENT_NAME_SIZE && strcmp(end, ".log") == 0 && base <= offset && base > newest_base) {
-            newest = name->inode;
-            newest_base = base;
-        }
-    }
-    return newest;
+    return search->cached ? &directory->cached_names : &directory->durable_names;
 }
 
-/* The batch with `offset` that `segment`, which may be NULL, would have if the power went now. */
-static bool segment_copy(const struct sim_inode *segment, int64_t offset, struct place *place, struct copy *found)
+/* The segments of a log, seen from an offset. */
+struct segments {
+    const struct sim_inode *holder; /* that would hold the offset; may be NULL */
+    int64_t first;                  /* base offsets; -1: there is no segment */
+    int64_t last;
+};
+
+static struct segments log_segments(const struct search *search, const struct sim_inode *log)
 {
+    struct segments segments = {.first = -1, .last = -1};
+    int64_t holder_base = -1;
+
+    LIST_EACH(link, search_names(search, log)) {
+        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
+        const int64_t base = stored_segment_base(name->text);
+
+        if (base > holder_base && base <= search->offset) {
+            segments.holder = name->inode;
+            holder_base = base;
+        }
+        segments.first = base >= 0 && (segments.first < 0 || base < segments.first) ? base : segments.first;
+        segments.last = base > segments.last ? base : segments.last;
+    }
+    return segments;
+}
+
+static enum presence log_copy(const struct search *search, const struct sim_inode *log, struct place *place,
+                              struct copy *found)
+{
+    const struct segments segments = log_segments(search, log);
+    const enum presence gap = search->compacts && segments.last > search->offset ? COPY_REMOVED : COPY_MISSING;
+    const struct sim_content *content;
     struct copy copy;
     uint64_t position = 0;
     uint64_t size;
 
-    if (segment == NULL) {
-        return false;
+    if (segments.holder == NULL) {
+        return gap;
     }
-    if (place->inode == segment && place->copy.base_offset <= offset &&
-        copy_read(&segment->durable, place->position, &copy) > 0 && copy_equal(&copy, &place->copy)) {
+    content = search->cached ? &segments.holder->cached : &segments.holder->durable;
+    /* Compaction writes new files, and one may have the address of an old one. */
+    if (!search->compacts && place->inode == segments.holder && place->copy.base_offset <= search->offset &&
+        copy_read(content, place->position, &copy) > 0 && copy_equal(&copy, &place->copy)) {
         position = place->position;
     }
-    while ((size = copy_read(&segment->durable, position, &copy)) > 0 && copy.last_offset < offset) {
+    while ((size = copy_read(content, position, &copy)) > 0 && copy.last_offset < search->offset) {
         position += size;
     }
-    if (size == 0 || copy.base_offset > offset || !copy_is_whole(&segment->durable, position, size, copy.crc)) {
-        return false;
+    if (size == 0) {
+        return gap;
     }
-    *place = (struct place){.inode = segment, .position = position, .copy = copy};
+    if (!copy_is_whole(content, position, size, copy.crc)) {
+        return COPY_MISSING;
+    }
+    if (copy.base_offset > search->offset) {
+        return search->compacts ? COPY_REMOVED : COPY_MISSING;
+    }
+    *place = (struct place){.inode = segments.holder, .position = position, .copy = copy};
     *found = copy;
-    return true;
+    found->crc = search->compacts ? 0 : copy.crc;
+    return COPY_FOUND;
+}
+
+/* Looks in every log directory: while a replica moves, two may have it. */
+static enum presence disk_copy(const struct sim_disk *disk, const struct search *search, struct place *place,
+                               struct copy *found)
+{
+    enum presence best = COPY_MISSING;
+
+    LIST_EACH(link, search_names(search, disk_root(disk))) {
+        const struct sim_inode *data = LIST_ENTRY(link, struct sim_name, link)->inode;
+        const struct sim_inode *log = names_find(search_names(search, data), search->directory);
+        const enum presence presence = log != NULL ? log_copy(search, log, place, found) : COPY_MISSING;
+
+        if (presence == COPY_FOUND) {
+            return presence;
+        }
+        best = presence == COPY_REMOVED ? presence : best;
+    }
+    return best;
+}
+
+/* The highest base offset of a first segment of the log on that disk, or 0. */
+static int64_t disk_log_start(const struct sim_disk *disk, const struct search *search)
+{
+    int64_t start = 0;
+
+    LIST_EACH(link, search_names(search, disk_root(disk))) {
+        const struct sim_inode *data = LIST_ENTRY(link, struct sim_name, link)->inode;
+        const struct sim_inode *log = names_find(search_names(search, data), search->directory);
+        const int64_t first = log != NULL ? log_segments(search, log).first : 0;
+
+        start = first > start ? first : start;
+    }
+    return start;
 }
 
 /* --- who is in sync --- */
-
-/* The newest metadata that an active controller has; NULL: nobody is sure what is committed. */
-static const struct image *copies_image(const struct copies *copies)
-{
-    const struct image *newest = NULL;
-
-    for (unsigned i = 0; i < cluster_controller_count(copies->cluster); i++) {
-        const struct controller *controller = cluster_controller_running(copies->cluster, i);
-        const struct image *image =
-            controller != NULL && controller_is_active(controller) ? controller_image(controller) : NULL;
-
-        if (image != NULL && (newest == NULL || image_offset(image) > image_offset(newest))) {
-            newest = image;
-        }
-    }
-    return newest;
-}
 
 static uint64_t node_bits(const int32_t *ids, int16_t count)
 {
@@ -173,56 +240,113 @@ static uint64_t copies_members(const struct partition_image *partition)
     return node_bits(partition->isr, partition->isr_count) | node_bits(partition->elr, partition->elr_count);
 }
 
+/* The topics are numbered: first the unlisted ones, then those of the ledger. */
+static int copies_topic_count(const struct copies *copies)
+{
+    return UNLISTED_TOPICS + copies->ledger->topic_count;
+}
+
+static const struct ledger_topic *copies_topic(const struct copies *copies, int index)
+{
+    return index < UNLISTED_TOPICS ? &copies->unlisted[index] : &copies->ledger->topics[index - UNLISTED_TOPICS];
+}
+
+/* The index among the unlisted topics, or -1. */
+static int copies_unlisted(const struct copies *copies, const struct ledger_topic *topic)
+{
+    for (int i = 0; i < UNLISTED_TOPICS; i++) {
+        if (topic == &copies->unlisted[i]) {
+            return i;
+        }
+    }
+    return -1;
+}
+
 static struct copied *copies_of(struct copies *copies, const struct ledger_topic *topic, int32_t partition)
 {
-    return &copies->partitions[topic - copies->ledger->topics][partition];
+    const int unlisted = copies_unlisted(copies, topic);
+    const ptrdiff_t index = unlisted >= 0 ? unlisted : UNLISTED_TOPICS + (topic - copies->ledger->topics);
+
+    return &copies->partitions[index][partition];
+}
+
+/* Learns which of the unlisted topics exist. */
+static void copies_discover(struct copies *copies)
+{
+    const struct image *image = peek_image(copies->cluster);
+
+    for (int i = 0; image != NULL && i < UNLISTED_TOPICS; i++) {
+        const struct topic_image *found = image_topic_by_name(image, string_of(unlisted_names[i]));
+        struct ledger_topic *topic = &copies->unlisted[i];
+
+        if (found != NULL) {
+            const int32_t count = topic_image_partition_count(found);
+            const struct string policy =
+                image_config(image, CONFIG_TOPIC, topic_image_name(found), STRING("cleanup.policy"));
+
+            memcpy(topic->name, unlisted_names[i], strlen(unlisted_names[i]));
+            topic->id = topic_image_id(found);
+            topic->compacts = topic->name[0] == '_' || policy.size > 0;
+            topic->partition_count = count < LEDGER_PARTITIONS_MAX ? count : LEDGER_PARTITIONS_MAX;
+        }
+    }
 }
 
 /* False also if what is known is older than what was: an active controller that was deposed and cannot know it. */
 static bool copies_row(struct copies *copies, const struct ledger_topic *topic, int32_t partition,
                        struct partition_image *row)
 {
-    const struct image *image = copies_image(copies);
-    const struct topic_image *found = image != NULL ? image_topic_by_id(image, topic->id) : NULL;
-
-    return found != NULL && topic_image_partition(found, partition, row) &&
+    return peek_row(copies->cluster, topic->id, partition, row) &&
            row->partition_epoch >= copies_of(copies, topic, partition)->partition_epoch;
 }
 
 static bool copies_looks_at(const struct copies *copies, const struct ledger_topic *topic)
 {
-    return !copies->ledger->rot && !topic->compacts && !topic->deleting && strcmp(topic->name, "churn") != 0;
+    return !copies->ledger->rot && ledger_name_is_stable(topic);
 }
 
 /* --- the checks --- */
 
-/* The durable segment of a node's replica that would hold `offset`; NULL: there is none. */
-static const struct sim_inode *copies_segment(const struct copies *copies, const struct ledger_topic *topic,
-                                              int32_t partition, unsigned node, int64_t offset)
+static struct search copies_search(const struct ledger_topic *topic, int32_t partition, int64_t offset, bool cached)
 {
-    const struct sim_disk *disk = cluster_node(copies->cluster, node)->disk;
-    const struct sim_inode *data = names_find(&disk_root(disk)->durable_names, "data");
-    const struct sim_inode *log;
-    char directory[LEDGER_NAME_MAX + 16];
+    struct search search = {.cached = cached, .compacts = topic->compacts, .offset = offset};
 
-    snprintf(directory, sizeof(directory), "%s-%d", topic->name, partition);
-    log = data != NULL ? names_find(&data->durable_names, directory) : NULL;
-    return log != NULL ? log_segment(log, offset) : NULL;
+    snprintf(search.directory, sizeof(search.directory), "%s-%d", topic->name, partition);
+    return search;
 }
 
-static bool copies_find(struct copies *copies, const struct ledger_topic *topic, int32_t partition, unsigned node,
-                        int64_t offset, struct copy *found)
+/* Each replica applies the retention itself, and a power cut may bring back some of the segments that it has deleted
+ * and not others. So whatever any replica has let go of may be missing on all. */
+static void copies_note_trimmed(struct copies *copies, const struct ledger_topic *topic, int32_t partition)
 {
+    const struct search search = copies_search(topic, partition, 0, true);
+    struct copied *copied = copies_of(copies, topic, partition);
+
+    for (unsigned node = 0; topic->trims && node < cluster_node_count(copies->cluster); node++) {
+        const int64_t start = disk_log_start(cluster_node(copies->cluster, node)->disk, &search);
+
+        copied->trimmed = start > copied->trimmed ? start : copied->trimmed;
+    }
+}
+
+static enum presence copies_find(struct copies *copies, const struct ledger_topic *topic, int32_t partition,
+                                 unsigned node, int64_t offset, struct copy *found)
+{
+    struct copied *copied = copies_of(copies, topic, partition);
+    /* A segment that was just renamed is still durable under its old name. */
+    const bool cached = copied->shrunk || (copies->ledger->cached && topic->name[0] != '_');
+    const struct search search = copies_search(topic, partition, offset, cached);
+    enum presence presence;
+
+    if (offset < copied->trimmed) {
+        return COPY_REMOVED;
+    }
     copies->counts.compared++;
-    return segment_copy(copies_segment(copies, topic, partition, node, offset), offset,
-                        &copies_of(copies, topic, partition)->places[node], found);
-}
-
-/* Whether retention or DeleteRecords may have taken `offset` from a node's replica: its log starts later. */
-static bool copies_trimmed(const struct copies *copies, const struct ledger_topic *topic, int32_t partition,
-                           unsigned node, int64_t offset)
-{
-    return topic->trims && copies_segment(copies, topic, partition, node, offset) == NULL;
+    presence = disk_copy(cluster_node(copies->cluster, node)->disk, &search, &copied->places[node], found);
+    if (presence == COPY_MISSING) {
+        copies_note_trimmed(copies, topic, partition);
+    }
+    return offset < copied->trimmed ? COPY_REMOVED : presence;
 }
 
 /* C2 and C3, of one committed batch. */
@@ -233,19 +357,20 @@ static bool copies_check(struct copies *copies, const struct ledger_topic *topic
 
     copies->counts.checked++;
     for (unsigned node = 0; node < cluster_node_count(copies->cluster); node++) {
+        enum presence presence;
         struct copy copy;
 
-        if (((members & ~copied->excused) >> node & 1) == 0 ||
-            copies_trimmed(copies, topic, partition, node, committed->last_offset)) {
+        if (((members & ~copied->excused) >> node & 1) == 0) {
             continue;
         }
-        if (!copies_find(copies, topic, partition, node, committed->last_offset, &copy)) {
+        presence = copies_find(copies, topic, partition, node, committed->last_offset, &copy);
+        if (presence == COPY_MISSING) {
             sim_fail(copies->world,
                      "%s-%d: offset %" PRId64 " (epoch %d) is committed, node-%u is in sync and its disk lacks it",
                      topic->name, partition, committed->last_offset, committed->epoch, node + 1);
             return false;
         }
-        if (!copy_equal(&copy, committed)) {
+        if (presence == COPY_FOUND && !copy_equal(&copy, committed)) {
             sim_fail(copies->world,
                      "%s-%d: offset %" PRId64
                      " was committed in epoch %d, and node-%u, in sync, has another of epoch %d",
@@ -257,21 +382,25 @@ static bool copies_check(struct copies *copies, const struct ledger_topic *topic
 }
 
 /* The batch that was acknowledged is the one that replicas in sync have. Others may have another there, of any epoch,
- * that was never committed, but of one epoch only this one: C1. */
+ * that was never committed, but of one epoch only this one: C1. False if there is nothing to choose. */
 static bool copies_choose(struct copies *copies, const struct ledger_topic *topic, int32_t partition, uint64_t members,
                           int64_t offset, struct copy *chosen)
 {
     struct copy found[CLUSTER_NODES_MAX];
+    const uint64_t excused = copies_of(copies, topic, partition)->excused;
     uint64_t there = 0;
+    uint64_t removed = 0;
     int equal = 0;
 
     for (unsigned node = 0; node < cluster_node_count(copies->cluster); node++) {
-        if ((members >> node & 1) != 0 && copies_trimmed(copies, topic, partition, node, offset)) {
-            return false; /* deleted before the acknowledgement arrived */
-        }
-        if (copies_find(copies, topic, partition, node, offset, &found[node])) {
-            there |= UINT64_C(1) << node;
-        }
+        const enum presence presence = copies_find(copies, topic, partition, node, offset, &found[node]);
+
+        there |= (uint64_t)(presence == COPY_FOUND) << node;
+        removed |= (uint64_t)(presence == COPY_REMOVED) << node;
+    }
+    members &= (members & ~excused) != 0 ? ~excused : members;
+    if ((there & members) == 0 && (removed & members) != 0) {
+        return false;
     }
     if ((there & members) == 0) {
         sim_fail(copies->world, "%s-%d: offset %" PRId64 " is acknowledged, and no disk in sync has it", topic->name,
@@ -287,7 +416,8 @@ static bool copies_choose(struct copies *copies, const struct ledger_topic *topi
         }
         equal += (there >> node & 1) != 0 && copy_equal(&found[node], chosen) ? 1 : 0;
     }
-    if (equal < copies->replicas_min && copies_of(copies, topic, partition)->excused == 0) {
+    if (equal + __builtin_popcountll(removed) < copies->replicas_min && excused == 0 &&
+        copies_unlisted(copies, topic) < 0) {
         sim_fail(copies->world, "%s-%d: offset %" PRId64 " is acknowledged and on %d disks, at least %d were asked for",
                  topic->name, partition, offset, equal, copies->replicas_min);
         return false;
@@ -328,13 +458,14 @@ static void copies_acknowledged(void *context, const struct ledger_topic *topic,
     }
 }
 
-/* The newest committed batches, and some others. */
-static void copies_sample(struct copies *copies, const struct ledger_topic *topic, int32_t partition, uint64_t members)
+/* `count` committed batches: the newest, and some others. */
+static void copies_sample(struct copies *copies, const struct ledger_topic *topic, int32_t partition, uint64_t members,
+                          size_t count)
 {
     const struct copied *copied = copies_of(copies, topic, partition);
     bool well = true;
 
-    for (size_t i = 0; well && i < LOOK_BATCHES && i < copied->count; i++) {
+    for (size_t i = 0; well && i < count && i < copied->count; i++) {
         const size_t at = i % 2 == 0 ? copied->count - 1 - i / 2
                                      : (size_t)prng_below(sim_prng(copies->world), copied->count);
 
@@ -363,7 +494,7 @@ static void copies_narrate(const struct copies *copies, const struct ledger_topi
 
 static int64_t copies_registration(const struct copies *copies, unsigned node)
 {
-    const struct image *image = copies_image(copies);
+    const struct image *image = peek_image(copies->cluster);
     const int32_t id = CLUSTER_NODE_ID_FIRST + (int32_t)node;
     const struct broker_image *broker = image != NULL ? image_broker(image, id) : NULL;
 
@@ -400,23 +531,84 @@ static void copies_look_at(struct copies *copies, const struct ledger_topic *top
     copied->partition_epoch = row.partition_epoch;
     copied->leader_epoch = row.leader_epoch;
     copied->members = members;
-    copies_sample(copies, topic, partition, members);
+    copies_sample(copies, topic, partition, members, LOOK_BATCHES);
     if (copies->changed != NULL) {
         copies->changed(copies->context);
+    }
+}
+
+static void copies_follow_watermark(struct copies *copies, const struct ledger_topic *topic, int32_t partition)
+{
+    struct copied *copied = copies_of(copies, topic, partition);
+    const int64_t watermark = peek_high_watermark(copies->cluster, topic->id, partition);
+
+    if (watermark > copied->watermark) {
+        copied->watermark = watermark;
+        copies_acknowledged(copies, topic, partition, watermark - 1);
     }
 }
 
 static void copies_look(void *context)
 {
     struct copies *copies = context;
-    const struct ledger *ledger = copies->ledger;
 
-    for (int i = 0; i < ledger->topic_count; i++) {
-        for (int32_t j = 0; j < ledger->topics[i].partition_count && copies_looks_at(copies, &ledger->topics[i]); j++) {
-            copies_look_at(copies, &ledger->topics[i], j);
+    copies_discover(copies);
+    for (int i = 0; i < copies_topic_count(copies); i++) {
+        const struct ledger_topic *topic = copies_topic(copies, i);
+
+        for (int32_t j = 0; j < topic->partition_count && copies_looks_at(copies, topic); j++) {
+            copies_look_at(copies, topic, j);
+            if (i < UNLISTED_TOPICS) {
+                copies_follow_watermark(copies, topic, j);
+            }
         }
     }
     sim_at(copies->world, sim_between(copies->world, LOOK_LEAST_NS, LOOK_MOST_NS), copies_look, copies);
+}
+
+/* C3 right after a replica has deleted segments. One that discards its log has fetched it again within milliseconds,
+ * before the next look. */
+static void copies_look_at_shrunk(void *context)
+{
+    struct copies *copies = context;
+
+    copies->shrunk = false;
+    for (int i = 0; i < copies_topic_count(copies); i++) {
+        const struct ledger_topic *topic = copies_topic(copies, i);
+
+        for (int32_t j = 0; j < topic->partition_count; j++) {
+            struct copied *copied = copies_of(copies, topic, j);
+            struct partition_image row;
+
+            if (copied->shrunk && copies_looks_at(copies, topic)) {
+                copies_note_trimmed(copies, topic, j);
+                if (copies_row(copies, topic, j, &row)) {
+                    copies_sample(copies, topic, j, copies_members(&row), 2);
+                }
+            }
+            copied->shrunk = false;
+        }
+    }
+}
+
+static void copies_segment_renamed(void *context, const char *path)
+{
+    struct copies *copies = context;
+
+    for (int i = 0; i < copies_topic_count(copies); i++) {
+        const struct ledger_topic *topic = copies_topic(copies, i);
+        const char *name = topic->partition_count > 0 ? strstr(path, topic->name) : NULL;
+        const char *suffix = name != NULL && name[-1] == '/' ? name + strlen(topic->name) : "";
+        const long partition = suffix[0] == '-' ? strtol(suffix + 1, NULL, 10) : -1;
+
+        if (partition >= 0 && partition < topic->partition_count) {
+            copies_of(copies, topic, (int32_t)partition)->shrunk = true;
+            if (!copies->shrunk) {
+                copies->shrunk = true;
+                sim_at(copies->world, 0, copies_look_at_shrunk, copies);
+            }
+        }
+    }
 }
 
 /* --- the whole --- */
@@ -432,6 +624,8 @@ struct copies *copies_create(struct sim_world *world, struct cluster *cluster, s
     copies->replicas_min = replicas_min;
     ledger->kept = copies_acknowledged;
     ledger->kept_context = copies;
+    world->segment_renamed = copies_segment_renamed;
+    world->segment_context = copies;
     sim_at(world, 0, copies_look, copies);
     return copies;
 }
@@ -444,7 +638,7 @@ void copies_tell(struct copies *copies, void (*changed)(void *context), void *co
 
 void copies_destroy(struct copies *copies)
 {
-    for (int i = 0; i < LEDGER_TOPICS_MAX; i++) {
+    for (int i = 0; i < TOPICS_MAX; i++) {
         for (int j = 0; j < LEDGER_PARTITIONS_MAX; j++) {
             free(copies->partitions[i][j].committed);
         }
@@ -460,8 +654,9 @@ const struct copies_counts *copies_counts_get(const struct copies *copies)
 void copies_replaced(struct copies *copies, unsigned node)
 {
     copies->replaced[node] = copies_registration(copies, node);
-    for (int i = 0; i < copies->ledger->topic_count; i++) {
-        for (int32_t j = 0; j < copies->ledger->topics[i].partition_count; j++) {
+    copies_discover(copies);
+    for (int i = 0; i < copies_topic_count(copies); i++) {
+        for (int32_t j = 0; j < copies_topic(copies, i)->partition_count; j++) {
             copies->partitions[i][j].excused |= UINT64_C(1) << node;
         }
     }
@@ -473,14 +668,16 @@ static bool copies_all(struct copies *copies,
                                   const struct partition_image *row, unsigned node),
                        unsigned node)
 {
-    const struct ledger *ledger = copies->ledger;
-    bool all = true;
+    bool all = peek_image(copies->cluster) != NULL;
 
-    for (int i = 0; i < ledger->topic_count && all; i++) {
-        for (int32_t j = 0; j < ledger->topics[i].partition_count && !ledger->topics[i].deleting && all; j++) {
+    copies_discover(copies);
+    for (int i = 0; i < copies_topic_count(copies) && all; i++) {
+        const struct ledger_topic *topic = copies_topic(copies, i);
+
+        for (int32_t j = 0; j < topic->partition_count && !topic->deleting && all; j++) {
             struct partition_image row;
 
-            all = copies_row(copies, &ledger->topics[i], j, &row) && is(copies, &ledger->topics[i], j, &row, node);
+            all = copies_row(copies, topic, j, &row) && is(copies, topic, j, &row, node);
         }
     }
     return all;
@@ -496,30 +693,26 @@ static bool partition_spares(struct copies *copies, const struct ledger_topic *t
     return __builtin_popcountll(node_bits(row->isr, row->isr_count) & ~(UINT64_C(1) << node)) >= 2;
 }
 
-/* The same of the offsets that groups have committed, which the ledger does not know as a topic. */
-static bool offsets_spare(struct copies *copies, unsigned node)
-{
-    const struct image *image = copies_image(copies);
-    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, STRING("__consumer_offsets")) : NULL;
-    struct partition_image row;
-    bool spare = image != NULL;
-
-    for (int32_t i = 0; spare && topic != NULL && topic_image_partition(topic, i, &row); i++) {
-        spare = partition_spares(copies, NULL, i, &row, node);
-    }
-    return spare;
-}
-
 bool copies_spare(struct copies *copies, unsigned node)
 {
-    return copies_all(copies, partition_spares, node) && offsets_spare(copies, node);
+    return copies_all(copies, partition_spares, node);
+}
+
+static bool partition_is_in_sync(struct copies *copies, const struct ledger_topic *topic, int32_t partition,
+                                 const struct partition_image *row, unsigned node)
+{
+    (void)copies;
+    (void)topic;
+    (void)partition;
+    (void)node;
+    return row->leader >= 0 && row->isr_count == row->replica_count;
 }
 
 static bool partition_is_whole(struct copies *copies, const struct ledger_topic *topic, int32_t partition,
                                const struct partition_image *row, unsigned node)
 {
     const struct copied *copied = copies_of(copies, topic, partition);
-    bool well = row->leader >= 0 && row->isr_count == row->replica_count;
+    bool well = true;
 
     (void)node;
     for (size_t i = 0; i < copied->count && well && copies_looks_at(copies, topic); i++) {
@@ -530,22 +723,21 @@ static bool partition_is_whole(struct copies *copies, const struct ledger_topic 
 
 bool copies_whole(void *context)
 {
-    return copies_all(context, partition_is_whole, 0);
+    /* This is asked after every event, so the disks are read only when all replicas are in sync. */
+    return copies_all(context, partition_is_in_sync, 0) && copies_all(context, partition_is_whole, 0);
 }
 
 void copies_tell_lacking(struct copies *copies)
 {
-    const struct ledger *ledger = copies->ledger;
-
-    for (int i = 0; i < ledger->topic_count; i++) {
-        const struct ledger_topic *topic = &ledger->topics[i];
+    for (int i = 0; i < copies_topic_count(copies); i++) {
+        const struct ledger_topic *topic = copies_topic(copies, i);
 
         for (int32_t j = 0; j < topic->partition_count && !topic->deleting; j++) {
             struct partition_image row;
 
             if (!copies_row(copies, topic, j, &row)) {
                 sim_say(copies->world, "%s-%d: nobody knows it", topic->name, j);
-            } else if (!partition_is_whole(copies, topic, j, &row, 0)) {
+            } else if (!partition_is_in_sync(copies, topic, j, &row, 0)) {
                 copies_narrate(copies, topic, j, &row);
             }
         }

@@ -7,8 +7,12 @@
  *     C3 what is committed is cut nowhere, as long as its replica is in sync
  *     C4 what is acknowledged is on as many disks as min.insync.replicas says
  *
- * Compacted topics are left out, and of a trimmed topic the offsets before a replica's first segment. A disk that was
- * replaced is let off until the controllers have learnt of it. */
+ * A batch of a trimmed topic may be missing in front of the first segment of any replica. One of a compacted topic may
+ * be missing where the log goes on behind it, and its records may differ. Of the internal topics and the topic of
+ * transactions the ledger knows no acknowledgements: there the leader's high watermark says what is committed.
+ *
+ * With ledger.cached, page caches stand for the disks, except for internal topics. A disk that was replaced is let off
+ * until the controllers have learnt of it. */
 #ifndef SIM_COPIES_H
 #define SIM_COPIES_H
 

@@ -2,24 +2,24 @@
 #include "tests/sim/keyed.h"
 
 #include "common/base/endian.h"
-#include "common/batch/record_batch.h"
-#include "tests/sim/disk.h"
-#include "tests/sim/names.h"
-#include "tests/sim/process.h"
+#include "tests/sim/stored_log.h"
 
 #include <inttypes.h>
-#include <stdio.h>
-#include <stdlib.h>
 
 #define NUMBER_HEADER "n"
 /* So many records are delete markers. */
 #define MARKER_ONE_IN 5
-#define SEGMENT_NAME_SIZE 20
-#define BATCH_BYTES_MOST (1U << 20)
+/* A generation has so many keys, and lasts for so many records of all topics. Generation 0 lasts for ever. */
+#define GENERATION_KEYS 11
+#define GENERATION_RECORDS 1000
+#define GENERATIONS 64
+#define KEYS ((size_t)GENERATION_KEYS * GENERATIONS)
 
-static uint8_t key_of(uint64_t number)
+static uint16_t key_of(uint64_t number)
 {
-    return (uint8_t)(number % KEYED_KEYS);
+    const uint64_t generation = number % 2 == 0 ? 0 : 1 + number / GENERATION_RECORDS % (GENERATIONS - 1);
+
+    return (uint16_t)(generation * GENERATION_KEYS + number % GENERATION_KEYS);
 }
 
 static bool is_marker(uint64_t number)
@@ -29,7 +29,7 @@ static bool is_marker(uint64_t number)
 
 void keyed_draft(uint64_t number, struct keyed_room *room, struct record_draft *draft)
 {
-    room->key[0] = key_of(number);
+    store_u16(room->key, key_of(number));
     store_u64(room->number, number);
     room->header = (struct record_header){STRING(NUMBER_HEADER), bytes_of(room->number, sizeof(room->number))};
     draft->key = bytes_of(room->key, sizeof(room->key));
@@ -47,7 +47,7 @@ uint64_t keyed_number(const struct record *record)
         return UINT64_MAX;
     }
     number = load_u64(header.data);
-    if (record->key.size != 1 || record->key.data[0] != key_of(number) ||
+    if (record->key.size != sizeof(uint16_t) || load_u16(record->key.data) != key_of(number) ||
         (is_marker(number) ? record->value.data != NULL : ledger_number(record->value) != number)) {
         return UINT64_MAX;
     }
@@ -56,29 +56,52 @@ uint64_t keyed_number(const struct record *record)
 
 /* The last offset of each key, -1: none. */
 struct lasts {
-    int64_t offsets[KEYED_KEYS];
+    int64_t offsets[KEYS];
 };
 
-static void lasts_compare(struct ledger *ledger, const struct ledger_topic *topic, int32_t partition,
-                          const struct lasts *found, const char *where)
+/* Of each key, the highest offset at which a tombstone is or may be: one that was not acknowledged may have been stored
+ * and purged without anybody reading it. */
+static void lasts_of_tombstones(const struct ledger *ledger, const struct ledger_topic *topic, int32_t partition,
+                                struct lasts *lasts)
 {
-    const struct ledger_partition *known = &topic->partitions[partition];
+    memset(lasts, -1, sizeof(*lasts));
+    for (uint64_t number = 0; ledger->tombstone_retention_ns > 0 && number < ledger->record_count; number++) {
+        const struct ledger_record *record = &ledger->records[number];
+        const int64_t offset = record->offset >= 0 ? record->offset : INT64_MAX;
 
-    for (int64_t offset = 0; offset < known->place_count; offset++) {
-        const struct ledger_place *place = &known->places[offset];
-
-        if (place->acknowledged && found->offsets[key_of(place->number - 1)] < offset) {
-            sim_fail(ledger->world,
-                     "%s-%d: key %d was written last at offset %" PRId64 " (%s), and %s has it last at %" PRId64,
-                     topic->name, partition, key_of(place->number - 1), offset,
-                     is_marker(place->number - 1) ? "a delete marker" : "a value", where,
-                     found->offsets[key_of(place->number - 1)]);
-            return;
+        if (is_marker(number) && &ledger->topics[record->topic] == topic && record->partition == partition &&
+            offset > lasts->offsets[key_of(number)]) {
+            lasts->offsets[key_of(number)] = offset;
         }
     }
 }
 
-void keyed_audit(struct ledger *ledger, const struct ledger_topic *topic, int32_t partition, uint32_t reading)
+/* `slow`: a tombstone may have expired between the reading of its key's value and the reading of its own offset. */
+static void lasts_compare(struct ledger *ledger, const struct ledger_topic *topic, int32_t partition,
+                          const struct lasts *found, bool slow, const char *where)
+{
+    const struct ledger_partition *known = &topic->partitions[partition];
+    struct lasts tombstones;
+
+    lasts_of_tombstones(ledger, topic, partition, &tombstones);
+    for (int64_t offset = known->place_count - 1; offset >= 0; offset--) {
+        const struct ledger_place *place = &known->places[offset];
+        const uint16_t key = key_of(place->number - 1);
+
+        if (!place->acknowledged || found->offsets[key] >= offset ||
+            (tombstones.offsets[key] >= offset && (found->offsets[key] < 0 || slow))) {
+            continue;
+        }
+        sim_fail(ledger->world,
+                 "%s-%d: key %d was written last at offset %" PRId64 " (%s), and %s has it last at %" PRId64,
+                 topic->name, partition, key, offset, is_marker(place->number - 1) ? "a delete marker" : "a value",
+                 where, found->offsets[key]);
+        return;
+    }
+}
+
+void keyed_audit(struct ledger *ledger, const struct ledger_topic *topic, int32_t partition, uint32_t reading,
+                 uint64_t duration_ns)
 {
     const struct ledger_partition *known = &topic->partitions[partition];
     struct lasts found;
@@ -89,74 +112,41 @@ void keyed_audit(struct ledger *ledger, const struct ledger_topic *topic, int32_
             found.offsets[key_of(known->places[offset].number - 1)] = offset;
         }
     }
-    lasts_compare(ledger, topic, partition, &found, "a reader");
+    lasts_compare(ledger, topic, partition, &found, duration_ns >= ledger->tombstone_retention_ns, "a reader");
 }
 
 /* --- disks --- */
 
-static void batch_take(struct bytes batch, struct lasts *found)
+static void batch_take(void *context, const struct batch_header *header, struct record_iterator *records)
 {
-    struct record_iterator iterator;
-    struct batch_header header;
-    struct buffer scratch;
+    struct lasts *found = context;
     struct record record;
-    struct bytes records;
 
-    buffer_init(&scratch);
-    if (batch_crc_matches(batch) && batch_header_read(batch, &header) == STATUS_OK &&
-        batch_records(batch, &header, NULL, BATCH_BYTES_MOST, &scratch, &records) == STATUS_OK) {
-        record_iterator_init(&iterator, &header, records);
-        while (record_next(&iterator, &record) == STATUS_OK) {
-            const uint64_t number = keyed_number(&record);
+    (void)header;
+    while (record_next(records, &record) == STATUS_OK) {
+        const uint64_t number = keyed_number(&record);
 
-            if (number != UINT64_MAX && record.offset > found->offsets[key_of(number)]) {
-                found->offsets[key_of(number)] = record.offset;
-            }
+        if (number != UINT64_MAX) {
+            found->offsets[key_of(number)] = record.offset;
         }
-    }
-    buffer_deinit(&scratch);
-}
-
-static void log_take(const struct sim_inode *log, struct lasts *found)
-{
-    LIST_EACH(link, &log->cached_names) {
-        const struct sim_name *name = LIST_ENTRY(link, struct sim_name, link);
-        const size_t size = (size_t)name->inode->cached.size;
-        struct bytes rest;
-        struct bytes batch;
-        uint8_t *bytes;
-
-        if (strlen(name->text) != SEGMENT_NAME_SIZE + 4 || strcmp(name->text + SEGMENT_NAME_SIZE, ".log") != 0) {
-            continue;
-        }
-        bytes = sim_alloc(size + 1);
-        rest = bytes_of(bytes, content_read(&name->inode->cached, 0, bytes, size));
-        while (batch_next(&rest, &batch) == STATUS_OK) {
-            batch_take(batch, found);
-        }
-        sim_free(bytes);
     }
 }
 
 void keyed_audit_disks(struct ledger *ledger, struct cluster *cluster)
 {
     const struct ledger_topic *topic = ledger_find_name(ledger, KEYED_TOPIC);
+    struct partition_image row;
 
-    for (unsigned i = 0; topic != NULL && i < cluster_node_count(cluster); i++) {
-        const struct sim_process *node = cluster_node(cluster, i);
-        const struct sim_inode *data = names_find(&disk_root(node->disk)->cached_names, "data");
-
-        for (int32_t j = 0; j < topic->partition_count; j++) {
-            char directory[LEDGER_NAME_MAX + 16];
-            const struct sim_inode *log;
+    for (int32_t i = 0; topic != NULL && peek_row(cluster, topic->id, i, &row); i++) {
+        for (int16_t j = 0; j < row.isr_count; j++) {
+            const struct partition *replica = peek_replica(cluster, row.isr[j], topic->id, i);
             struct lasts found;
 
-            snprintf(directory, sizeof(directory), "%s-%d", topic->name, j);
-            log = data != NULL ? names_find(&data->cached_names, directory) : NULL;
             memset(&found, -1, sizeof(found));
-            if (log != NULL) {
-                log_take(log, &found);
-                lasts_compare(ledger, topic, j, &found, sim_process_name(node));
+            if (replica != NULL) {
+                stored_log_walk(cluster, row.isr[j], replica, true, batch_take, &found);
+                lasts_compare(ledger, topic, i, &found, false,
+                              sim_process_name(cluster_node(cluster, (unsigned)(row.isr[j] - CLUSTER_NODE_ID_FIRST))));
             }
         }
     }

@@ -66,9 +66,13 @@ static bool mover_change(const struct mover *mover, struct prng *prng, const str
                          const struct partition_image *partition, struct partition_next *next)
 {
     const int32_t id = mover->to > 0 ? move_successor(mover, image, partition) : move_choose(prng, image, partition);
-    const bool leaves =
-        mover->to == 0 && partition->isr_count > mover->options.replicas_min && prng_below(prng, 3) == 0;
+    const int32_t favourite = mover->options.favourite;
+    const bool leaves = mover->to == 0 && favourite == 0 && partition->isr_count > mover->options.replicas_min &&
+                        prng_below(prng, 3) == 0;
 
+    if (favourite != 0 && id != favourite) {
+        return false;
+    }
     if (id < 0 || partition->leader < 0 || partition->elr_count > 0 || partition->last_known_elr_count > 0) {
         return false;
     }

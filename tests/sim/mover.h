@@ -11,6 +11,7 @@ struct mover;
 struct mover_options {
     uint64_t pace_most_ns;
     int16_t replicas_min; /* min.insync.replicas: as many stay in sync */
+    int32_t favourite;    /* if not 0: the only move is to make the node with this id the leader */
 };
 
 /* Moves from now on; borrows the cluster. */

@@ -68,6 +68,10 @@ void nemesis_changed(struct nemesis *nemesis);
 /* That member writes something now that others rely on already: now and then it is killed in the middle of it, or right
  * behind it. */
 void nemesis_relied(struct nemesis *nemesis, const struct sim_process *member);
+/* Does a disturbance that lasts to that process now, for at least `duration_ns` or until nemesis_rest. False if the
+ * process cannot take it at the moment, or the storm is without that kind. */
+bool nemesis_hold(struct nemesis *nemesis, const struct sim_process *process, enum disturbance disturbance,
+                  uint64_t duration_ns);
 /* Heals, resumes and starts everything, and leaves it alone from here on. */
 void nemesis_rest(struct nemesis *nemesis);
 /* No more supervision either: what goes down stays down. */

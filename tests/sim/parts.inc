@@ -8,7 +8,9 @@ PART(refill)
 
 /* Logs and their clients. */
 PART(bulk)
+PART(purge)
 PART(quiet_write)
+PART(agreement)
 
 /* Groups. */
 PART(group)

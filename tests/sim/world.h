@@ -51,6 +51,9 @@ struct sim_world {
     struct sim_counters counters;
     struct trace *trace;
     char *failure;
+    /* Called in the middle of a process' code when it renames a *.log file; may be NULL. */
+    void (*segment_renamed)(void *context, const char *path);
+    void *segment_context;
 };
 
 /* Zeroed memory of the simulator's own, which no crash takes away; freed by sim_free. */
