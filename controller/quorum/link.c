@@ -182,6 +182,7 @@ void link_send(struct link *link, struct buffer *frame, uint64_t ticket)
 void link_heard(struct link *link)
 {
     link->unanswered_ns = 0;
+    link->heard = true;
     if (link->open) {
         link->failing_ns = 0;
     }
@@ -266,7 +267,15 @@ static void link_note_failure(struct link *link, enum status why)
 {
     const uint64_t now_ns = env_now_ns(link->env);
     const bool connected = link->opened_ns != 0;
+    /* The last frame between two followers is often a vote response, to which nothing comes back. So one timeout after
+     * the voter was heard is no failure; a voter that ignores requests times out again. */
+    const bool idle = connected && why == STATUS_TIMEOUT && link->heard;
 
+    link->heard = link->heard && !connected;
+    if (idle) {
+        link->failing_ns = 0;
+        return;
+    }
     if (link->failing_ns == 0 || (connected && now_ns - link->opened_ns >= LINK_WORKED_NS)) {
         link->failing_ns = connected ? now_ns : link->sent_ns;
     }

@@ -28,6 +28,7 @@ struct link {
     struct link_stream *stream;       /* NULL: waiting for the timer */
     bool open;
     bool closed;
+    bool heard;               /* a frame came from the voter since the last connection ended */
     char *subject;            /* of the certificate that the voter showed last; NULL: none */
     struct env_timer timer;   /* waiting: when to connect; else: when to give up */
     uint64_t backoff_ns;      /* falls back to the least after a connection that lived a while */

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
+#include "common/trace/trace.h"
 #include "tests/unit/quorum/bench.h"
 #include "tests/unit/quorum/world.h"
 
@@ -147,6 +148,39 @@ static void a_voter_has_caught_up_only_when_it_has_the_committed_entries(void **
     }
 }
 
+static bool count_unreachable(void *context, const char *line, size_t size)
+{
+    *(int *)context += memmem(line, size, "controller_unreachable", strlen("controller_unreachable")) != NULL;
+    return true;
+}
+
+/* The last message between two followers is a vote response, to which no response follows. */
+static void followers_of_a_healthy_quorum_do_not_report_each_other(void **state)
+{
+    int warnings = 0;
+    struct trace *trace =
+        trace_create(&(struct trace_options){.level = TRACE_WARN, .write = count_unreachable, .context = &warnings});
+
+    (void)state;
+    trace_install(trace);
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct world *world = young_world(seed);
+        int follower;
+
+        world_start_all(world);
+        world_run(world, 15 * NS_PER_SECOND);
+        follower = (world_leader(world) + 1) % 3;
+        world_crash(world, follower, MEMORY_CRASH_LOSES);
+        world_run(world, 200 * NS_PER_MS);
+        assert_true(world_start(world, follower));
+        world_run(world, 15 * NS_PER_SECOND);
+        end_world(world);
+    }
+    trace_install(NULL);
+    trace_destroy(trace);
+    assert_int_equal(warnings, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +188,7 @@ int main(void)
         cmocka_unit_test(a_slow_disk_does_not_lose_its_goal_to_the_next_leader),
         cmocka_unit_test(a_voter_stays_fresh_until_it_has_what_the_leader_has_committed),
         cmocka_unit_test(a_voter_has_caught_up_only_when_it_has_the_committed_entries),
+        cmocka_unit_test(followers_of_a_healthy_quorum_do_not_report_each_other),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
