@@ -78,6 +78,7 @@ static void collect_problems(struct server *server, int8_t endpoint_type, const 
 static void look_at_controllers(struct session *session, struct health *health)
 {
     const struct address_list *known = &session->cli->controllers;
+    bool responded = false;
 
     health->leader = -1;
     /* Connections are opened side by side; waiting for one gives the others time too. */
@@ -103,6 +104,7 @@ static void look_at_controllers(struct session *session, struct health *health)
         }
         const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_CONTROLLERS, &reply);
 
+        responded = responded || body != NULL;
         session->controllers_deny = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
         if (body != NULL && body->error_code == ERROR_NONE) {
             health->leader = body->controller_id;
@@ -111,7 +113,7 @@ static void look_at_controllers(struct session *session, struct health *health)
         reply_deinit(&reply);
     }
     /* Controllers that deny us do not name their leader; the nodes report if there is none. */
-    if (health->controllers_up > 0 && health->leader < 0 && !session->controllers_deny) {
+    if (responded && health->leader < 0 && !session->controllers_deny) {
         reason(health, "the controllers have no leader");
     }
 }
@@ -226,7 +228,10 @@ static void look_at_nodes(struct session *session, struct health *health)
     const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, &reply);
 
     if (body == NULL || body->error_code != ERROR_NONE) {
-        reason(health, "%s does not tell who is in the cluster", server->name);
+        const bool anonymous = reply.call.status == STATUS_CLOSED && session->identity == NULL;
+
+        reason(health, "%s does not tell who is in the cluster%s", server->name,
+               anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
     } else {
         snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
         for (int32_t i = 0; i < body->brokers_count; i++) {

@@ -24,8 +24,11 @@ static bool check_results(const struct server *server, const char *what,
 
     for (int32_t i = 0; i < body->results_count; i++) {
         char text[SCRAM_NAME_MAX + 64];
+        /* A refused request has one result for each credential of a user. */
+        const bool repeated = !good && i > 0 && body->results[i].error_code == body->results[i - 1].error_code &&
+                              string_equal(body->results[i].user, body->results[i - 1].user);
 
-        if (body->results[i].error_code != ERROR_NONE) {
+        if (body->results[i].error_code != ERROR_NONE && !repeated) {
             snprintf(text, sizeof(text), "cannot %s user %.*s", what, STRING_ARGS(body->results[i].user));
             cli_server_error(text, server->name, body->results[i].error_code, body->results[i].error_message);
             good = false;

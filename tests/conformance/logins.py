@@ -96,6 +96,13 @@ def commands_sign_in(cluster):
                           timeout=UP_SECONDS)
     expect('code with a wrong password', 1, done.returncode)
     expect_in('what is told', 'user or password refused', done.stderr)
+    done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, 'status'], check=False, capture_output=True, text=True,
+                          timeout=UP_SECONDS)
+    expect_in('status without credentials', 'requires SASL', done.stdout)
+    done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, '-X', '@' + os.path.join(cluster.files, 'alice.conf'),
+                           'user', 'create', 'member', '--password-file', os.path.join(cluster.files, 'alice.secret')],
+                          check=False, capture_output=True, text=True, timeout=UP_SECONDS)
+    expect('error lines for one user', 1, done.stderr.count('cannot create user member'))
 
 
 def nobody_shows_a_secret(cluster):
