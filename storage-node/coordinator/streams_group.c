@@ -281,6 +281,18 @@ static void beat_show_tasks(const struct beat *beat)
     response->warmup_tasks_count = 0;
 }
 
+/* A response may have been lost if the member reports another epoch or other tasks than it has. The epoch alone does
+ * not tell: it stays the same when the member has to revoke tasks, and when it gets tasks that others have released. */
+static bool beat_may_have_missed_tasks(const struct beat *beat)
+{
+    const struct streams_tasks *assigned = &beat->member->assigned;
+
+    return beat->request->member_epoch != beat->member->epoch ||
+           (beat->owned != NULL &&
+            (!holdings_same(beat->owned->by_role[TASK_ACTIVE], assigned->by_role[TASK_ACTIVE]) ||
+             !holdings_same(beat->owned->by_role[TASK_STANDBY], assigned->by_role[TASK_STANDBY])));
+}
+
 /* --- the whole --- */
 
 static void group_session(struct streams_group *group, struct streams_member *member, int64_t end_ms)
@@ -388,8 +400,7 @@ void streams_group_heartbeat(struct streams_group *group, const struct streams_g
     }
     moved = streams_member_reconcile(group, beat.member, beat.owned, step->now_ms);
     group->endpoints_epoch += moved && beat.member->endpoint_host.data != NULL ? 1 : 0;
-    /* Who comes with another epoch than he has may have missed an answer. */
-    if (moved || request->member_epoch == MEMBER_EPOCH_JOIN || request->member_epoch != beat.member->epoch) {
+    if (moved || request->member_epoch == MEMBER_EPOCH_JOIN || beat_may_have_missed_tasks(&beat)) {
         beat_show_tasks(&beat);
     }
     beat_show_status(&beat);

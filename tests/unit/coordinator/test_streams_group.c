@@ -451,12 +451,41 @@ static void tasks_go_from_member_to_member(void **state)
     }
 }
 
+/* The second member gets its tasks without a new epoch, when the first has released them. */
+static void tasks_are_sent_again_after_a_lost_response(void **state)
+{
+    struct fixture *fixture = *state;
+    struct client *first = &fixture->clients[0];
+    struct client *second = &fixture->clients[1];
+    struct client before;
+
+    maker_add_topic(&fixture->maker, "in", 1, TASKS, 1);
+    maker_add_topic(&fixture->maker, "between", 2, TASKS, 1);
+    maker_add_topic(&fixture->maker, "counts", 3, TASKS, 1);
+    maker_apply(&fixture->maker);
+    start(fixture, first, 0);
+    settle(fixture);
+    start(fixture, second, 1);
+    for (int i = 0; i < 3; i++) {
+        beat(fixture, first);
+        obey(first);
+    }
+    before = *second;
+    beat(fixture, second);
+    assert_int_equal(second->epoch, before.epoch);
+    assert_memory_not_equal(second->granted, before.granted, sizeof(before.granted));
+    *second = before;
+    settle(fixture);
+    check_settled(fixture);
+}
+
 int test_streams_group(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(internal_topics_get_the_partitions_that_they_need, setup, teardown),
         cmocka_unit_test_setup_teardown(topics_that_are_read_together_need_equal_partitions, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_go_from_member_to_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(tasks_are_sent_again_after_a_lost_response, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
