@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #define PACE_MOST_NS (250 * NS_PER_MS)
+#define DEAF_NS (1500 * NS_PER_MS)
 /* From this version on, OffsetCommit and OffsetFetch carry a member epoch. */
 #define EPOCH_VERSION 9
 #define INSTANCE_VERSION 7
@@ -218,13 +219,15 @@ bool subscriber_heard(struct subscriber *subscriber, int16_t error)
 {
     const bool classic = subscriber->protocol == &classic_protocol;
 
-    subscriber->full = error != ERROR_NONE;
+    subscriber->full = true;
     if (subscriber_retries(subscriber, error)) {
         if (!subscriber->joined) {
             subscriber_rejoin(subscriber);
         }
     } else if (error == ERROR_NONE) {
         subscriber->heard_ns = subscriber->caller.sent_ns;
+        subscriber->full = !classic && subscriber->joined && subscriber->heard_ns < subscriber->deaf_ns;
+        return !subscriber->full;
     } else if (error == ERROR_REBALANCE_IN_PROGRESS) {
         subscriber_rejoin(subscriber);
     } else if (error_fences(error) && !classic && !subscriber->lost && caller_chance(&subscriber->caller, 2)) {
@@ -236,7 +239,7 @@ bool subscriber_heard(struct subscriber *subscriber, int16_t error)
         sim_fail(subscriber_world(subscriber), "a valid %s gets %s", api_find(subscriber->caller.call.key)->name,
                  kafka_error_name(error));
     }
-    return error == ERROR_NONE;
+    return false;
 }
 
 void subscriber_left(struct subscriber *subscriber, int16_t error, bool durable)
@@ -413,7 +416,9 @@ static bool subscriber_misbehave(struct subscriber *subscriber, struct rpc_clien
     } else if (choice == 12 && subscribers_alive(subscriber->group) > 2) {
         sim_reached(subscriber_world(subscriber), "member dies for good in a storm");
         caller_die(&subscriber->caller);
-    } else if (choice < 30 && subscriber_has_surplus(subscriber) && subscriber->stalled_ns == 0) {
+    } else if (choice > 12 && choice < 20) {
+        subscriber->deaf_ns = sim_now_ns(subscriber_world(subscriber)) + DEAF_NS;
+    } else if (choice < 40 && subscriber_has_surplus(subscriber) && subscriber->stalled_ns == 0) {
         sim_reached(subscriber_world(subscriber), "member stalls in a revocation");
         subscriber->stalled_ns = sim_now_ns(subscriber_world(subscriber)) + 2 * SUBSCRIBER_REBALANCE_MS * NS_PER_MS;
     }

@@ -60,6 +60,7 @@ struct subscriber {
     bool confirmed;      /* a commit was accepted since the coordinator was found */
     uint64_t heard_ns;   /* when the last successful heartbeat was sent; 0: none since the coordinator was found */
     uint64_t stalled_ns; /* until then it revokes nothing */
+    uint64_t deaf_ns;    /* until then the responses to its heartbeats count as lost */
     struct offset_batch batch;
     struct claimant *committer; /* of the commit that is under way */
 
@@ -109,7 +110,8 @@ void subscriber_name(struct subscriber *subscriber, struct string member_id);
 void subscriber_assign(struct subscriber *subscriber, const struct partition_set *target);
 /* Releases everything; the next heartbeat joins. */
 void subscriber_rejoin(struct subscriber *subscriber);
-/* Handles the error code of a heartbeat or join, and fails the world for one that it must not get. True for none. */
+/* Handles the error code of a heartbeat or join, and fails the world for one that it must not get. True if the
+ * response is to be used. */
 bool subscriber_heard(struct subscriber *subscriber, int16_t error);
 /* The same for a leave. `durable`: the protocol promises that an acknowledged leave has been written. */
 void subscriber_left(struct subscriber *subscriber, int16_t error, bool durable);

@@ -117,11 +117,11 @@ static bool tasks_read(const struct subscriber *subscriber,
 static void streams_take_tasks(struct subscriber *subscriber, const struct streams_group_heartbeat_response *response)
 {
     const struct ledger *ledger = &subscriber->group->scene->ledger;
+    const struct partition_set standby = subscriber->standby;
     struct partition_set active;
 
     if (!tasks_read(subscriber, response->active_tasks, response->active_tasks_count, &active) ||
         !tasks_read(subscriber, response->standby_tasks, response->standby_tasks_count, &subscriber->standby)) {
-        /* Only a join brings the tasks again. */
         agent_refresh(&subscriber->caller.agent);
         subscriber_rejoin(subscriber);
         return;
@@ -135,7 +135,7 @@ static void streams_take_tasks(struct subscriber *subscriber, const struct strea
         sim_reached(ledger->world, "streams member has a standby task");
     }
     subscriber_assign(subscriber, &active);
-    subscriber->acknowledge = true;
+    subscriber->acknowledge = subscriber->acknowledge || memcmp(&standby, &subscriber->standby, sizeof(standby)) != 0;
 }
 
 static void heartbeat_done(void *context, const void *message)
