@@ -158,7 +158,7 @@ static void worker_start(const struct batch_options *options, struct worker *wor
     if (pid == 0) {
         worker_run(options, worker);
         fflush(stdout);
-        _exit(EXIT_SUCCESS);
+        exit(EXIT_SUCCESS); /* not _exit: a build for coverage writes its counters now */
     }
     if (pid < 0) {
         perror("fork");

@@ -6,6 +6,16 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Those of the nemesis and of the cluster itself, which every seed has. */
+SITUATIONS("fault: kill", "fault: power cut", "fault: blackout", "fault: crash loop", "fault: orderly stop",
+           "fault: pause", "fault: isolation", "fault: partition", "fault: one-way loss", "fault: lossy link",
+           "fault: connection reset", "fault: slow disk", "fault: disk errors", "fault: full disk",
+           "fault: clock drift", "fault: clock jump", "fault: bit rot", "fault: cut after a promise",
+           "fault: lost sync", "fault: cut off from members", "fault: replaced disk",
+           "batches acknowledged after a retry", "replicas that came in sync", "snapshots installed",
+           "error: NOT_ENOUGH_REPLICAS", "broker_fenced", "metadata_snapshot", "elections_continued",
+           "log_directory_failed", "log_compacted", "segments_expired");
+
 static const char *listed[TALLIES_MAX];
 static size_t listed_count;
 
