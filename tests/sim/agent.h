@@ -51,6 +51,8 @@ void agent_wake(struct agent *agent);
 struct rpc_client *agent_reach(struct agent *agent, struct string host, uint16_t port);
 /* Likewise to the leader of a partition; NULL also if it is not known: then metadata is asked for. */
 struct rpc_client *agent_reach_leader(struct agent *agent, const struct ledger_topic *topic, int32_t partition);
+/* Likewise to the node with that id. */
+struct rpc_client *agent_reach_node(struct agent *agent, int32_t id);
 /* Likewise to any node. */
 struct rpc_client *agent_reach_any(struct agent *agent);
 /* Sends; false if the server does not know the API. */

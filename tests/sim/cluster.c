@@ -97,6 +97,9 @@ static struct settings *settings_create(const struct member *member)
     settings_add(settings, "advertised.listeners", text);
     settings_add(settings, member->controls ? "metadata.log.dir" : "log.dirs", "/data");
     settings_add_voters(settings, member->cluster);
+    if (options->racks && !member->controls) {
+        settings_add(settings, "broker.rack", sim_process_name(member->process));
+    }
     for (; more != NULL && *more != NULL; more++) {
         ASSERT(settings->count < SETTINGS_MAX);
         settings->pointers[settings->count++] = *more;

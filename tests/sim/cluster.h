@@ -22,6 +22,7 @@ struct cluster_options {
     unsigned controllers;
     unsigned nodes;
     unsigned loops; /* of each node */
+    bool racks;     /* each node is in a rack that has its name */
     /* "key=value", over what the cluster sets itself; NULL at the end; the array may be NULL. Borrowed for the
      * cluster's life. */
     const char *const *controller_settings;

@@ -1,9 +1,11 @@
 /* Part `quiet_write`: in the calm spell one record or one burst, of any size and with any acks, goes to a partition to
- * which nobody else writes. It must be answered and committed within QUIET_WRITE_BOUND_NS. */
+ * which nobody else writes. It must be answered and committed within QUIET_WRITE_BOUND_NS. In that time it must
+ * also reach the consumer of part `tailer`, whose fetch would wait for longer. */
 #include "tests/sim/bulk_producer.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/tailer.h"
 
 #include <stdio.h>
 
@@ -22,6 +24,7 @@ struct quiet_write {
     struct sim_process *process;
     const struct cluster *cluster;
     struct bulk_order order;
+    const struct tailer *tailer; /* NULL: none has to get the batch */
     int64_t end; /* that the high watermark must reach */
 };
 
@@ -41,9 +44,12 @@ static void quiet_write_open(struct scene *scene, void *state)
 static bool write_is_committed(void *context)
 {
     struct quiet_write *write = context;
+    const struct bulk_order *order = &write->order;
 
     return bulk_producer_is_idle(&write->producer) &&
-           peek_high_watermark(write->cluster, write->order.topic->id, write->order.partition) >= write->end;
+           peek_high_watermark(write->cluster, order->topic->id, order->partition) >= write->end &&
+           (write->tailer == NULL ||
+            tailer_position(write->tailer, order->topic, order->partition) >= write->end);
 }
 
 static bool write_within(struct scene *scene, struct quiet_write *write, uint64_t bound_ns)
@@ -51,8 +57,9 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
     const struct bulk_order *order = &write->order;
     char what[160];
 
-    snprintf(what, sizeof(what), "%s-%d is quiet and commits %d records with %zu extra bytes and acks=%d",
-             order->topic->name, order->partition, order->count, order->padding, order->acks);
+    snprintf(what, sizeof(what), "%s-%d is quiet and %s %d records with %zu extra bytes and acks=%d",
+             order->topic->name, order->partition, write->tailer != NULL ? "delivers" : "commits", order->count,
+             order->padding, order->acks);
     write->end = peek_high_watermark(write->cluster, order->topic->id, order->partition) + order->count;
     bulk_producer_order(&write->producer, order);
     return scene_wait_within(scene, bound_ns, write_is_committed, write, what);
@@ -79,10 +86,13 @@ static bool quiet_write_once(struct scene *scene, struct quiet_write *write)
 {
     struct prng *prng = sim_prng(scene->world);
     struct ledger_topic *topic = &scene->ledger.topics[prng_below(prng, (uint64_t)scene->ledger.topic_count)];
+    const struct tailer *tailer = scene_state(scene, "tailer");
 
     if (!ledger_name_is_stable(topic) || topic->partition_count == 0) {
         return true;
     }
+    /* Retention may delete the batch before a consumer gets it. */
+    write->tailer = tailer != NULL && tailer->options.min_bytes == 1 && !topic->trims ? tailer : NULL;
     /* An untimed record first: the producer finds the leader and connects. */
     write->order = (struct bulk_order){.topic = topic,
                                        .partition = (int32_t)prng_below(prng, (uint64_t)topic->partition_count),
