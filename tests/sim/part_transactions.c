@@ -51,6 +51,8 @@ static bool transactions_configure(struct scene *scene, void *state)
     style->offsets = !one_in(scene, 3);
     style->impatient = style->recompressed || one_in(scene, 4);
     style->slow = one_in(scene, 4);
+    /* A late marker does harm if the next transaction is open in its partition, and ends the other way. */
+    style->alternating = scene_draws(scene->seed, "late") && !one_in(scene, 3);
     style->scrap = one_in(scene, 4);
     style->ids_expire = one_in(scene, 5);
     style->timeout_ms = style->slow || one_in(scene, 3) ? TIMEOUT_SHORT_MS : TIMEOUT_LONG_MS;

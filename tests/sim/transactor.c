@@ -14,6 +14,8 @@
 
 #define PACE_MOST_NS (120 * NS_PER_MS)
 #define CONFIGS_MAX 8
+#define ALL_PARTITIONS ((1U << TRANSFERS_PARTITIONS) - 1)
+#define LINGER_MOST_MS 800
 /* How much longer than its timeout a slow transaction takes. */
 #define OVERDUE_MS 300
 /* The first version of InitProducerId that names the producer's present id and epoch (KIP-360). */
@@ -320,13 +322,14 @@ static enum transfer_kind transactor_draw_kind(const struct transactor_run *run)
 static void transactor_open(struct transactor_run *run)
 {
     struct transfer row = {.id = (uint8_t)run->transactor->options.id, .kind = (uint8_t)transactor_draw_kind(run)};
+    const bool alternating = run->transfers->style.alternating;
     char group[TRANSFERS_GROUP_SIZE];
 
-    row.partitions = (uint8_t)(1 + env_random(run->agent.env) % 7);
+    row.partitions = (uint8_t)(alternating ? ALL_PARTITIONS : 1 + env_random(run->agent.env) % ALL_PARTITIONS);
     row.batches = (uint8_t)(1 + env_random(run->agent.env) % run->transfers->style.batches_most);
     row.input = row.kind == TRANSFER_INPUT ? (int32_t)(env_random(run->agent.env) % TRANSFERS_PARTITIONS) : 0;
     run->number = transfers_begin(run->transfers, &row);
-    run->commit = !transactor_chance(run, 4);
+    run->commit = alternating ? !run->commit : !transactor_chance(run, 4);
     run->partition = transactor_next_partition(run, 0);
     run->acknowledged = 0;
     run->scrap = false;
@@ -408,6 +411,8 @@ void transactor_written(struct transactor_run *run)
         if (last) {
             transfers_count(run->transfers, TRANSFERS_LAST_EPOCH_TIMEOUT);
         }
+    } else if (run->transfers->style.alternating) {
+        transactor_pause(run, (int64_t)(env_random(run->agent.env) % LINGER_MOST_MS));
     }
 }
 

@@ -47,6 +47,7 @@ struct transfers_style {
     bool offsets;         /* transfers have an input or a bookmark */
     bool impatient;       /* producers sometimes abort while batches are in flight */
     bool slow;            /* producers sometimes let a transaction time out */
+    bool alternating;     /* long transfers in all partitions, committed and aborted in turn */
     bool scrap;           /* TRANSFERS_SCRAP_TOPIC is used */
     bool ids_expire;      /* within the run */
     bool offsets_expire;  /* the coordinators look for expired offsets within the run */
