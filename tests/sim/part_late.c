@@ -98,12 +98,15 @@ static struct sim_mishap mishap_draw(struct prng *prng, const struct aim *aim)
                      : (struct sim_mishap){.response_ns = slow_ns};
 }
 
-static bool schedule_is_due(struct schedule *schedule, struct sim_world *world, bool aimed)
+static bool schedule_is_due(struct schedule *schedule, struct sim_world *world, int16_t key)
 {
+    const bool aimed = aim_of(key) != &others;
     struct prng *prng = sim_prng(world);
 
     if (schedule->gap_ns == 0) {
         schedule->gap_ns = draw_ns(prng, GAP_LEAST_NS, aimed ? AIMED_GAP_DOUBLINGS : GAP_DOUBLINGS) * (aimed ? 2 : 8);
+        /* Few late markers meet the next transaction of their producer. */
+        schedule->gap_ns /= key == API_WRITE_TXN_MARKERS ? 8 : 1;
         schedule->next_ns = sim_now_ns(world) + (prng_below(prng, 4) == 0 ? 0 : prng_below(prng, schedule->gap_ns));
     }
     if (sim_now_ns(world) < schedule->next_ns || prng_below(prng, 2) == 0) {
@@ -122,7 +125,7 @@ static struct sim_mishap late_tap(void *context, const struct sim_process *clien
     struct sim_mishap mishap = {.situation = NULL};
 
     if (api != NULL && schedule_is_due(&part->schedules[is_node(part->scene->cluster, client)][api->key], world,
-                                       aim_of(api->key) != &others)) {
+                                       api->key)) {
         mishap = mishap_draw(sim_prng(world), aim_of(api->key));
         sim_say(world, "%s to %s: request held for %llu ms, responses for %llu ms, reset after %llu ms", api->name,
                 sim_process_name(server), (unsigned long long)(mishap.request_ns / NS_PER_MS),
