@@ -249,15 +249,16 @@ static bool observer_quiet(struct scene *scene, void *state)
     return well;
 }
 
-/* The ledger knows where storm-0 ends, because the consumer has read it to its end. */
+/* The ledger knows where storm-0 ends, because the consumer has read it to its end. The lag in seconds has no
+ * bound here: it needs several reads in a row from the page cache, and the simulated cache misses at random. */
 static bool observer_audit(struct scene *scene, void *state)
 {
     struct observer *observer = state;
     const struct ledger_topic *storm = ledger_find_name(&scene->ledger, "storm");
     const int64_t end = storm->partitions[0].high_watermark;
     const int64_t offset = caller_draw(&observer->caller, 0, (int32_t)end);
-    char texts[3][LINE_SIZE];
-    const char *const lines[] = {texts[0], texts[1], texts[2], "kafka_server_replicamanager_leadercount ", NULL};
+    char texts[2][LINE_SIZE];
+    const char *const lines[] = {texts[0], texts[1], "kafka_server_replicamanager_leadercount ", NULL};
     const void *response;
     unsigned node = 0;
 
@@ -276,7 +277,6 @@ static bool observer_audit(struct scene *scene, void *state)
              "\n", offset);
     snprintf(texts[1], LINE_SIZE, "_lag{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64 "\n",
              end - offset);
-    snprintf(texts[2], LINE_SIZE, "_lag_seconds{group=\"lagging\",topic=\"storm\",partition=\"0\"} ");
     sim_reached(scene->world, "lag of a group checked in the metrics");
     return scrape_until(scene, node, lines, LAG_NS);
 }
