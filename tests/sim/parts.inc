@@ -9,6 +9,7 @@ PART(refill)
 /* Logs and their clients. */
 PART(bulk)
 PART(purge)
+PART(old_checkpoint)
 PART(tailer)
 PART(quiet_write)
 PART(agreement)
