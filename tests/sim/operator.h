@@ -24,7 +24,7 @@ struct operator_options {
     uint64_t pace_most_ns;
     int32_t partitions;             /* of new topics */
     int16_t replicas;               /* of their partitions */
-    int16_t replicas_min;           /* min.insync.replicas */
+    int16_t replicas_min;           /* their min.insync.replicas; 0: they have none of their own */
 };
 
 struct operator {

@@ -1,6 +1,11 @@
 /* The parts of workload `cluster` (scene.h), in the order in which their hooks run. */
 
 /* The cluster and its administration. */
+PART(admin)
+PART(directories)
+PART(durability)
+PART(controller_disk)
+PART(lossy)
 
 /* Faults and thresholds. */
 PART(late)

@@ -158,8 +158,21 @@ void process_end(struct sim_process *process, enum sim_crash how)
     sim_note(world, process->index, UINT64_C(0xdead) + how);
 }
 
+void sim_power_guard_set(struct sim_world *world, bool (*allows)(void *context, const struct sim_process *process),
+                         void *context)
+{
+    world->power_guard = allows;
+    world->power_guard_context = context;
+}
+
 void sim_process_crash(struct sim_process *process, enum sim_crash how)
 {
+    const struct sim_world *world = process->world;
+
+    if (how == SIM_POWER_CUT && world->power_guard != NULL &&
+        !world->power_guard(world->power_guard_context, process)) {
+        how = SIM_KILL;
+    }
     sim_say(process->world, "%s %s", process->name, how == SIM_KILL ? "is killed" : "loses power");
     if (process->world->scene.process == process) {
         process_leave(process, how);

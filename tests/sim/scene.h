@@ -71,6 +71,7 @@ struct scene {
     const char *hosts[CLUSTER_NODES_MAX + 1];
     const char *controller_hosts[CLUSTER_CONTROLLERS_MAX + 1];
     struct copies *copies;
+    struct watch *watch;
     struct sim_process *clients[SIM_PROCESSES_MAX];
     unsigned client_count;
     struct nemesis *nemesis; /* NULL until the `storm` hooks have run */

@@ -127,6 +127,9 @@ enum sim_crash {
 /* Ends it at once; does not return if `process` is the one that runs. Does nothing to one that is down, except that a
  * power cut then hits its disk. */
 void sim_process_crash(struct sim_process *process, enum sim_crash how);
+/* From now on `allows` is asked before every power cut. If it returns false the process is only killed. */
+void sim_power_guard_set(struct sim_world *world, bool (*allows)(void *context, const struct sim_process *process),
+                         void *context);
 /* For programs: the process exits by itself (exit in main.c). Does not return. */
 NO_RETURN void sim_process_exit(struct sim_process *process);
 /* SIGSTOP and SIGCONT: the program stands still, time and the network go on. */
@@ -212,6 +215,9 @@ uint64_t sim_disk_changes(const struct sim_process *process);
 /* Flips one bit of the file at `path`, as it is on the platter and in the cache. STATUS_NOT_FOUND,
  * STATUS_OUT_OF_RANGE. */
 MUST_USE enum status sim_disk_flip(struct sim_process *process, const char *path, uint64_t offset, unsigned bit);
+/* Creating, writing and syncing files below `path`, an entry of the root such as "/data", fail with STATUS_IO. NULL:
+ * they succeed again. */
+void sim_disk_fail_below(struct sim_process *process, const char *path);
 /* The disk is replaced by an empty one. The process must be down. */
 void sim_disk_replace(struct sim_process *process);
 

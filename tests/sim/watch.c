@@ -51,6 +51,7 @@ struct watch {
     uint64_t commit_index; /* highest anywhere */
     struct image_view *images; /* by offset */
     int64_t image_capacity;
+    uint64_t forgotten[CLUSTER_CONTROLLERS_MAX]; /* a disk that was replaced may have had entries up to here */
     struct member_view views[MEMBERS_MAX];
 };
 
@@ -193,6 +194,11 @@ static bool voter_may_have(const struct quorum *quorum, uint64_t index, uint64_t
     return quorum_look_at(quorum, index, &term, &bytes, &durable) && durable && (entry_term == 0 || term == entry_term);
 }
 
+void watch_disk_replaced(struct watch *watch, unsigned controller)
+{
+    watch->forgotten[controller] = quorum_look(watch_quorum(watch, controller)).last_index;
+}
+
 static void watch_majority(struct watch *watch)
 {
     const unsigned count = cluster_controller_count(watch->cluster);
@@ -203,7 +209,8 @@ static void watch_majority(struct watch *watch)
         return;
     }
     for (unsigned i = 0; i < count; i++) {
-        with += voter_may_have(watch_quorum(watch, i), index, watch->entries[index].term) ? 1 : 0;
+        with += index <= watch->forgotten[i] ||
+                voter_may_have(watch_quorum(watch, i), index, watch->entries[index].term);
     }
     if (with < count / 2 + 1) {
         sim_fail(watch->world, "entry %" PRIu64 " is committed and on the disks of at most %u of %u controllers", index,

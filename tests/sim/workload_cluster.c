@@ -32,9 +32,9 @@
 struct core {
     struct scene scene;
     bool small;                        /* workload `replicas`, which has no parts */
+    bool minimum_in_files;             /* the operator's topics do not set min.insync.replicas themselves */
     struct mover *mover;               /* may be NULL */
     const struct sim_process *renewed; /* the node whose disk was replaced; NULL: none's was */
-    struct watch *watch;
     struct wakeups *wakeups;
     struct producer producers[PRODUCERS];
     struct consumer consumers[CONSUMERS];
@@ -61,7 +61,7 @@ static void scene_add_clients(struct scene *scene)
                                                       .controller_port = CLUSTER_CONTROLLER_PORT,
                                                       .pace_most_ns = (core->small ? 4000 : 1500) * NS_PER_MS,
                                                       .replicas = scene->replicas,
-                                                      .replicas_min = scene->replicas_min,
+                                                      .replicas_min = core->minimum_in_files ? 0 : scene->replicas_min,
                                                       .partitions = 1 + (int32_t)prng_below(prng, 3)};
 
     for (unsigned i = 0; i < PRODUCERS; i++) {
@@ -125,7 +125,10 @@ static void scene_draw_shape(struct scene *scene)
     }
     scene_set(&scene->controller_settings, "metadata.log.max.record.bytes.between.snapshots=4000");
     scene_parts_draw(scene);
-    scene_set(&scene->controller_settings, "min.insync.replicas=%d", scene->replicas_min);
+    /* The minimum is the same wherever it is set. */
+    scene_set(prng_below(prng, 2) == 0 ? &scene->controller_settings : &scene->node_settings, "min.insync.replicas=%d",
+              scene->replicas_min);
+    core->minimum_in_files = prng_below(prng, 2) == 0;
 }
 
 static void scene_open(struct scene *scene, const struct sim_options *options)
@@ -144,7 +147,7 @@ static void scene_open(struct scene *scene, const struct sim_options *options)
     for (unsigned i = 0; i < scene->shape.controllers; i++) {
         scene->controller_hosts[i] = sim_process_name(cluster_controller(scene->cluster, i));
     }
-    core->watch = watch_create(scene->world, scene->cluster, &scene->ledger);
+    scene->watch = watch_create(scene->world, scene->cluster, &scene->ledger);
     scene->copies = copies_create(scene->world, scene->cluster, &scene->ledger, scene->replicas_min);
     core->wakeups = wakeups_create(scene->world, scene->cluster);
     if (scene->replicas > 1 && (core->small || prng_below(sim_prng(scene->world), 3) == 0)) {
@@ -163,7 +166,7 @@ static void scene_close(struct scene *scene)
 
     sim_world_destroy(scene->world);
     cluster_destroy(scene->cluster);
-    watch_destroy(core->watch);
+    watch_destroy(scene->watch);
     copies_destroy(scene->copies);
     if (core->mover != NULL) {
         mover_destroy(core->mover);
@@ -345,7 +348,7 @@ static bool scene_keeps_promises(struct scene *scene)
 
     consumer_verify(&core->consumers[0]);
     well = scene_wait(scene, consumer_has_verified, &core->consumers[0], "every partition is read to its end") &&
-           scene_wait(scene, watch_images_agree, core->watch, "all controllers and nodes have the same metadata");
+           scene_wait(scene, watch_images_agree, scene->watch, "all controllers and nodes have the same metadata");
     well = well && scene_parts_audit(scene);
     if (well) {
         ledger_audit_order(&scene->ledger);
@@ -430,7 +433,7 @@ static bool scene_play(struct scene *scene)
 static void scene_tally(struct scene *scene, struct tally *tally)
 {
     struct core *core = core_of(scene);
-    const struct watch_counts *watched = watch_counts_get(core->watch);
+    const struct watch_counts *watched = watch_counts_get(scene->watch);
     char name[TALLY_NAME_SIZE];
     uint64_t again = 0;
     uint64_t unanswered = 0;
@@ -476,7 +479,7 @@ static void scene_run(const struct sim_options *options, struct verdict *verdict
     verdict_take(verdict, scene->world, scene_play(scene));
     scene_tally(scene, &verdict->tally);
     sim_say(scene->world, "%llu records were acknowledged, %llu terms had a leader",
-            (unsigned long long)scene->ledger.acknowledged, (unsigned long long)watch_counts_get(core.watch)->terms);
+            (unsigned long long)scene->ledger.acknowledged, (unsigned long long)watch_counts_get(scene->watch)->terms);
     scene_close(scene);
 }
 

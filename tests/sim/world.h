@@ -47,6 +47,8 @@ struct sim_world {
     uint64_t cost_ns; /* what the code that runs has used up of its loop's or worker's time */
     jmp_buf exit;     /* where a process goes that ends in the middle of its own code */
     enum sim_crash exit_how;
+    bool (*power_guard)(void *context, const struct sim_process *process); /* may be NULL */
+    void *power_guard_context;
     uint64_t hash;
     struct sim_counters counters;
     struct trace *trace;
