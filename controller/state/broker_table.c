@@ -58,8 +58,12 @@ static enum broker_state next_state(const struct decision *decision, const struc
         if (request->want_shut_down) {
             return BROKER_SHUTDOWN_NOW;
         }
-        return !request->want_fence && request->current_metadata_offset >= broker->epoch ? BROKER_UNFENCED
-                                                                                         : BROKER_FENCED;
+        /* A node that leads more partitions than one decision changes waits for the remaining elections. Else a new
+         * process would go on in its predecessor's leader epoch, without its high watermark and last batches. */
+        if (request->want_fence || leads(decision->image, broker->id)) {
+            return BROKER_FENCED;
+        }
+        return request->current_metadata_offset >= broker->epoch ? BROKER_UNFENCED : BROKER_FENCED;
     }
     if (broker->in_controlled_shutdown) {
         ASSERT(row != NULL);

@@ -531,6 +531,19 @@ static void a_full_cluster_may_lose_its_only_node(void **state)
     assert_int_equal(image_holdings(fixture->image, 1)->leading, 0);
 }
 
+static void a_fenced_node_waits_for_the_elections_of_all_that_it_led(void **state)
+{
+    struct fixture *fixture = *state;
+
+    start_nodes(fixture, 1);
+    must_create(fixture, "a", ELECTION_PARTITIONS_MAX + 1);
+    broker_table_expire(decide(fixture), 1);
+    commit(fixture);
+    assert_true(heartbeat(fixture, 1, false, false).is_fenced);
+    assert_int_equal(finish_elections(fixture, 1), 1);
+    assert_false(heartbeat(fixture, 1, false, false).is_fenced);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
 
 int run_topic_tests(void)
@@ -554,6 +567,7 @@ int run_topic_tests(void)
         TEST(deleting_what_is_not_there_or_not_clear_is_refused),
         TEST(partitions_are_added_behind_those_there_are),
         TEST(a_full_cluster_may_lose_its_only_node),
+        TEST(a_fenced_node_waits_for_the_elections_of_all_that_it_led),
     };
 
     return cmocka_run_group_tests_name("topics", tests, NULL, NULL);
