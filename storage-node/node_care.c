@@ -92,6 +92,10 @@ static uint32_t checkpoint_add_partition(struct replica_walk *base, struct parti
         if (partition->recovery_point > 0 || partition->log_start_offset > 0 || partition->lacks) {
             checkpoint_add(lines, &entry, partition->recovery_point, partition->log_start_offset, high_watermark);
         }
+    } else if (partition->state == PARTITION_ONLINE && partition_log_head_is_doubtful(partition->log)) {
+        /* The next start has to doubt the head again. */
+        lines->unsettled = true;
+        checkpoint_add(lines, &entry, 0, 0, high_watermark);
     } else if (partition->state == PARTITION_ONLINE && partition_log_made(partition->log)) {
         checkpoint_add(lines, &entry,
                        partition_log_checkpoint(partition->log, checkpoint->number, checkpoint->written),

@@ -540,9 +540,20 @@ static void a_former_leader_does_not_doubt_its_head(void **state)
 {
     recover_with_a_doubtful_head(*state);
     follow_under(OWN_ID, EPOCH + 1);
+    assert_true(
+        partition_heard(follower(), &(struct follower_state){.id = LEADER_ID, .kept_end = 108, .source = state}));
     follow_under(LEADER_ID, EPOCH + 2);
     greet();
     assert_int_equal(named()->fetch_offset, 108);
+}
+
+static void a_leader_that_never_served_still_doubts_its_head(void **state)
+{
+    recover_with_a_doubtful_head(*state);
+    follow_under(OWN_ID, EPOCH + 1);
+    follow_under(LEADER_ID, EPOCH + 2);
+    greet();
+    assert_int_equal(named()->fetch_offset, 0);
 }
 
 /* The test's limit is 10,000 bytes an answer. */
@@ -914,6 +925,7 @@ int main(void)
         FOLLOWS(a_probe_below_the_leaders_start_discards_no_records),
         FOLLOWS(a_probe_that_finds_the_head_missing_restarts_the_log),
         FOLLOWS(a_former_leader_does_not_doubt_its_head),
+        FOLLOWS(a_leader_that_never_served_still_doubts_its_head),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),
         FOLLOWS(a_disk_that_is_behind_does_not_stop_the_fetches_of_another),
         FOLLOWS(a_bad_batch_is_not_stored_and_asked_for_less_and_less_often),
