@@ -126,11 +126,17 @@ static void a_deposed_controller_refuses_nothing(void **state)
     assert_int_equal(wish(fixture, ERROR_NOT_CONTROLLER, ERROR_NONE), ISR_UNKNOWN);
 }
 
+static void a_completed_reassignment_is_no_refusal(void **state)
+{
+    assert_int_equal(wish(*state, ERROR_NONE, ERROR_NEW_LEADER_ELECTED), ISR_UNKNOWN);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_controller_that_decides_may_refuse, setup, teardown),
         cmocka_unit_test_setup_teardown(a_deposed_controller_refuses_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_completed_reassignment_is_no_refusal, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
