@@ -95,8 +95,8 @@ static void lossy_follow(struct lossy_part *part)
         sim_reached(part->scene->world, "unclean election");
         part->unclean_epoch = row.leader_epoch;
     }
-    sim_say(part->scene->world, TOPIC ": leader %d in epoch %d, %d in sync, %d eligible; unclean in epoch %d", row.leader,
-            row.leader_epoch, row.isr_count, row.elr_count, part->unclean_epoch);
+    sim_say(part->scene->world, TOPIC ": leader %d in epoch %d, %d in sync, %d eligible; unclean in epoch %d",
+            row.leader, row.leader_epoch, row.isr_count, row.elr_count, part->unclean_epoch);
     part->id = topic_image_id(topic);
     part->partition_epoch = row.partition_epoch;
     part->leader_epoch = row.leader_epoch;
@@ -198,7 +198,8 @@ static bool writer_write(struct lossy_part *part)
     if (run->leader < 0 || part->record_count == RECORDS_MAX) {
         return false;
     }
-    rpc = agent_reach(&run->agent, string_of(part->scene->hosts[run->leader - CLUSTER_NODE_ID_FIRST]), CLUSTER_NODE_PORT);
+    rpc = agent_reach(&run->agent, string_of(part->scene->hosts[run->leader - CLUSTER_NODE_ID_FIRST]),
+                      CLUSTER_NODE_PORT);
     if (rpc == NULL) {
         run->leader = -1;
     }
