@@ -11,6 +11,34 @@ struct offset_fetch {
     struct offset_fetch_response_groups *answers;
 };
 
+/* Version 1 has no error code for the group, so each requested partition carries it. */
+static void fetch_refuse_partitions(struct rpc_request *request, int16_t error)
+{
+    const struct offset_fetch_request *body = request->body;
+    struct offset_fetch_response *response = request->response;
+
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct offset_fetch_request_topics *from = &body->topics[i];
+        struct offset_fetch_response_topics *to = &response->topics[i];
+
+        offset_fetch_response_topics_init(to);
+        to->name = from->name;
+        to->partitions_count = from->partition_indexes_count;
+        to->partitions = arena_need(&request->arena, (size_t)to->partitions_count, sizeof(*to->partitions));
+        for (int32_t k = 0; k < to->partitions_count; k++) {
+            to->partitions[k] = (struct offset_fetch_response_topics_partitions){
+                .partition_index = from->partition_indexes[k],
+                .committed_offset = -1,
+                .committed_leader_epoch = -1,
+                .metadata = STRING(""),
+                .error_code = error,
+            };
+        }
+    }
+}
+
 /* Old answers have one group, which is the whole answer. */
 static void fetch_finish(struct group_request *visit)
 {
@@ -22,6 +50,11 @@ static void fetch_finish(struct group_request *visit)
     if (request->version >= 8) {
         response->groups = fetch->answers;
         response->groups_count = fetch->group_count;
+        rpc_request_complete(request);
+        return;
+    }
+    if (request->version < 2 && group->error_code != ERROR_NONE) {
+        fetch_refuse_partitions(request, group->error_code);
         rpc_request_complete(request);
         return;
     }

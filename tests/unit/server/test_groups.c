@@ -418,6 +418,31 @@ static void a_topic_that_is_made_anew_has_no_offsets(void **state)
     }
 }
 
+/* Version 1 has no error code for the group. Without the error, a client would take its offsets for missing. */
+static void offset_fetch_version_1_has_the_group_error_in_each_partition(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t partitions[] = {0, 1};
+    struct offset_fetch_request_topics topic = {
+        .name = STRING("events"), .partition_indexes = partitions, .partition_indexes_count = 2};
+    struct offset_fetch_response response;
+    struct offset_fetch_request request;
+
+    lead(fixture, false);
+    offset_fetch_request_init(&request);
+    request.group_id = STRING("g");
+    request.topics = &topic;
+    request.topics_count = 1;
+    box_ask(&fixture->box, fixture->stream, API_OFFSET_FETCH, 1, &request, &fixture->arena, &response);
+    assert_int_equal(response.topics_count, 1);
+    assert_int_equal(response.topics[0].partitions_count, 2);
+    for (int32_t i = 0; i < 2; i++) {
+        assert_int_equal(response.topics[0].partitions[i].partition_index, i);
+        assert_int_equal(response.topics[0].partitions[i].committed_offset, -1);
+        assert_int_equal(response.topics[0].partitions[i].error_code, ERROR_NOT_COORDINATOR);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -432,6 +457,7 @@ int main(void)
         TEST(offsets_of_many_partitions_go_in_parts),
         TEST(offsets_expire_when_the_group_has_been_empty_for_long),
         TEST(a_topic_that_is_made_anew_has_no_offsets),
+        TEST(offset_fetch_version_1_has_the_group_error_in_each_partition),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
