@@ -109,25 +109,40 @@ static bool node_has(struct stage *stage, const char *path)
     return disk_file_size(sim_disk(the_node(stage)), path, &size) == STATUS_OK && size > 0;
 }
 
-/* `name` is the node's only problem, and makes the cluster unhealthy. NULL: the node has none that does. */
-static void assert_problem(struct stage *stage, const char *name)
+struct problem_search {
+    struct node *node;
+    const char *name;
+    int unhealthy;
+    int named; /* of the unhealthy ones */
+};
+
+/* Runs in the node's process, which owns what the node allocates while it looks for problems. */
+static void count_problems(void *context)
 {
+    struct problem_search *search = context;
     struct describe_cluster_response response;
     struct arena arena;
-    int found = 0;
 
     arena_init(&arena, SIZE_MAX / 2);
     describe_cluster_response_init(&response);
-    node_find_problems(&cluster_node_running(stage_cluster(stage), 0)->service,
-                       &(struct problems){.arena = &arena, .response = &response});
+    node_find_problems(&search->node->service, &(struct problems){.arena = &arena, .response = &response});
     for (int32_t i = 0; i < response.problems_count; i++) {
         if (response.problems[i].severity == PROBLEM_UNHEALTHY) {
-            assert_true(name != NULL && string_is(response.problems[i].name, name));
-            found++;
+            search->unhealthy++;
+            search->named += search->name != NULL && string_is(response.problems[i].name, search->name);
         }
     }
-    assert_int_equal(found, name != NULL);
     arena_deinit(&arena);
+}
+
+/* `name` is the node's only problem, and makes the cluster unhealthy. NULL: the node has none that does. */
+static void assert_problem(struct stage *stage, const char *name)
+{
+    struct problem_search search = {.node = cluster_node_running(stage_cluster(stage), 0), .name = name};
+
+    sim_process_run(the_node(stage), 0, count_problems, &search);
+    assert_int_equal(search.unhealthy, name != NULL);
+    assert_int_equal(search.named, name != NULL);
 }
 
 static void move_quorum(struct stage *stage, const char *from, const char *to)
