@@ -96,6 +96,8 @@ static void scene_draw_shape(struct scene *scene)
                                                 "transaction.state.log.num.partitions=2",
                                                 /* Of __consumer_offsets, too. */
                                                 "log.roll.ms=2000",
+                                                /* Clocks jump, also for topics that the servers create. */
+                                                "log.message.timestamp.after.max.ms=9223372036854775807",
                                                 "log.cleaner.min.cleanable.ratio=0.01",
                                                 "log.cleaner.backoff.ms=1000",
                                                 "log.cleaner.dedupe.buffer.size=1048576",
