@@ -7,9 +7,11 @@
  * or said in heartbeats if that is newer. */
 #include "controller/api/api.h"
 
-#include "common/rpc/look.h"
 #include "common/wire/error.h"
 #include "wire/describe_quorum.h"
+
+/* Topics and partitions that a request may name. */
+#define NAMED_MAX 256
 
 static int64_t wall_ms_of(const struct rpc_request *request, uint64_t at_ns)
 {
@@ -137,7 +139,7 @@ void api_describe_quorum(struct rpc_request *request)
     struct describe_quorum_response *response = request->response;
     bool described = false;
 
-    if (request->named > RPC_LOOK_AT_ONCE) {
+    if (request->named > NAMED_MAX) {
         /* There is one partition to ask for. */
         refuse(request, ERROR_INVALID_REQUEST);
         return;
