@@ -115,6 +115,7 @@ struct partition {
     uint64_t bytes_readable; /* what bytes_appended was when last all of it was below the high watermark */
     uint64_t watched_least;  /* with fewer bytes appended none of `watches` that was `seen` is due */
     int64_t high_watermark;
+    int64_t lent_end;         /* this node has sent no follower a record from this offset on */
     int64_t leader_watermark; /* as the leader told it: a follower's own is that as far as its log reaches */
     int64_t replicated_end;   /* compacted topics: every assigned replica has all below (replica_purge.h) */
     uint64_t settled_ns;      /* leading: when replicated_end may rise again; 0: a follower is not fetching */

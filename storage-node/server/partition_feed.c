@@ -466,6 +466,7 @@ static enum status followed_slice(struct followed *followed, size_t size_max, st
     if (status == STATUS_OK && slice->size > 0) {
         followed->lent = slice->first_offset;
         followed->lent_epoch = followed->partition->role.leader_epoch;
+        followed->partition->lent_end = partition_log_end_offset(log);
     }
     return status;
 }

@@ -316,14 +316,18 @@ static void produce_item_done(struct append_wait *wait, enum status status)
 
     item->waiting = false;
     if (status != STATUS_OK) {
+        /* Only a batch that no replica can have is relayed. Truncation here does not prove that: a follower that was
+         * sent the batch may become leader before it truncates too, and the relayed batch would be a duplicate. */
+        const bool gone = status == STATUS_NOT_LEADER && item->partition != NULL &&
+                          item->answer->base_offset >= item->partition->lent_end;
+
         item->answer->error_code = shard_error_of(status);
         if (item->answer->error_code == ERROR_KAFKA_STORAGE_ERROR) {
             produce_item_expect_retry(item);
         }
         item->answer->base_offset = -1;
         produce_item_name_leader(item, item->partition);
-        /* Else the next leader may have it. */
-        item->moved = item->moved && status == STATUS_NOT_LEADER;
+        item->moved = item->moved && gone;
     }
     produce_item_drop_copy(item);
     produce_part_release(item->part);

@@ -700,6 +700,25 @@ static void what_the_next_leader_has_is_acknowledged(void **state)
     peer_deinit(&next);
 }
 
+static void a_truncated_batch_that_a_follower_was_sent_is_not_relayed(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = events(fixture, 0);
+    int16_t error;
+
+    peer_listen(&fixture->box.world);
+    produce(fixture, 0, -1);
+    name(fixture, 0, 0)->last_fetched_epoch = -1;
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    follow(fixture, 0, 2);
+    assert_false(produced(fixture, &error));
+    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.offset = 0}));
+    world_run(&fixture->box.world);
+    assert_true(produced(fixture, &error));
+    assert_int_equal(error, ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
 /* The first was sent to the last leader, and comes once more. */
 static void a_new_leader_waits_for_the_batch_before(void **state)
 {
@@ -885,6 +904,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_may_be_about_to_lead_lets_producers_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(who_has_led_passes_batches_on, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_next_leader_has_is_acknowledged, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_truncated_batch_that_a_follower_was_sent_is_not_relayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_leader_waits_for_the_batch_before, setup, teardown),
         cmocka_unit_test_setup_teardown(too_few_in_sync_refuse_acks_all, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_commits_nothing_while_another_replica_is_eligible, setup, teardown),
