@@ -165,7 +165,10 @@ static void node_registered(void *context, int64_t broker_epoch)
     struct node *node = context;
 
     env_timer_stop(node->env, &node->registration_timer);
-    directories_set_epoch(node->service.directories, broker_epoch);
+    if (incarnation_registered(&node->incarnation, broker_epoch) != STATUS_OK) {
+        node->options.fatal(node->options.context, "cannot write to the first log directory: check its disk");
+        return;
+    }
     trace_info("node_registered", T_INT("node", node->id), T_INT("broker_epoch", broker_epoch));
 }
 
@@ -346,7 +349,7 @@ static struct leader_feeds *node_create_feeds(const struct node *node, struct sh
         .throttle = &shard->service->fetch_throttle,
         .lost = &shard->service->lost,
         .node_id = node->id,
-        .incarnation_id = node->incarnation_id,
+        .incarnation_id = node->incarnation.registration.incarnation_id,
         .way = node->service.way,
         .wait_ms = (uint32_t)config_int32(config, "replica.fetch.wait.max.ms"),
         .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
@@ -456,7 +459,13 @@ static enum status node_open_directories(struct node *node, char problem[NODE_PR
     if (known.data != NULL) {
         memcpy(node->service.cluster_id, known.data, known.size);
     }
-    return STATUS_OK;
+    status = incarnation_begin(&node->incarnation, options.disk, node->service.directories,
+                               uuid_random(node_random, node->env));
+    if (status != STATUS_OK) {
+        snprintf(problem, NODE_PROBLEM_MAX, "cannot write to a log directory: %s", status_text(status));
+        directories_close(node->service.directories);
+    }
+    return status;
 }
 
 void node_tune_gate(struct node *node, int64_t connections, int64_t connections_per_address)
@@ -502,7 +511,6 @@ enum status node_create(const struct node_options *options, struct node **out, c
     }
     node->env = options->envs[0];
     node->id = config_int32(options->config, "node.id");
-    node->incarnation_id = uuid_random(node_random, node->env);
     node->service.shard_count = options->env_count;
     node->service.auto_create = config_boolean(options->config, "auto.create.topics.enable");
     node->service.nearest = config_string(options->config, "replica.selector.class") != NULL;
@@ -642,11 +650,11 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
         .node_id = node->id,
         .config = config,
         .cluster_id = node->service.cluster_id[0] != '\0' ? string_of(node->service.cluster_id) : STRING_NULL,
-        .incarnation_id = node->incarnation_id,
+        .incarnation_id = node->incarnation.registration.incarnation_id,
         .rack = config_string(config, "broker.rack"),
         .log_dirs = directories_ids(node->service.directories),
         .log_dir_count = directories_count(node->service.directories),
-        .previous_broker_epoch = directories_previous_epoch(node->service.directories),
+        .previous_broker_epoch = node->incarnation.registration.previous_epoch,
         .heartbeat_ms = (uint32_t)config_int64(config, "broker.heartbeat.interval.ms"),
         .request_timeout_ms = (uint32_t)config_int64(config, "controller.quorum.request.timeout.ms"),
         .retry_backoff_ms = (uint32_t)config_int64(config, "controller.quorum.retry.backoff.ms"),

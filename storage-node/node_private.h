@@ -6,6 +6,7 @@
 #include "common/config/addresses.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/cluster/directories.h"
+#include "storage-node/cluster/incarnation.h"
 #include "storage-node/node.h"
 #include "storage-node/server/round.h"
 #include "storage-node/server/service.h"
@@ -28,7 +29,7 @@ struct node {
     struct logins *logins;
     struct security *security; /* keys and certificates */
     int32_t id;
-    struct uuid incarnation_id; /* of this process */
+    struct incarnation incarnation;
     enum node_state state;
     struct service service;
     struct controller_link_options link_options;

@@ -561,6 +561,17 @@ int64_t directories_previous_epoch(const struct directories *directories)
     return first != NULL ? first->last_epoch : -1;
 }
 
+bool directories_intact(const struct directories *directories, int64_t broker_epoch)
+{
+    bool intact = true;
+
+    for (const struct directory *at = directories->items; at < directories->items + directories->count; at++) {
+        intact = intact && !at->new && !at->failed && (at->clean || at->kept) &&
+                 (at->last_epoch < 0 || at->last_epoch >= broker_epoch);
+    }
+    return intact;
+}
+
 void directories_set_epoch(struct directories *directories, int64_t broker_epoch)
 {
     for (size_t i = 0; i < directories->count; i++) {

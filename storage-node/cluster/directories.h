@@ -66,6 +66,8 @@ const struct uuid *directories_ids(const struct directories *directories);
  * any directory may have lost something since (D13). One that is new had nothing: the controllers miss the id of that
  * which it may have come for. */
 int64_t directories_previous_epoch(const struct directories *directories);
+/* Every directory was used before and has all that was written to it; none is from before `broker_epoch`. */
+bool directories_intact(const struct directories *directories, int64_t broker_epoch);
 /* The node is registered in this epoch. */
 void directories_set_epoch(struct directories *directories, int64_t broker_epoch);
 /* Removes the marks of the clean stop, from now on a crash is a crash, and log journals that no partition will be

@@ -230,6 +230,52 @@ static void a_feature_below_what_all_nodes_support_is_a_pending_upgrade(void **s
     fixture_close(&fixture);
 }
 
+struct registration_wait {
+    struct fixture *fixture;
+    int64_t before;
+};
+
+static int64_t registered_epoch(const struct fixture *fixture)
+{
+    const struct controller *controller =
+        cluster_controller_running(fixture->cluster, (unsigned)active_controller(fixture));
+
+    return image_broker(controller_image(controller), CLUSTER_NODE_ID_FIRST)->epoch;
+}
+
+static bool registration_committed(void *context)
+{
+    const struct registration_wait *wait = context;
+
+    return registered_epoch(wait->fixture) != wait->before;
+}
+
+/* A new registration with the older epoch would count as a loss of records. */
+static void a_node_killed_before_it_learns_its_epoch_gets_the_same_one(void **state)
+{
+    struct fixture *fixture = calloc(1, sizeof(*fixture));
+    struct registration_wait wait = {.fixture = fixture};
+    struct sim_process *node;
+    int64_t committed;
+
+    (void)state;
+    fixture_open(fixture, 1);
+    node = cluster_node(fixture->cluster, 0);
+    cluster_start(fixture->cluster);
+    assert_true(sim_run_until(fixture->world, cluster_ready, fixture->cluster, 60 * NS_PER_SECOND));
+    wait.before = registered_epoch(fixture);
+    sim_process_crash(node, SIM_KILL);
+    sim_process_start(node);
+    assert_true(sim_run_until(fixture->world, registration_committed, &wait, 60 * NS_PER_SECOND));
+    committed = registered_epoch(fixture);
+    sim_process_crash(node, SIM_KILL);
+    sim_process_start(node);
+    assert_true(sim_run_until(fixture->world, cluster_ready, fixture->cluster, 60 * NS_PER_SECOND));
+    assert_int_equal(registered_epoch(fixture), committed);
+    fixture_close(fixture);
+    free(fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -239,6 +285,7 @@ int main(void)
         cmocka_unit_test(a_node_that_is_cut_off_knows_that_it_may_be_fenced),
         cmocka_unit_test(only_replicas_that_could_catch_up_keep_a_node_from_being_ready),
         cmocka_unit_test(a_feature_below_what_all_nodes_support_is_a_pending_upgrade),
+        cmocka_unit_test(a_node_killed_before_it_learns_its_epoch_gets_the_same_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -19,6 +19,7 @@
 #define CLEAN_NAME ".kafka_cleanshutdown"
 #define LIFE_NAME ".millrace_life"
 #define EPOCH_NAME ".millrace_epoch"
+#define REGISTRATION_NAME ".millrace_registration"
 /* A disk that has just failed a sync may fail this too, and work again later. */
 #define LIFE_FORGET_TRIES 8
 #define SMALL_FILE_MAX 65536
@@ -280,6 +281,52 @@ enum status log_directory_life_write(struct disk *disk, const char *directory)
         status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, bytes_of(life, strlen(life)));
     }
     return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
+}
+
+/* The file is "INCARNATION_ID EPOCH\n"; small_file_read adds a second newline. */
+bool log_directory_registration_read(struct disk *disk, const char *directory, struct pending_registration *out)
+{
+    struct buffer text;
+    bool complete;
+
+    buffer_init(&text);
+    complete = small_file_read(disk, directory, REGISTRATION_NAME, &text) == STATUS_OK &&
+               text.size > UUID_TEXT_SIZE + 3 && text.data[text.size - 2] == '\n' &&
+               uuid_parse((struct string){(const char *)text.data, UUID_TEXT_SIZE}, &out->incarnation_id) == STATUS_OK;
+    if (complete) {
+        const struct string epoch = {(const char *)text.data + UUID_TEXT_SIZE + 1, text.size - UUID_TEXT_SIZE - 3};
+
+        out->previous_epoch = -1;
+        complete = string_is(epoch, "-1") || text_number(epoch, INT64_MAX, &out->previous_epoch);
+    }
+    buffer_deinit(&text);
+    return complete;
+}
+
+enum status log_directory_registration_write(struct disk *disk, const char *directory,
+                                             const struct pending_registration *registration)
+{
+    char path[DISK_PATH_MAX];
+    char id[UUID_TEXT_SIZE + 1];
+    char text[UUID_TEXT_SIZE + 32];
+    const int size = snprintf(text, sizeof(text), "%s %" PRId64 "\n", uuid_format(registration->incarnation_id, id),
+                              registration->previous_epoch);
+    const enum status status = path_join(directory, REGISTRATION_NAME, path);
+
+    return status == STATUS_OK ? disk_write_file(disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
+                                                 bytes_of(text, (size_t)size))
+                               : status;
+}
+
+enum status log_directory_registration_remove(struct disk *disk, const char *directory)
+{
+    char path[DISK_PATH_MAX];
+    enum status status = path_join(directory, REGISTRATION_NAME, path);
+
+    if (status == STATUS_OK) {
+        status = disk_remove(disk, path);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
 }
 
 int64_t log_directory_epoch_read(struct disk *disk, const char *directory)

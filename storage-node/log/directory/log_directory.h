@@ -57,6 +57,19 @@ MUST_USE enum status log_directory_life_write(struct disk *disk, const char *dir
 int64_t log_directory_epoch_read(struct disk *disk, const char *directory);
 MUST_USE enum status log_directory_epoch_write(struct disk *disk, const char *directory, int64_t broker_epoch);
 
+/* A registration whose broker epoch has not been written yet. Like the epoch it needs no sync. */
+struct pending_registration {
+    struct uuid incarnation_id;
+    int64_t previous_epoch; /* -1: none */
+};
+
+/* False if there is no complete one. */
+bool log_directory_registration_read(struct disk *disk, const char *directory, struct pending_registration *out);
+MUST_USE enum status log_directory_registration_write(struct disk *disk, const char *directory,
+                                                      const struct pending_registration *registration);
+/* STATUS_OK also if there is none. */
+MUST_USE enum status log_directory_registration_remove(struct disk *disk, const char *directory);
+
 /* Takes that back, on a disk that may fail: tries more than once, and more than one way. */
 MUST_USE enum status log_directory_life_forget(struct disk *disk, const char *directory);
 

@@ -11,6 +11,7 @@
 #include "common/base/prng.h"
 #include "common/env/disk.h"
 #include "storage-node/cluster/directories.h"
+#include "storage-node/cluster/incarnation.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_copy.h"
@@ -743,6 +744,67 @@ static void a_killed_process_is_told_from_a_power_cut(void **state)
     assert_false(place_of(fixture, "t", 0).kept);
 }
 
+/* Starts a process whose own incarnation id begins with `number`; returns the first byte of the one it uses. */
+static uint8_t start_incarnation(struct fixture *fixture, struct incarnation *incarnation, uint8_t number)
+{
+    must_open(fixture);
+    assert_int_equal(incarnation_begin(incarnation, &fixture->disk.disk, fixture->directories, (struct uuid){{number}}),
+                     STATUS_OK);
+    assert_int_equal(directories_begin(fixture->directories), STATUS_OK);
+    return incarnation->registration.incarnation_id.data[0];
+}
+
+static void kill_process(struct fixture *fixture)
+{
+    close_all(fixture);
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_KILLS);
+}
+
+static void a_registration_is_repeated_until_its_epoch_is_written(void **state)
+{
+    struct fixture *fixture = *state;
+    struct incarnation incarnation;
+
+    assert_int_equal(start_incarnation(fixture, &incarnation, 1), 1);
+    assert_int_equal(incarnation_registered(&incarnation, 40), STATUS_OK);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 2), 2);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 3), 2);
+    /* Killed between the two directories. */
+    assert_int_equal(log_directory_epoch_write(&fixture->disk.disk, "/a", 41), STATUS_OK);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 4), 2);
+    assert_int_equal(incarnation.registration.previous_epoch, 40);
+    assert_int_equal(incarnation_registered(&incarnation, 41), STATUS_OK);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 5), 5);
+    assert_int_equal(incarnation.registration.previous_epoch, 41);
+}
+
+static void a_registration_is_not_repeated_after_a_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct incarnation incarnation;
+
+    assert_int_equal(start_incarnation(fixture, &incarnation, 1), 1);
+    assert_int_equal(incarnation_registered(&incarnation, 40), STATUS_OK);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 2), 2);
+    close_all(fixture);
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_KEEPS);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 3), 3);
+    assert_int_equal(incarnation.registration.previous_epoch, -1);
+    assert_int_equal(incarnation_registered(&incarnation, 42), STATUS_OK);
+    kill_process(fixture);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 4), 4);
+    kill_process(fixture);
+    /* One directory comes from a backup. */
+    assert_int_equal(log_directory_clean_write(&fixture->disk.disk, "/b/data", 30), STATUS_OK);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 5), 5);
+    assert_int_equal(incarnation.registration.previous_epoch, -1);
+}
+
 /* What the controllers are told: who may have lost records must not lead. */
 static void only_who_has_lost_nothing_knows_his_last_epoch(void **state)
 {
@@ -891,6 +953,8 @@ int main(void)
         TEST(after_a_clean_stop_a_directory_is_alive_at_once),
         TEST(a_directory_with_partitions_never_opened_cannot_be_marked_clean),
         TEST(a_disk_that_fails_at_any_point_is_a_problem_with_words),
+        TEST(a_registration_is_repeated_until_its_epoch_is_written),
+        TEST(a_registration_is_not_repeated_after_a_loss),
         TEST(a_partition_that_is_gone_is_known_by_its_checkpoints),
         TEST(what_is_missing_is_known_to_the_next_start_too),
         TEST(a_partition_that_was_moved_is_known_by_its_old_checkpoints),
