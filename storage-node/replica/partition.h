@@ -169,6 +169,8 @@ enum append_verdict partition_append(struct partition *partition, struct space b
                                      struct append_result *result);
 /* Writes what was appended. Called by the set at the turn's end, or later for a bulk; may be called before. */
 void partition_flush(struct partition *partition);
+/* Whether appended batches are not written yet. False while a worker has the log, although appends may still wait. */
+bool partition_is_dirty(const struct partition *partition);
 /* As partition_log_write_aside has it; `context` is the partition. */
 void partition_written(void *context, enum status status);
 /* What that would take now, roughly in microseconds. */

@@ -382,7 +382,7 @@ static uint32_t produce_item_lapse(struct produce_item *item)
         item->part->impatient = true;
         produce_item_give_up(item);
     }
-    if (item->waiting && partition_log_dirty(item->partition->log)) {
+    if (item->waiting && partition_is_dirty(item->partition)) {
         /* It may not be written yet: the log borrows the batch until then. Only then: a flush goes over all that
          * wait. */
         cost += partition_flush_cost(item->partition);

@@ -191,7 +191,7 @@ static void part_time_is_up(void *context)
 
     part->pending++;
     for (struct marker_write *write = part->first; write != NULL; write = write->next) {
-        if (write->waiting && partition_log_dirty(write->partition->log)) {
+        if (write->waiting && partition_is_dirty(write->partition)) {
             partition_flush(write->partition); /* the log borrows the batch until it is written */
         }
         if (write->waiting) {

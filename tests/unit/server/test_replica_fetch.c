@@ -719,6 +719,23 @@ static void a_truncated_batch_that_a_follower_was_sent_is_not_relayed(void **sta
     assert_int_equal(error, ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static void a_produce_may_time_out_while_a_worker_has_the_log(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = events(fixture, 0);
+    int16_t error;
+
+    produce(fixture, 0, -1);
+    assert_false(produced(fixture, &error));
+    fixture->box.world.hold_jobs = true;
+    assert_true(replica_set_cut(partition->set, partition, &(struct replica_cut){.renew = true}));
+    world_sleep(&fixture->box.world, 6 * NS_PER_SECOND);
+    assert_true(produced(fixture, &error));
+    assert_int_equal(error, ERROR_REQUEST_TIMED_OUT);
+    fixture->box.world.hold_jobs = false;
+    world_run(&fixture->box.world);
+}
+
 /* The first was sent to the last leader, and comes once more. */
 static void a_new_leader_waits_for_the_batch_before(void **state)
 {
@@ -904,6 +921,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(who_may_be_about_to_lead_lets_producers_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(who_has_led_passes_batches_on, setup, teardown),
         cmocka_unit_test_setup_teardown(what_the_next_leader_has_is_acknowledged, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_produce_may_time_out_while_a_worker_has_the_log, setup, teardown),
         cmocka_unit_test_setup_teardown(a_truncated_batch_that_a_follower_was_sent_is_not_relayed, setup, teardown),
         cmocka_unit_test_setup_teardown(a_new_leader_waits_for_the_batch_before, setup, teardown),
         cmocka_unit_test_setup_teardown(too_few_in_sync_refuse_acks_all, setup, teardown),
