@@ -138,6 +138,11 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
             transaction_service_look(&shard->transactions, partition);
             shard_tell_end(shard, partition);
         }
+        /* A report of lost records can reach the controllers after the log was opened: a retry that was delayed, or
+         * one for a replica that was removed and added again. It may not join the ISR until it has a directory. */
+        if (partition != NULL && partition->role.lost && partition->state == PARTITION_ONLINE) {
+            shard_tell_place(shard, partition);
+        }
         return ROLE_COST;
     case REPLICA_CLOSE:
         return partition != NULL ? shard_close(shard, partition, action->remove) : CLOSE_COST;
