@@ -41,6 +41,24 @@ static void a_new_partition_is_online_at_once(void **state)
     assert_true(name_is_taken(fixture));
 }
 
+static void a_new_log_that_restarts_waits_for_its_name(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(disk_make_directories(&fixture->disk.disk, "/data/events-3"), STATUS_OK);
+    begin_partition(fixture, 1);
+    partition_set_role(partition_of(fixture, 1), &(struct partition_role){.leader_id = 2, .leader_epoch = 9,
+                                                                          .partition_epoch = 9});
+    assert_true(replica_set_cut(&fixture->set, partition_of(fixture, 1),
+                                &(struct replica_cut){.offset = 153, .restart = true}));
+    world_run(&fixture->world);
+    assert_int_equal(fixture->names_taken_early, 1);
+    assert_int_equal(disk_remove_directory(&fixture->disk.disk, "/data/events-3"), STATUS_OK);
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    world_run(&fixture->world);
+    assert_int_equal(partition_of(fixture, 1)->state, PARTITION_ONLINE);
+}
+
 static void a_new_partition_that_nobody_wrote_to_leaves_nothing(void **state)
 {
     struct fixture *fixture = *state;
@@ -437,6 +455,7 @@ int main(void)
 {
     static const struct CMUnitTest tests[] = {
         TEST(a_new_partition_is_online_at_once),
+        TEST(a_new_log_that_restarts_waits_for_its_name),
         TEST(a_new_partition_that_nobody_wrote_to_leaves_nothing),
         TEST(a_new_partition_waits_for_its_predecessors_directory),
         TEST(acks_all_waits_for_the_sync_acks_one_for_the_write),
