@@ -25,6 +25,14 @@ static bool others_have_it(const struct partition_image *partition, int32_t id)
            partition->elr_count > (ids_have(partition->elr, partition->elr_count, id) ? 1 : 0);
 }
 
+/* A replica that has reported its loss may name its directory again if that cannot give it the lead by itself. An
+ * unclean election can then choose it: else a partition all of whose replicas have lost records never gets a leader. */
+static bool stays_ineligible(const struct partition_image *partition, struct uuid directory, int32_t id)
+{
+    return uuid_equal(directory, DIRECTORY_LOST) && !ids_have(partition->isr, partition->isr_count, id) &&
+           !ids_have(partition->last_known_elr, partition->last_known_elr_count, id);
+}
+
 static enum kafka_error place_one(const struct decision *decision, const struct broker_image *broker,
                                   struct uuid directory, const struct topic_image *topic, int32_t index)
 {
@@ -54,7 +62,8 @@ static enum kafka_error place_one(const struct decision *decision, const struct 
     }
     /* Another disk is in the place of the one that had the replica, which begins anew there (D13 of the design). */
     lost = told || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
-    if (lost && !told && !others_have_it(&partition, broker_id)) {
+    if (lost && !told && !others_have_it(&partition, broker_id) &&
+        !stays_ineligible(&partition, next.directories[at], broker_id)) {
         return ERROR_KAFKA_STORAGE_ERROR; /* it must not lead with nothing: the old disk may come back */
     }
     next.directories[at] = directory;

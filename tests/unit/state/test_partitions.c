@@ -527,6 +527,29 @@ static void who_has_lost_records_does_not_lead_as_the_last_one(void **state)
     assert_int_equal(place(fixture, "a", uuid_of(101)), ERROR_NONE);
 }
 
+static void a_lost_replica_can_win_an_unclean_election(void **state)
+{
+    struct fixture *fixture = *state;
+    struct broker_registration_request registration;
+    struct broker_registration_response registered;
+
+    start_nodes(fixture, 2);
+    must_create_replicated(fixture, "a", 1, 2);
+    assert_int_equal(place(fixture, "a", DIRECTORY_LOST), ERROR_NONE);
+    heartbeat_table_remove(&fixture->heartbeats, 2);
+    (void)decide(fixture);
+    registration = registration_of(fixture, 2, 9);
+    registration.log_dirs[0] = uuid_of(202);
+    broker_table_register(&fixture->decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &registration,
+                          &registered);
+    commit(fixture);
+    assert_int_equal(place(fixture, "a", uuid_of(101)), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).leader, -1);
+    assert_int_equal(elect(fixture, 1, 0), ERROR_NONE);
+    commit(fixture);
+    assert_int_equal(partition_of(fixture, "a", 0).leader, 1);
+}
+
 static void an_only_replica_goes_on_with_what_there_is(void **state)
 {
     struct fixture *fixture = *state;
@@ -562,6 +585,8 @@ int run_partition_tests(void)
         cmocka_unit_test_setup_teardown(an_election_for_all_tells_only_what_it_did, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(who_has_lost_records_leads_no_more, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(who_has_lost_records_does_not_lead_as_the_last_one, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_lost_replica_can_win_an_unclean_election, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(an_only_replica_goes_on_with_what_there_is, fixture_setup, fixture_teardown),
     };
