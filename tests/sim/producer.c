@@ -30,6 +30,8 @@ SITUATIONS("sequence wrapped");
 struct lane;
 
 struct flight {
+    int32_t leader; /* that it was last sent to */
+    bool overtakes; /* an earlier batch was in flight to another leader then: this one may find it missing */
     struct lane *lane;
     uint64_t number; /* of the first record */
     int32_t count;
@@ -197,7 +199,8 @@ static void flight_refused(struct flight *flight, int16_t code)
     sim_say(lane->run->agent.world, "produce to %s-%d, records %" PRIu64 " and on: error %d", lane->topic->name,
             lane->partition, flight->number, code);
     if (producer->options.idempotent && error_breaks_promise(code) && lane->flights[0] == flight &&
-        !lane->topic->trims && !producer->options.ledger->rot) {
+        !(flight->overtakes && code == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER) && !lane->topic->trims &&
+        !producer->options.ledger->rot) {
         sim_fail(lane->run->agent.world,
                  "%s-%d: an idempotent producer's next batch (records %" PRIu64 " and on) is refused with error %d",
                  lane->topic->name, lane->partition, flight->number, code);
@@ -282,6 +285,11 @@ static bool flight_send(struct flight *flight, struct rpc_client *rpc)
     rpc_call_init(&flight->call, produce_done, flight);
     if (!agent_call(rpc, &flight->call, API_PRODUCE, PRODUCE_VERSION_MAX, &request)) {
         return false;
+    }
+    flight->leader = lane->topic->partitions[lane->partition].leader;
+    flight->overtakes = false;
+    for (unsigned i = 0; lane->flights[i] != flight; i++) {
+        flight->overtakes |= !lane->flights[i]->acknowledged && lane->flights[i]->leader != flight->leader;
     }
     flight->sent = true;
     flight->tries++;
