@@ -324,7 +324,8 @@ static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
             return;
         }
     } else if (strcmp(name, EPOCH_FILE_NAME) != 0 && strcmp(name, PARTITION_METADATA_NAME) != 0 &&
-               strcmp(name, CUT_FILE_NAME) != 0 && strcmp(name, COMPACTED_FILE_NAME) != 0) {
+               strcmp(name, CUT_FILE_NAME) != 0 && strcmp(name, COMPACTED_FILE_NAME) != 0 &&
+               strcmp(name, TRIMMED_FILE_NAME) != 0) {
         return;
     }
     rest->status = copy_whole(rest->copy, name);

@@ -486,7 +486,7 @@ static bool name_is_partitions(const char *name)
     start[size] = '\0';
     return segment_name_parse(start, &offset, &part) || strcmp(start, EPOCH_FILE_NAME) == 0 ||
            strcmp(start, CUT_FILE_NAME) == 0 || strcmp(start, COMPACTED_FILE_NAME) == 0 ||
-           strcmp(start, JOINED_FILE_NAME) == 0 ||
+           strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
            strcmp(start, PARTITION_METADATA_NAME) == 0;
 }
 

@@ -55,6 +55,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
         recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
         recovery->deleted = recovery->deleted || name_ends(name, ".log" SEGMENT_DELETED);
+        recovery->trimmed = recovery->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
         if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
             name_ends(name, SEGMENT_JOINED) || strcmp(name, LOG_MOVED_NAME) == 0) {
             buffer_append(&recovery->leftovers, name, strlen(name) + 1);
@@ -77,6 +78,9 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
     const struct log_files *files = &recovery->log->files;
     enum status status = STATUS_OK;
 
+    if (recovery->deleted && !recovery->trimmed && recovery->log->config.durability == DURABILITY_FSYNC) {
+        log_note_trimmed(files);
+    }
     for (size_t at = 0; status == STATUS_OK && at < recovery->leftovers.size;) {
         const char *name = (const char *)recovery->leftovers.data + at;
         char path[DISK_PATH_MAX];
@@ -459,7 +463,8 @@ static bool recovery_may_lack_head(const struct recovery *recovery, int64_t star
     const struct partition_log_options *options = recovery->options;
     const struct partition_log *log = recovery->log;
 
-    if (log->config.durability == DURABILITY_FSYNC && (options->recovery_point > start || recovery->deleted)) {
+    if (log->config.durability == DURABILITY_FSYNC &&
+        (options->recovery_point > start || recovery->deleted || recovery->trimmed)) {
         return false;
     }
     return !options->clean && !options->kept && log->log_start > start && log->log_start > options->recovery_point;

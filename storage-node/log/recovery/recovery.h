@@ -26,6 +26,7 @@ struct recovery {
     bool compacted;          /* the file that says up to where */
     bool joined;             /* the process ended while segments were made one */
     bool deleted;            /* a .log that was renamed for deletion was found */
+    bool trimmed;            /* TRIMMED_FILE_NAME: there has been such a file */
     bool epochs_lost;        /* it has told nothing */
     int32_t last_epoch;      /* of the last batch that recovery_resume has seen; EPOCH_NONE: it has seen none */
     bool saved;              /* the log journal's entry speaks of this log: up to there it knows all epochs */

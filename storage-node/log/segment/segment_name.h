@@ -30,6 +30,8 @@ enum segment_part {
 #define JOINED_FILE_NAME ".millrace_joined"
 /* There while the end of the log is being cut off. */
 #define CUT_FILE_NAME ".millrace_cut"
+/* Empty. Segments of this log have been deleted on purpose: log_note_trimmed. */
+#define TRIMMED_FILE_NAME ".millrace_trimmed"
 /* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
 

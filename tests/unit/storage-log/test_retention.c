@@ -48,6 +48,41 @@ static void nothing_behind_the_high_watermark_is_deleted(void **state)
     assert_false(world_maintain(world, world->wall_ms, 11));
 }
 
+/* No checkpoint is written here. A follower whose head is doubtful discards its log if the leader's starts earlier. */
+static void a_trimmed_log_is_not_doubted_once_its_deleted_files_are_gone(void **state)
+{
+    struct world *world = *state;
+
+    fill_segments(world);
+    assert_true(world_sync(world));
+    assert_int_equal(partition_log_delete_before(world->log, 8, 20), STATUS_OK);
+    world_work(world);
+    world_maintain(world, world->wall_ms + 1000, 20);
+    world_work(world);
+    assert_int_equal(world_count_files(world, ".log.deleted"), 0);
+    world_crash(world, MEMORY_CRASH_TEARS);
+    world_open(world, false);
+    assert_int_equal(partition_log_start_offset(world->log), 8);
+    assert_false(partition_log_head_is_doubtful(world->log));
+}
+
+static void a_trimmed_log_is_not_doubted_at_its_second_recovery(void **state)
+{
+    struct world *world = *state;
+
+    fill_segments(world);
+    assert_true(world_sync(world));
+    assert_int_equal(partition_log_delete_before(world->log, 8, 20), STATUS_OK);
+    world_work(world);
+    for (int i = 0; i < 2; i++) {
+        world_crash(world, MEMORY_CRASH_TEARS);
+        world_open(world, false);
+        assert_int_equal(partition_log_start_offset(world->log), 8);
+        assert_false(partition_log_head_is_doubtful(world->log));
+        assert_true(world_sync(world));
+    }
+}
+
 static void files_are_renamed_one_by_one_and_removed_after_the_delay(void **state)
 {
     struct world *world = *state;
@@ -642,6 +677,8 @@ int test_retention(void)
         LOG_TEST(closed_segments_of_class_memory_are_synced_later),
         LOG_TEST(closed_segments_of_other_classes_are_synced_at_once),
         LOG_TEST(a_class_that_becomes_stricter_has_closed_segments_synced),
+        LOG_TEST(a_trimmed_log_is_not_doubted_once_its_deleted_files_are_gone),
+        LOG_TEST(a_trimmed_log_is_not_doubted_at_its_second_recovery),
         LOG_TEST(age_counts_from_a_segments_newest_record),
         LOG_TEST(a_time_to_come_does_not_keep_a_segment),
         LOG_TEST(care_alone_deletes_nothing_that_is_old),
