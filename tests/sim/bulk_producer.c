@@ -8,6 +8,7 @@
 #include "tests/sim/cluster.h"
 #include "tests/sim/producer.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/socket.h"
 #include "wire/produce.h"
 
 #include <inttypes.h>
@@ -23,6 +24,7 @@ SITUATIONS("produce to several partitions", "produce with acks=0", "produce with
 #define LARGE_ONE_IN 150
 #define LARGE_RECORDS_MOST 400
 #define LARGE_PADDING_MOST 400000
+#define USUAL_SOCKET_BYTES 16384
 #define INVALID_ONE_IN 30
 #define TIMESTAMP_SPREAD_MS 2000
 
@@ -82,6 +84,11 @@ static void slot_clear(struct bulk_slot *slot)
 
 /* --- batches --- */
 
+uint64_t bulk_size_most(uint64_t most)
+{
+    return 1 + (most - 1) * SOCKET_CAPACITY_LEAST / USUAL_SOCKET_BYTES;
+}
+
 static void slot_fill(struct bulk_run *run, size_t index, int32_t count, size_t padding)
 {
     struct bulk_slot *slot = &run->slots[index];
@@ -119,8 +126,8 @@ static void slot_draw(struct bulk_run *run, size_t index)
         const bool burst = bulk_below(run, 2) == 0;
 
         sim_reached(run->agent.world, "large batch in a storm");
-        slot_fill(run, index, burst ? 1 + (int32_t)bulk_below(run, LARGE_RECORDS_MOST) : 1,
-                  burst ? 0 : bulk_below(run, LARGE_PADDING_MOST));
+        slot_fill(run, index, burst ? 1 + (int32_t)bulk_below(run, bulk_size_most(LARGE_RECORDS_MOST)) : 1,
+                  burst ? 0 : bulk_below(run, bulk_size_most(LARGE_PADDING_MOST)));
         return;
     }
     slot_fill(run, index, 1 + (int32_t)bulk_below(run, RECORDS_MOST), 0);

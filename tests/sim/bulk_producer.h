@@ -40,6 +40,9 @@ struct bulk_producer {
 };
 
 void bulk_producer_init(struct bulk_producer *producer, const struct bulk_producer_options *options);
+/* `most` in a world with the usual socket buffers, and less in proportion where they are small: a batch then takes as
+ * many round trips, and so as long. At least 1. */
+uint64_t bulk_size_most(uint64_t most);
 /* Its process must run, and no order may be open. */
 void bulk_producer_order(struct bulk_producer *producer, const struct bulk_order *order);
 /* Finishing, with nothing in flight and no open order. As sim_run_until takes it. */

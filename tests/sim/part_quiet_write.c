@@ -71,9 +71,9 @@ static void write_draw_size(struct scene *scene, struct bulk_order *order)
     const uint64_t shift = prng_below(prng, 3) == 0 ? 0 : prng_below(prng, 12);
 
     if (prng_below(prng, 3) == 0) {
-        order->count = 1 + (int32_t)(prng_below(prng, BURST_MOST) >> shift);
+        order->count = 1 + (int32_t)(prng_below(prng, bulk_size_most(BURST_MOST)) >> shift);
     } else {
-        order->padding = prng_below(prng, PADDING_MOST) >> shift;
+        order->padding = prng_below(prng, bulk_size_most(PADDING_MOST)) >> shift;
     }
     if (order->padding >= LARGE_BYTES) {
         sim_reached(scene->world, "large record to a quiet partition");

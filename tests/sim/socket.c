@@ -12,8 +12,6 @@
 #include <string.h>
 
 #define SEGMENT_MOST 16384
-/* Of a socket's buffer. With small ones, responses wait in the program while their files change. */
-#define CAPACITY_LEAST THRESHOLD("socket.buffer_bytes", (size_t)16 * 1024, 200, 2000)
 #define CAPACITY_SPREAD 15
 /* The server hears that a client is gone at most so long after the last request that was held. */
 #define LINGER_MOST_NS (500 * NS_PER_MS)
@@ -303,7 +301,8 @@ static void socket_init(struct sim_socket *socket, struct sim_connection *connec
     struct sim_world *world = connection->world;
 
     socket->connection = connection;
-    socket->capacity = CAPACITY_LEAST + (size_t)prng_below(&world->prng, CAPACITY_SPREAD * CAPACITY_LEAST);
+    socket->capacity =
+        SOCKET_CAPACITY_LEAST + (size_t)prng_below(&world->prng, CAPACITY_SPREAD * SOCKET_CAPACITY_LEAST);
     list_init(&socket->received);
     list_init(&socket->flight);
     sim_event_init(&socket->arrival, socket_arrival);

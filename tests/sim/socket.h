@@ -10,9 +10,13 @@
 #ifndef SIM_SOCKET_H
 #define SIM_SOCKET_H
 
+#include "common/base/threshold.h"
 #include "common/env/net.h"
 #include "tests/sim/process.h"
 #include "tests/sim/world.h"
+
+/* Of a socket's buffer. With small ones, responses wait in the program while their files change. */
+#define SOCKET_CAPACITY_LEAST THRESHOLD("socket.buffer_bytes", (size_t)16 * 1024, 200, 2000)
 
 struct sim_stream;
 struct sim_connection;
