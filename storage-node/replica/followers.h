@@ -105,6 +105,8 @@ bool followers_miss(const struct followers *followers);
 /* The leader, whose log begins at `start`, and everybody who follows or is in sync has deleted what is below: whoever
  * leads next does not show it again. */
 int64_t followers_low_watermark(const struct followers *followers, int64_t start);
+/* Whether the follower with that id has said that its log starts after `offset`. */
+bool followers_starts_after(const struct followers *followers, int32_t id, int64_t offset);
 
 /* The new high watermark. */
 int64_t followers_committed(const struct followers *followers, const struct leader_state *leader);

@@ -230,10 +230,6 @@ static void fetch_add(struct fetch *fetch, const struct image *image, struct fet
         fetch->refused |= fetch_error_hurries(item);
         return;
     }
-    if (item->nearest >= 0) {
-        fetch->refused = true; /* there is nothing to wait for */
-        return;
-    }
     part = &fetch->parts[shard_of(home, item->real_topic_id, item->partition)];
     part->fetch = fetch;
     part->shard = shard_at(home, (uint32_t)(part - fetch->parts));

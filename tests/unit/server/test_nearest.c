@@ -8,6 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/replica/followers.h"
 #include "tests/unit/server/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"
@@ -17,6 +18,7 @@ struct fixture {
     struct fake_stream *consumer;
     struct arena arena;
     struct fetch_response answer;
+    int64_t offset; /* that the consumer asks for */
 };
 
 static void add_far_broker(struct image_maker *maker)
@@ -90,6 +92,7 @@ static const struct fetch_response_responses_partitions *fetch(struct fixture *f
     topic.topic = STRING("events");
     topic.partitions = &row;
     topic.partitions_count = 1;
+    row.fetch_offset = fixture->offset;
     row.partition_max_bytes = 1 << 20;
     box_ask(&fixture->box, fixture->consumer, API_FETCH, 12, &request, &fixture->arena, &fixture->answer);
     return &fixture->answer.responses[0].partitions[0];
@@ -121,6 +124,32 @@ static void a_leader_sends_a_consumer_to_its_rack(void **state)
     assert_int_equal(fetch(fixture, STRING("far"))->preferred_read_replica, -1);
 }
 
+static void a_leader_keeps_a_consumer_whose_offset_the_follower_lacks(void **state)
+{
+    static const int32_t both[] = {1, 3};
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, 1, 0);
+
+    append(partition);
+    append(partition);
+    world_run(&fixture->box.world);
+    partition_set_role(partition, &(struct partition_role){.leader = true,
+                                                           .leader_id = 1,
+                                                           .partition_epoch = 1,
+                                                           .replica_count = 2,
+                                                           .isr_count = 2,
+                                                           .replicas = both,
+                                                           .isr = both});
+    partition->followers->list[0].log_start = 1;
+    assert_int_equal(fetch(fixture, STRING("far"))->preferred_read_replica, -1);
+    assert_int_equal(fixture->answer.responses[0].partitions[0].error_code, ERROR_NONE);
+    fixture->offset = 1;
+    assert_int_equal(fetch(fixture, STRING("far"))->preferred_read_replica, 3);
+    fixture->offset = 3;
+    assert_int_equal(fetch(fixture, STRING("far"))->error_code, ERROR_OFFSET_OUT_OF_RANGE);
+    assert_int_equal(fixture->answer.responses[0].partitions[0].preferred_read_replica, -1);
+}
+
 static void a_follower_serves_who_says_where_he_is(void **state)
 {
     struct fixture *fixture = *state;
@@ -147,6 +176,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_sends_a_consumer_to_its_rack, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_leader_keeps_a_consumer_whose_offset_the_follower_lacks, setup, teardown),
         cmocka_unit_test_setup_teardown(a_follower_serves_who_says_where_he_is, setup, teardown),
     };
 
