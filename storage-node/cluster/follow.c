@@ -463,7 +463,7 @@ static void follow_news(struct partition_reader *reader)
         /* Its leader has to know that it does not follow any more. */
         feed_leave(follow);
         follow->state = FOLLOW_IDLE;
-    } else if (follow->state == FOLLOW_NAMED && follow->feed != NULL &&
+    } else if (follow->state == FOLLOW_NAMED && follow->feed != NULL && follow->partition->log != NULL &&
                partition_log_start_offset(follow->partition->log) > follow->said_start) {
         /* Retention has run here. The leader must not send consumers here for what is gone. */
         feed_add_due(follow);

@@ -291,16 +291,20 @@ static void fetch_name(struct leader_feed *feed, struct arena *arena, struct fet
         struct follow *follow = LIST_ENTRY(list_take_first(&feed->due), struct follow, link);
         const struct uuid topic_id = follow->partition->topic->id;
 
+        follow->state = FOLLOW_NAMED;
+        list_append(&feed->others, &follow->link);
+        if (follow->partition->log == NULL) {
+            follow_lost(follow); /* a worker has taken the log since it became due: it is named when it is back */
+            continue;
+        }
         if (topic == NULL || !uuid_equal(topic->topic_id, topic_id)) {
             topic = &request->topics[request->topics_count++];
             fetch_request_topics_init(topic);
             topic->topic_id = topic_id;
-            topic->partitions = &partitions[i];
+            topic->partitions = partitions;
         }
         topic->partitions_count++;
-        fetch_name_partition(follow, &partitions[i]);
-        follow->state = FOLLOW_NAMED;
-        list_append(&feed->others, &follow->link);
+        fetch_name_partition(follow, partitions++);
     }
 }
 

@@ -373,7 +373,9 @@ static void coordinator_time(void *context)
     struct list *link = coordinator->writes.next;
 
     if (coordinator->state == COORDINATOR_LOADING) {
-        coordinator_load(coordinator);
+        if (!coordinator->loading) {
+            coordinator_load(coordinator);
+        }
         return;
     }
     coordinator->references++;

@@ -10,6 +10,7 @@
 /* So much of the log is one part. */
 #define PART_SIZE THRESHOLD("coordinator.load_bytes", (size_t)1024 * 1024, 1, 2000)
 #define RETRY_NS NS_PER_SECOND
+#define LOG_AWAY_NS (10 * NS_PER_MS)
 /* Of one batch; our own are not compressed, but the topic may have been Kafka's. */
 #define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 
@@ -182,11 +183,17 @@ static void load_submit(struct coordinator *coordinator, const struct log_slice 
 void coordinator_load(struct coordinator *coordinator)
 {
     struct partition *partition = coordinator->partition;
-    const int64_t start = partition_log_start_offset(partition->log);
     struct log_slice slice = {0};
     struct log_slice cold = {0};
     enum status status;
+    int64_t start;
 
+    if (partition->log == NULL) {
+        /* A worker has the log while it moves to another log directory. */
+        env_timer_start(coordinator->set->env, &coordinator->timer, LOG_AWAY_NS);
+        return;
+    }
+    start = partition_log_start_offset(partition->log);
     coordinator->loaded = coordinator->loaded < start ? start : coordinator->loaded;
     if (coordinator->loaded >= coordinator->load_end) {
         if (coordinator->load_end == start) {
