@@ -11,6 +11,20 @@
 /* Enough for the headers of a few small batches: what walks headers only must not read what lies between them. */
 #define HEADER_BUFFER_SIZE 4096
 
+/* Loads the producers as they were at `offset`. Not every roll leaves a snapshot, so compaction may have purged markers
+ * after the newest one, and no batch would end a transaction that is open in it. Such a snapshot counts as corrupt. */
+static enum status log_decode_snapshot(struct partition_log *log, struct bytes contents, int64_t offset)
+{
+    const enum status status = producer_snapshot_decode(contents, offset, &log->producers);
+
+    if (status == STATUS_OK && offset < log->cleaned.purged_end &&
+        producer_state_first_open(&log->producers) != OFFSET_NONE) {
+        producer_state_clear(&log->producers);
+        return STATUS_CORRUPT;
+    }
+    return status;
+}
+
 static enum status log_read_snapshot(struct partition_log *log, int64_t offset)
 {
     char path[DISK_PATH_MAX];
@@ -21,7 +35,7 @@ static enum status log_read_snapshot(struct partition_log *log, int64_t offset)
     segment_path(&log->files, offset, SEGMENT_SNAPSHOT, "", path);
     status = disk_read_file(log->files.disk, path, PRODUCER_SNAPSHOT_SIZE_MAX, &contents, &size);
     if (status == STATUS_OK) {
-        status = producer_snapshot_decode(bytes_of(contents, size), offset, &log->producers);
+        status = log_decode_snapshot(log, bytes_of(contents, size), offset);
         memory_free(contents);
     }
     return status;
@@ -204,8 +218,7 @@ static enum status recovery_take_saved(struct recovery *recovery)
     if (!(recovery->resumed || recovery->options->clean) || saved->offset > log->log_end) {
         return log_disown_producers(log);
     }
-    if (recovery->saved &&
-        producer_snapshot_decode(saved->snapshot, saved->offset, &log->producers) == STATUS_OK) {
+    if (recovery->saved && log_decode_snapshot(log, saved->snapshot, saved->offset) == STATUS_OK) {
         log->saved_offset = saved->offset;
     }
     return STATUS_OK;

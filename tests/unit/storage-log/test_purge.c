@@ -235,6 +235,30 @@ static void markers_stay_until_every_replica_has_them(void **state)
 }
 
 /* A follower receives such a tombstone when its leader compacted it long ago. */
+/* A roll writes no snapshot if the log has many producers and a recent one, or if the disk is full. */
+static void an_old_snapshot_does_not_reopen_a_transaction_whose_marker_is_purged(void **state)
+{
+    struct world *world = *state;
+
+    world->config.segment_bytes = 230; /* compaction joins no segments, so their snapshots stay */
+    restart(world);
+    put(world, "bcdef");
+    put_as(world, "a", 7, 0, true);
+    seal(world);
+    end_transaction(world, 7, false);
+    put(world, "vwxyz");
+    seal(world);
+    (void)compact(world);
+    (void)compact_after_retention(world);
+    (void)compact_after_retention(world);
+    assert_int_equal(partition_log_purged_end(world->log), 7);
+    world_stop(world);
+    assert_int_equal(disk_remove(&world->memory.disk, world_path("00000000000000000012.snapshot")), STATUS_OK);
+    world->recovery_point = 12;
+    world_open(world, false);
+    assert_false(partition_log_in_transaction(world->log, 7, 0));
+}
+
 static void an_expired_tombstone_outlasts_the_compaction_that_removes_its_value(void **state)
 {
     struct world *world = *state;
@@ -440,6 +464,7 @@ int main(void)
         TEST(a_tombstone_is_purged_without_further_appends_even_after_a_restart),
         TEST(a_tombstone_stays_until_every_replica_has_it),
         TEST(markers_stay_until_every_replica_has_them),
+        TEST(an_old_snapshot_does_not_reopen_a_transaction_whose_marker_is_purged),
         TEST(an_expired_tombstone_outlasts_the_compaction_that_removes_its_value),
         TEST(a_batch_with_more_keys_than_the_map_takes_is_compacted_in_parts),
         TEST(offsets_that_are_written_again_after_a_truncation_are_compacted_again),
