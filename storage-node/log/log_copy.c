@@ -237,6 +237,8 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
     }
     if (status == STATUS_OK && segment->sealed && position == segment->size) {
         status = file_sync(file.to);
+        /* A failed sync may have dropped the pages, and the next one would not say so. */
+        segment->copied = status == STATUS_OK ? segment->copied : 0;
     }
     copy_close(&file);
     return status;
@@ -286,9 +288,10 @@ enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *co
         if (segment->whole) {
             continue;
         }
-        if (segment->copied < segment->size) {
+        /* A segment that was copied to its end before it was sealed still has to be synced. */
+        if (segment->copied < segment->size || segment->sealed) {
             status = copy_segment(copy, segment, bytes_max - *copied);
-            *copied += segment->copied - before;
+            *copied += segment->copied > before ? segment->copied - before : 0;
         }
         if (status == STATUS_OK && segment->sealed && segment->copied == segment->size) {
             status = copy_parts(copy, segment);
