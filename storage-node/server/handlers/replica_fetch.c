@@ -168,9 +168,19 @@ static void session_gone(void *context)
 
 /* --- requests --- */
 
-/* Tells each loop what the request says of its partitions. */
+/* Tells each loop what the request says of its partitions. The forgotten ones come first: if the leadership went away
+ * and came back between two fetches, the request both forgets and names the partition, and the follower waits. */
 static void session_order(struct replica_session *session, const struct fetch_request *body)
 {
+    for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
+        const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
+                                                                   .partition = topic->partitions[j],
+                                                                   .forget = true});
+        }
+    }
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct fetch_request_topics *topic = &body->topics[i];
 
@@ -184,15 +194,6 @@ static void session_order(struct replica_session *session, const struct fetch_re
                                                                    .bytes_max = partition->partition_max_bytes,
                                                                    .offset = partition->fetch_offset,
                                                                    .log_start = partition->log_start_offset});
-        }
-    }
-    for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
-        const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
-
-        for (int32_t j = 0; j < topic->partitions_count; j++) {
-            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
-                                                                   .partition = topic->partitions[j],
-                                                                   .forget = true});
         }
     }
     feed_reader_order(&session->reader, true, body->max_bytes);
