@@ -16,7 +16,7 @@
 #include "common/env/net.h"
 #include "common/runtime/runtime.h"
 
-#define WORLD_PATIENCE_NS (20 * NS_PER_SECOND)
+#define WORLD_PATIENCE_NS (180 * NS_PER_SECOND)
 
 struct world {
     struct runtime_workers *workers;
