@@ -234,7 +234,6 @@ static void markers_stay_until_every_replica_has_them(void **state)
     assert_int_equal(partition_log_purged_end(world->log), 4);
 }
 
-/* A follower receives such a tombstone when its leader compacted it long ago. */
 /* A roll writes no snapshot if the log has many producers and a recent one, or if the disk is full. */
 static void an_old_snapshot_does_not_reopen_a_transaction_whose_marker_is_purged(void **state)
 {
@@ -259,6 +258,7 @@ static void an_old_snapshot_does_not_reopen_a_transaction_whose_marker_is_purged
     assert_false(partition_log_in_transaction(world->log, 7, 0));
 }
 
+/* A follower receives such a tombstone when its leader compacted it long ago. */
 static void an_expired_tombstone_outlasts_the_compaction_that_removes_its_value(void **state)
 {
     struct world *world = *state;
