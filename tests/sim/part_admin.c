@@ -15,6 +15,7 @@
 #include "tests/sim/peek.h"
 #include "tests/sim/process.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/transfers.h"
 
 #include <stdio.h>
 
@@ -85,8 +86,9 @@ static void promise_audit(const struct promise *promise, const struct image *ima
         }
         return;
     }
-    /* The controllers reassign internal topics themselves, and `churn` is deleted and created again. */
-    if (move->replica_count > 0 && move->topic[0] != '_' && strcmp(move->topic, "churn") != 0 && topic != NULL &&
+    /* The controllers reassign internal topics themselves, and two topics are deleted and created again. */
+    if (move->replica_count > 0 && move->topic[0] != '_' && strcmp(move->topic, "churn") != 0 &&
+        strcmp(move->topic, TRANSFERS_SCRAP_TOPIC) != 0 && topic != NULL &&
         topic_image_partition(topic, move->partition, &row) &&
         !ids_equal(row.replicas, row.replica_count, move->replicas, move->replica_count)) {
         sim_fail(world, "%s-%d does not have the replicas that were acknowledged", move->topic, move->partition);
