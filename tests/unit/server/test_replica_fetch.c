@@ -33,6 +33,7 @@ struct fixture {
     struct fetch_request_topics_partitions rows[PARTITIONS];
     int32_t row_count;
     uint8_t topic; /* that the follower fetches */
+    bool forgets;  /* its fetches also forget partition 0 */
     struct fetch_response answer;
     struct produce_response produced;
 };
@@ -170,6 +171,9 @@ static struct fetch_request_topics_partitions *name(struct fixture *fixture, int
 
 static void send_fetch(struct fixture *fixture)
 {
+    int32_t first = 0;
+    struct fetch_request_forgotten_topics_data forgotten = {
+        .topic_id = maker_topic_id(fixture->topic), .partitions = &first, .partitions_count = 1};
     struct fetch_request_topics topic;
     struct fetch_request request;
 
@@ -184,6 +188,8 @@ static void send_fetch(struct fixture *fixture)
     request.session_epoch = fixture->session_epoch++;
     request.topics = &topic;
     request.topics_count = fixture->row_count > 0 ? 1 : 0;
+    request.forgotten_topics_data = &forgotten;
+    request.forgotten_topics_data_count = fixture->forgets ? 1 : 0;
     topic.topic_id = maker_topic_id(fixture->topic);
     topic.partitions = fixture->rows;
     topic.partitions_count = fixture->row_count;
@@ -898,6 +904,18 @@ static void a_late_request_of_an_older_connection_takes_nothing_back(void **stat
     assert_null(follower->source);
 }
 
+static void a_partition_that_is_forgotten_and_named_at_once_is_served(void **state)
+{
+    struct fixture *fixture = *state;
+
+    store(fixture, 0);
+    fixture->forgets = true;
+    (void)name(fixture, 0, 0);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_true(records_of(fixture, 0) > 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -930,6 +948,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(sessions_are_of_one_connection_and_one_life, setup, teardown),
         cmocka_unit_test_setup_teardown(a_late_request_of_an_older_connection_takes_nothing_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_partition_that_is_forgotten_and_named_at_once_is_served, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
