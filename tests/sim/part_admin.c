@@ -226,17 +226,24 @@ static bool has_log(const struct scene *scene, int32_t node, const char *directo
     return data != NULL && names_find(&data->cached_names, name) != NULL;
 }
 
-/* The partitions of the last order lie on their replicas' nodes, once on each, and nowhere else. */
+/* The partitions of the last order lie on their replicas' nodes, and nowhere else. The replicas are those of the
+ * metadata: an earlier order that was in doubt may have been carried out after this one. */
 static bool logs_follow_replicas(void *context)
 {
     const struct admin_part *part = context;
+    const struct image *image = peek_image(part->scene->cluster);
 
     for (int32_t i = 0; i < part->wanted.move_count; i++) {
         const struct admin_move *move = &part->wanted.moves[i];
+        const struct topic_image *topic = image != NULL ? image_topic_by_name(image, string_of(move->topic)) : NULL;
+        struct partition_image row = {.replica_count = 0};
 
+        if (topic != NULL && !topic_image_partition(topic, move->partition, &row)) {
+            return false;
+        }
         for (int32_t id = CLUSTER_NODE_ID_FIRST; id < CLUSTER_NODE_ID_FIRST + (int32_t)part->scene->shape.nodes; id++) {
             if ((has_log(part->scene, id, "/data", move) || has_log(part->scene, id, "/data2", move)) &&
-                !ids_have(move->replicas, move->replica_count, id)) {
+                !ids_have(row.replicas, row.replica_count, id)) {
                 return false;
             }
         }
