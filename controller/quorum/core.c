@@ -293,9 +293,7 @@ static void core_receive_append(struct core *core, const struct edge_message *me
             .entries = entries,
             .n_entries = count,
         };
-        if (core_feed(core, &piece, message->sender) != 0) {
-            raft_free(batch); /* the library does not take the batch of a message that it refuses */
-        }
+        core_feed(core, &piece, message->sender);
         at += count;
         previous_term = at > 0 ? append->entries[at - 1].term : previous_term;
     } while (at < append->count && !core->failed);

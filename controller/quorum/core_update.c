@@ -81,10 +81,9 @@ static void core_update_hard_state(struct core *core)
     core_hard_state(core, term, vote);
 }
 
-static void core_update_entries(struct core *core, const struct raft_update *update)
+static void core_append_entries(struct core *core, const struct raft_update *update, bool received)
 {
     const struct raft_entry *batch = update->entries.batch;
-    const bool received = core->submitting == NULL || batch == &core->raft.barrier;
 
     if (update->entries.index <= core->applied_index || update->entries.index > log_last(&core->log) + 1) {
         core_fail(core, "the log would lose an applied entry or get a gap");
@@ -112,6 +111,14 @@ static void core_update_entries(struct core *core, const struct raft_update *upd
     if (batch == &core->raft.barrier) {
         core->own_index = update->entries.index;
     }
+}
+
+static void core_update_entries(struct core *core, const struct raft_update *update)
+{
+    const struct raft_entry *batch = update->entries.batch;
+    const bool received = core->submitting == NULL || batch == &core->raft.barrier;
+
+    core_append_entries(core, update, received);
     if (received) {
         raft_free(batch[0].batch);
     }
