@@ -211,6 +211,7 @@ static void a_role_says_whether_replicas_outside_the_isr_are_eligible(void **sta
     assert_false(action_of(fixture, 1, 0, REPLICA_OPEN)->role.has_eligible);
     record = record_list_add(&fixture->maker.records, METADATA_PARTITION_CHANGE_RECORD);
     record->topic_id = maker_topic_id(1);
+    record->partition_id = 0;
     record->replicas = (int32_t[]){NODE, 2};
     record->replicas_count = 2;
     record->directories = (struct uuid[2]){{{0}}};
