@@ -25,7 +25,7 @@ def prose(text: str) -> list[str]:
     """Lines of text: each sentence begins one, and none is a request."""
     lines = []
     for sentence in re.split(r"(?<=[.!?]) +(?=[A-Z])", escape(text)):
-        lines += textwrap.wrap(sentence, 78, break_long_words=False, break_on_hyphens=False)
+        lines += textwrap.wrap(sentence, 72, break_long_words=False, break_on_hyphens=False)
     return ["\\&" + line if line.startswith(".") else line for line in lines]
 
 
