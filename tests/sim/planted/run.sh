@@ -5,10 +5,10 @@
 #   tests/sim/planted/run.sh [--seeds N] [NAME...]      all patches of this folder, or those whose names begin like that
 #   tests/sim/planted/run.sh --check                    do they still fit? (a test of ctest's)
 #
-# A line for each bug, with the seed that caught it, the promise that was broken, and the scenarios that went otherwise
-# than written; then `N passed, N failed`, where passed means caught, by either. A patch that no longer applies or
-# compiles is a failure. The copy and its build stay in build/planted, so that the next run compiles only what a patch
-# touches. Nothing else is written to.
+# A line for each bug, with the seed that caught it and the promise that was broken, or, if no seed did, the scenarios
+# that went otherwise than written; then `N passed, N failed`, where passed means caught, by either. A patch that no
+# longer applies or compiles is a failure. The copy and its build stay in build/planted, so that the next run compiles
+# only what a patch touches. Nothing else is written to.
 #
 # A patch begins with a line `Breaks: ...` and may say `Runs: ...`: arguments of millrace-sim in place of the default
 # workload; `quorum`, for what only the small world of the quorum's unit tests brings about; or the name of a unit test
@@ -19,7 +19,7 @@ root=$(pwd)
 patches=$root/tests/sim/planted
 work=$root/build/planted
 seeds_max=2000
-chunk=10
+chunk=100 # seeds for one process, which ends at its first failure
 patience=300 # seconds for one chunk
 
 # Only whether the patches still fit; writes nothing.
@@ -81,7 +81,8 @@ search() {
     while [ "$first" -le "$seeds_max" ]; do
         last=$((first + chunk - 1))
         [ "$last" -le "$seeds_max" ] || last=$seeds_max
-        nice timeout -k 5 "$patience" "$work/out/bin/millrace-sim" "$@" --seeds "$first..$last" >"$work/run.log" 2>&1
+        nice timeout -k 5 "$patience" "$work/out/bin/millrace-sim" "$@" --seeds "$first..$last" --stop \
+            >"$work/run.log" 2>&1
         code=$?
         found=$(first_failure "$work/run.log")
         if [ -n "$found" ]; then
@@ -170,12 +171,11 @@ try() {
         result="NOT CAUGHT in $seeds_max seeds"
         caught=false
     fi
-    differing=$(scenarios_differing)
-    if ! $caught && [ -n "$differing" ]; then
-        result="caught by a scenario, and by none of $seeds_max seeds"
+    if ! $caught && differing=$(scenarios_differing) && [ -n "$differing" ]; then
+        result="caught by a scenario, and by none of $seeds_max seeds; scenarios that differ:$differing"
         caught=true
     fi
-    echo "$name  $result${differing:+; scenarios that differ:$differing}"
+    echo "$name  $result"
     take_back "$1"
     $caught
 }
