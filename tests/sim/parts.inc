@@ -5,6 +5,7 @@ PART(admin)
 PART(directories)
 PART(durability)
 PART(controller_disk)
+PART(lost_metadata)
 PART(lossy)
 
 /* Faults and thresholds. */

@@ -194,6 +194,16 @@ bool scene_parts_audit(struct scene *scene)
     return sim_failure(scene->world) == NULL;
 }
 
+bool scene_parts_end(struct scene *scene)
+{
+    for (unsigned i = 0; i < scene->role_count && sim_failure(scene->world) == NULL; i++) {
+        if (scene->roles[i].part->end != NULL && !scene->roles[i].part->end(scene, scene->roles[i].state)) {
+            return false;
+        }
+    }
+    return sim_failure(scene->world) == NULL;
+}
+
 void scene_parts_tally(const struct scene *scene, struct tally *tally)
 {
     char name[TALLY_NAME_SIZE];

@@ -2,7 +2,7 @@
  * the seed has drawn. A part is one feature with its clients, faults and checks. Each seed has a few of them, so that
  * features meet each other and a seed stays cheap.
  *
- *     shape -> configure -> open -> storm -> rest -> recover -> quiet -> audit -> tally -> close
+ *     shape -> configure -> open -> storm -> rest -> recover -> quiet -> audit -> end -> tally -> close
  *                                            '------------- calm spell --------'
  *
  * To add a part, define `const struct scene_part part_NAME` in part_NAME.c and list it in parts.inc. With
@@ -24,7 +24,7 @@
 struct scene;
 
 /* Every hook may be NULL. Hooks run outside all processes, in the order of parts.inc. A hook that returns false has
- * failed the world. In seeds whose disks rot (ledger.rot), recover, quiet and audit are not called. */
+ * failed the world. In seeds whose disks rot (ledger.rot), recover, quiet, audit and end are not called. */
 struct scene_part {
     const char *name;
     unsigned percent; /* of the seeds have this part, independently of the other parts */
@@ -46,6 +46,8 @@ struct scene_part {
     bool (*quiet)(struct scene *scene, void *state);
     /* The ledger's topics have been read to their ends: the final check. May run the world. */
     bool (*audit)(struct scene *scene, void *state);
+    /* Every audit has passed and no process is restarted any more: may destroy what the other checks rely on. */
+    bool (*end)(struct scene *scene, void *state);
     void (*tally)(const struct scene *scene, const void *state, struct tally *tally);
     /* The world has been destroyed. */
     void (*close)(void *state);
@@ -108,6 +110,7 @@ void scene_parts_rest(struct scene *scene);
 bool scene_parts_recover(struct scene *scene);
 bool scene_parts_quiet(struct scene *scene);
 bool scene_parts_audit(struct scene *scene);
+bool scene_parts_end(struct scene *scene);
 void scene_parts_tally(const struct scene *scene, struct tally *tally);
 void scene_parts_close(struct scene *scene);
 

@@ -44,6 +44,7 @@ struct watch {
     struct cluster *cluster;
     struct ledger *ledger;
     struct watch_counts counts;
+    bool stopped;
     int *leaders; /* by term: index of the controller, plus 1 */
     uint64_t leader_capacity;
     struct committed *entries; /* by index */
@@ -316,6 +317,9 @@ static void watch_look(void *context)
 {
     struct watch *watch = context;
 
+    if (watch->stopped) {
+        return;
+    }
     watch->counts.looks++;
     for (unsigned i = 0; i < cluster_controller_count(watch->cluster); i++) {
         const struct quorum *quorum = watch_quorum(watch, i);
@@ -340,6 +344,11 @@ struct watch *watch_create(struct sim_world *world, struct cluster *cluster, str
     watch->ledger = ledger;
     sim_at(world, 0, watch_look, watch);
     return watch;
+}
+
+void watch_stop(struct watch *watch)
+{
+    watch->stopped = true;
 }
 
 void watch_destroy(struct watch *watch)

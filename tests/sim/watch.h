@@ -31,6 +31,8 @@ void watch_destroy(struct watch *watch);
 const struct watch_counts *watch_counts_get(const struct watch *watch);
 /* The controller with that index runs, and is about to get an empty disk. */
 void watch_disk_replaced(struct watch *watch, unsigned controller);
+/* All controllers are about to lose their disks, which ends the promises above. */
+void watch_stop(struct watch *watch);
 /* All programs of the cluster have the same image, and it is the newest. As sim_run_until takes it. */
 bool watch_images_agree(void *watch);
 

@@ -378,6 +378,9 @@ static bool cluster_is_down(void *context)
 static bool scene_ends(struct scene *scene)
 {
     nemesis_leave(scene->nemesis);
+    if (!scene_parts_end(scene)) {
+        return false;
+    }
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
         if (cluster_node_running(scene->cluster, i) != NULL) {
             cluster_stop(scene->cluster, cluster_node(scene->cluster, i));
