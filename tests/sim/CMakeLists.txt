@@ -21,6 +21,7 @@ millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_trouble SOURCES test_sim_trouble.c ../unit/server/images.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_cluster sim LABEL sim)
+millrace_test(test_sim_leaderless SOURCES test_sim_leaderless.c LINK sim_cluster sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.
 foreach(workload chatter cluster replicas orders majority retention)
