@@ -7,8 +7,7 @@
  * Unclean elections are made here alone: a partition that loses its leader has none first, and for a moment its
  * replicas tell how long their logs are (log_ends.h).
  *
- * Now and then partitions go back to their preferred leaders, and those without a leader are looked at again: somebody
- * may have allowed an unclean one. */
+ * Now and then partitions go back to their preferred leaders. */
 #include "controller/machine/machine.h"
 
 #include "common/trace/trace.h"

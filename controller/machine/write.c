@@ -6,6 +6,22 @@
 #include "common/trace/trace.h"
 #include "controller/state/election.h"
 
+/* Whether a partition loses its leader, or one without a leader may get an unclean one now: the setting changes, or a
+ * node is unfenced that has reported its log ends in an earlier heartbeat. */
+static bool may_allow_unclean_election(const struct record_list *records)
+{
+    for (size_t i = 0; i < records->count && records->leaderless == 0; i++) {
+        const struct metadata_record *record = &records->records[i];
+
+        if (record->type == METADATA_BROKER_REGISTRATION_CHANGE_RECORD ||
+            (record->type == METADATA_CONFIG_RECORD &&
+             string_is(((const struct config_record *)record->message)->name, "unclean.leader.election.enable"))) {
+            return true;
+        }
+    }
+    return records->leaderless > 0;
+}
+
 static void call_refused(void *context)
 {
     struct machine *machine = context;
@@ -223,8 +239,8 @@ void machine_propose(struct machine *machine, const struct decision *decision, s
     upkeep_schedule(machine);
     machine->tally.elections += decision->records->elections;
     machine->tally.unclean_elections += decision->records->unclean;
-    if (decision->records->leaderless > 0) {
-        env_at_turn_end(machine->env, &machine->election_hook); /* of some an unclean leader is allowed */
+    if (may_allow_unclean_election(decision->records)) {
+        env_at_turn_end(machine->env, &machine->election_hook);
     }
     write->begun_ns = env_now_ns(machine->env);
     machine->writes_bytes += write->size;

@@ -113,6 +113,13 @@ static int16_t reassign(struct rig *rig, unsigned first, int32_t count)
     return run_order(rig, &order);
 }
 
+static void set_config(struct rig *rig, const char *key, const char *value)
+{
+    const struct admin_order order = {.kind = ADMIN_SET, .setting = {CONFIG_TOPIC, TOPIC, key, value}};
+
+    assert_int_equal(run_order(rig, &order), ERROR_NONE);
+}
+
 static struct partition_image the_row(const struct rig *rig)
 {
     struct partition_image row;
@@ -185,10 +192,25 @@ static void a_lost_first_segment_is_copied_again_after_a_clean_stop(void **state
     rig_destroy(rig);
 }
 
+static void allowing_unclean_elections_gives_a_waiting_partition_a_leader(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){NULL});
+
+    (void)state;
+    kill_node(rig, 1);
+    kill_node(rig, 0);
+    start_node(rig, 1);
+    assert_int_equal(the_row(rig).leader, -1);
+    set_config(rig, "unclean.leader.election.enable", "true");
+    assert_int_equal(the_row(rig).leader, id_of(1));
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lost_first_segment_is_copied_again_after_a_clean_stop),
+        cmocka_unit_test(allowing_unclean_elections_gives_a_waiting_partition_a_leader),
     };
 
     return cmocka_run_group_tests_name("sim leaderless", tests, NULL, NULL);
