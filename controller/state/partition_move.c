@@ -2,6 +2,7 @@
 #include "controller/state/partition_table.h"
 
 #include "controller/state/election.h"
+#include "controller/state/eligible_leaders.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/ids.h"
 #include "controller/state/placement.h"
@@ -123,6 +124,15 @@ static bool revert(struct partition_next *next)
     return next->isr_count > 0;
 }
 
+/* Whether a cancellation deletes in-sync replicas that count for min.insync.replicas. Records that were acknowledged
+ * with their help would be left with fewer copies than were promised. */
+static bool deletes_needed_copies(const struct decision *decision, const struct topic_image *topic,
+                                  const struct partition_image *partition, const struct partition_next *reverted)
+{
+    return reverted->isr_count < partition->isr_count && reverted->isr_count < reverted->replica_count &&
+           reverted->isr_count < eligible_leaders_minimum(decision, topic);
+}
+
 static void move_one(struct moving *moving, const struct topic_image *topic, const struct partition_rules *topic_rules,
                      const struct alter_partition_reassignments_request_topics_partitions *wanted,
                      struct alter_partition_reassignments_response_responses_partitions *row)
@@ -145,6 +155,12 @@ static void move_one(struct moving *moving, const struct topic_image *topic, con
         if (!revert(&next) && rules.election != ELECTION_UNCLEAN) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
                  STRING("Only new replicas are in sync: going back would lose records."));
+            return;
+        }
+        if (deletes_needed_copies(decision, topic, &partition, &next)) {
+            fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
+                 STRING("Without its new replicas the partition has fewer in sync than min.insync.replicas: "
+                        "wait for the old replicas, or lower that setting."));
             return;
         }
     } else {

@@ -95,17 +95,9 @@ bool plan_reassign(struct scene *scene, const struct image *image, int32_t most,
     return plan_partitions(scene, image, most, order, consider_reassign);
 }
 
-/* A cancellation deletes the new replicas at once, as in Kafka. If they count for the minimum, records are left with
- * fewer copies than were promised, which matters where a single power cut takes a copy. */
 static void consider_cancel(struct scene *scene, const struct candidate *candidate, struct admin_order *order)
 {
-    const struct partition_image *row = &candidate->row;
-    int staying = 0;
-
-    for (int16_t i = 0; i < row->isr_count; i++) {
-        staying += ids_have(row->adding, row->adding_count, row->isr[i]) ? 0 : 1;
-    }
-    if (is_moving(row) ? !scene->ledger.cached || staying >= scene->replicas_min : draw(scene, 20) == 0) {
+    if (is_moving(&candidate->row) || draw(scene, 20) == 0) {
         admin_add_move(order, candidate->topic, candidate->index);
     }
 }

@@ -206,11 +206,36 @@ static void allowing_unclean_elections_gives_a_waiting_partition_a_leader(void *
     rig_destroy(rig);
 }
 
+static void a_cancellation_does_not_delete_copies_that_the_minimum_needs(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){"min.insync.replicas=2", NULL});
+
+    (void)state;
+    kill_node(rig, 1);
+    kill_node(rig, 2);
+    kill_node(rig, 3);
+    /* No new replica is in sync, so none counts. */
+    assert_int_equal(reassign(rig, 2, 2), ERROR_NONE);
+    assert_int_equal(reassign(rig, 0, 0), ERROR_NONE);
+
+    assert_int_equal(reassign(rig, 2, 2), ERROR_NONE);
+    start_node(rig, 2);
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    assert_int_equal(reassign(rig, 0, 0), ERROR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    start_node(rig, 1);
+    assert_int_equal(reassign(rig, 0, 0), ERROR_NONE);
+    assert_int_equal(the_row(rig).replica_count, 2);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lost_first_segment_is_copied_again_after_a_clean_stop),
         cmocka_unit_test(allowing_unclean_elections_gives_a_waiting_partition_a_leader),
+        cmocka_unit_test(a_cancellation_does_not_delete_copies_that_the_minimum_needs),
     };
 
     return cmocka_run_group_tests_name("sim leaderless", tests, NULL, NULL);
