@@ -102,6 +102,12 @@ static bool row_has_replica(const struct partition_image *row, int32_t node_id)
     return false;
 }
 
+static bool stray_was_reassigned(const struct node *node, const struct stray *stray)
+{
+    return image_replica_was_removed(node->image, stray->identity.topic_id, stray->entry.partition, node->id,
+                                     stray->log_epoch);
+}
+
 /* The fate of a directory that names its topic. Does not touch the disk. */
 static enum stray_fate stray_judge_named(const struct node *node, const struct stray *stray)
 {
@@ -119,10 +125,7 @@ static enum stray_fate stray_judge_named(const struct node *node, const struct s
         return STRAY_STAYS;
     }
     /* Without a leader these records might be the last ones. */
-    return row.leader >= 0 &&
-                   image_replica_was_removed(node->image, topic_id, stray->entry.partition, node->id, stray->log_epoch)
-               ? STRAY_HAS_MOVED
-               : STRAY_IS_UNKNOWN;
+    return row.leader >= 0 && stray_was_reassigned(node, stray) ? STRAY_HAS_MOVED : STRAY_IS_UNKNOWN;
 }
 
 static enum stray_fate stray_judge(const struct node *node, const struct stray *stray)
@@ -261,7 +264,12 @@ void node_remove_strays(struct node *node)
         const enum stray_fate fate = stray_judge(node, stray);
 
         if (fate == STRAY_IS_UNKNOWN) {
-            stray_log_unknown(stray);
+            if (stray_was_reassigned(node, stray)) {
+                trace_warn("partition_stray", T_TEXT("path", stray->path),
+                           T_TEXT("why", "it was reassigned to other nodes, and is kept until one of them leads"));
+            } else {
+                stray_log_unknown(stray);
+            }
             list_append(&node->strays, &stray->link);
         } else {
             stray_settle(node, stray, fate);
@@ -359,6 +367,8 @@ void node_report_strays(struct node *node, struct problems *problems)
         next = link->next;
         if (stray_name_claimed(node, stray)) {
             stray_drop(stray);
+        } else if (!stray->set_aside && stray_was_reassigned(node, stray)) {
+            continue; /* it goes by itself when the partition has a leader */
         } else if (kind->count < STRAYS_VERIFIED_MAX && !stray_exists(node, stray)) {
             if (!stray->set_aside) {
                 directories_forget(node->service.directories, stray->entry.topic, stray->entry.partition);

@@ -230,12 +230,47 @@ static void a_cancellation_does_not_delete_copies_that_the_minimum_needs(void **
     rig_destroy(rig);
 }
 
+/* Runs in the process of node 1, which owns what the node allocates while it looks for problems. */
+static void assert_no_unknown_partition(void *context)
+{
+    struct node *node = cluster_node_running(((struct rig *)context)->scene.cluster, 1);
+    struct describe_cluster_response response;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    describe_cluster_response_init(&response);
+    node_find_problems(&node->service, &(struct problems){.arena = &arena, .response = &response});
+    for (int32_t i = 0; i < response.problems_count; i++) {
+        assert_false(string_is(response.problems[i].name, "unknown_partitions"));
+    }
+    arena_deinit(&arena);
+}
+
+static void a_removed_replica_waits_for_a_leader_and_is_not_unknown(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){NULL});
+    struct sim_process *removed = cluster_node(rig->scene.cluster, 1);
+    uint64_t size;
+
+    (void)state;
+    kill_node(rig, 1);
+    assert_int_equal(reassign(rig, 0, 1), ERROR_NONE);
+    kill_node(rig, 0);
+    start_node(rig, 1);
+    assert_int_equal(disk_file_size(sim_disk(removed), FIRST_SEGMENT, &size), STATUS_OK);
+    sim_process_run(removed, 0, assert_no_unknown_partition, rig);
+    start_node(rig, 0);
+    assert_int_equal(disk_file_size(sim_disk(removed), FIRST_SEGMENT, &size), STATUS_NOT_FOUND);
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lost_first_segment_is_copied_again_after_a_clean_stop),
         cmocka_unit_test(allowing_unclean_elections_gives_a_waiting_partition_a_leader),
         cmocka_unit_test(a_cancellation_does_not_delete_copies_that_the_minimum_needs),
+        cmocka_unit_test(a_removed_replica_waits_for_a_leader_and_is_not_unknown),
     };
 
     return cmocka_run_group_tests_name("sim leaderless", tests, NULL, NULL);
