@@ -32,6 +32,13 @@ int64_t clock_wall_ms(const struct sim_clock *clock, uint64_t world_ns)
     return SIM_WALL_START_MS + clock->wall_offset_ms + (int64_t)(clock_local_ns(clock, world_ns) / NS_PER_MS);
 }
 
+int64_t clock_peak_wall_ms(const struct sim_clock *clock, uint64_t world_ns)
+{
+    const int64_t wall_ms = clock_wall_ms(clock, world_ns);
+
+    return wall_ms > clock->peak_wall_ms ? wall_ms : clock->peak_wall_ms;
+}
+
 uint64_t clock_until_ns(const struct sim_clock *clock, uint64_t world_ns, uint64_t local_ns)
 {
     const uint64_t shown_ns = clock_local_ns(clock, world_ns);
@@ -64,5 +71,6 @@ void sim_clock_drift(struct sim_process *process, int32_t ppm)
 
 void sim_clock_jump(struct sim_process *process, int64_t delta_ms)
 {
+    process->clock.peak_wall_ms = clock_peak_wall_ms(&process->clock, process->world->now_ns);
     process->clock.wall_offset_ms += delta_ms;
 }

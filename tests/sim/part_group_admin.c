@@ -324,7 +324,9 @@ static bool admin_quiet(struct scene *scene, void *state)
 
 /* --- a member that subscribes to storm --- */
 
-static bool classic_join(struct group_admin *admin)
+/* Returns the error of SyncGroup, or CALLER_NO_RESPONSE after a failure. `*moved`: another node has responded to it
+ * than to JoinGroup. */
+static int16_t classic_join_once(struct group_admin *admin, bool *moved)
 {
     static const char subscription[] = "\0\0" "\0\0\0\1" "\0\5storm" "\xff\xff\xff\xff";
     struct join_group_request_protocols protocol = {.name = STRING("range"),
@@ -339,14 +341,31 @@ static bool classic_join(struct group_admin *admin)
     const struct join_group_response *joined =
         admin_expect(admin, API_JOIN_GROUP, 3, &join, join_group_error, ERROR_NONE);
     struct sync_group_request sync = {.group_id = join.group_id};
+    char host[sizeof(admin->caller.host)];
+    const void *synced;
 
     if (joined == NULL) {
-        return false;
+        return CALLER_NO_RESPONSE;
     }
     snprintf(admin->member_id, sizeof(admin->member_id), "%.*s", STRING_ARGS(joined->member_id));
     sync.member_id = string_of(admin->member_id);
     sync.generation_id = joined->generation_id;
-    return admin_expect(admin, API_SYNC_GROUP, 2, &sync, sync_group_error, ERROR_NONE) != NULL;
+    memcpy(host, admin->caller.host, sizeof(host));
+    synced = caller_ask_coordinator(&admin->caller, API_SYNC_GROUP, 2, &sync, sync_group_error);
+    *moved = strcmp(host, admin->caller.host) != 0;
+    return synced != NULL ? sync_group_error(synced) : CALLER_NO_RESPONSE;
+}
+
+/* A member is stored with its first assignment, so a coordinator that takes over before that does not know it. */
+static bool classic_join(struct group_admin *admin)
+{
+    bool moved = false;
+    int16_t error = classic_join_once(admin, &moved);
+
+    if (error == ERROR_UNKNOWN_MEMBER_ID && moved) {
+        error = classic_join_once(admin, &moved);
+    }
+    return error == ERROR_NONE || admin_fails(admin, "a member cannot join");
 }
 
 static bool classic_leave(struct group_admin *admin)
@@ -401,14 +420,15 @@ static bool member_move(struct group_admin *admin, bool joins)
 
 /* --- expiry --- */
 
-/* Sets the wall clocks of all nodes to `percent` of the retention time after the latest of them. */
+/* Sets the wall clocks of all nodes to `percent` of the retention time after the latest time that any of them has
+ * shown. An offset that was committed before a clock jumped back has a timestamp in the future. */
 static void clocks_advance(const struct scene *scene, int percent)
 {
     const uint64_t now_ns = sim_now_ns(scene->world);
     int64_t latest_ms = 0;
 
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
-        const int64_t wall_ms = clock_wall_ms(&cluster_node(scene->cluster, i)->clock, now_ns);
+        const int64_t wall_ms = clock_peak_wall_ms(&cluster_node(scene->cluster, i)->clock, now_ns);
 
         latest_ms = wall_ms > latest_ms ? wall_ms : latest_ms;
     }
