@@ -249,6 +249,41 @@ static bool observer_quiet(struct scene *scene, void *state)
     return well;
 }
 
+/* The index of the node that has last responded as the group's coordinator. */
+static unsigned observer_coordinator(const struct observer *observer)
+{
+    unsigned node = 0;
+
+    while (strcmp(observer->scene->hosts[node], observer->caller.host) != 0) {
+        node++;
+    }
+    return node;
+}
+
+/* Only a group's coordinator has its metrics. An election of preferred leaders may move the coordinator in the calm
+ * spell too; then the next coordinator must show the lines. */
+static bool observer_scrape(struct observer *observer, const char *const *lines)
+{
+    struct scene *scene = observer->scene;
+    const char *missing = NULL;
+    unsigned node;
+
+    do {
+        node = observer_coordinator(observer);
+        if (!scrape_until(scene, node, lines, LAG_NS, &missing)) {
+            return false;
+        }
+        if (missing == NULL) {
+            return true;
+        }
+    } while (caller_ask_coordinator(&observer->caller, API_OFFSET_FETCH, OFFSET_VERSION_MAX,
+                                    offset_batch_fetch(&observer->batch, observer->caller.group, OFFSET_VERSION_MAX),
+                                    offset_fetch_error) != NULL &&
+             observer_coordinator(observer) != node);
+    sim_fail(scene->world, "the metrics of %s lack %s", scene->hosts[node], missing);
+    return false;
+}
+
 /* The ledger knows where storm-0 ends, because the consumer has read it to its end. The lag in seconds has no
  * bound here: it needs several reads in a row from the page cache, and the simulated cache misses at random. */
 static bool observer_audit(struct scene *scene, void *state)
@@ -260,7 +295,6 @@ static bool observer_audit(struct scene *scene, void *state)
     char texts[2][LINE_SIZE];
     const char *const lines[] = {texts[0], texts[1], "kafka_server_replicamanager_leadercount ", NULL};
     const void *response;
-    unsigned node = 0;
 
     caller_set_group(&observer->caller, "lagging");
     offset_batch_add(&observer->batch, storm, 0, offset);
@@ -270,15 +304,12 @@ static bool observer_audit(struct scene *scene, void *state)
     if (response == NULL) {
         return false;
     }
-    while (strcmp(scene->hosts[node], observer->caller.host) != 0) {
-        node++;
-    }
     snprintf(texts[0], LINE_SIZE, "_current_offset{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64
              "\n", offset);
     snprintf(texts[1], LINE_SIZE, "_lag{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64 "\n",
              end - offset);
     sim_reached(scene->world, "lag of a group checked in the metrics");
-    return scrape_until(scene, node, lines, LAG_NS);
+    return observer_scrape(observer, lines);
 }
 
 static void observer_open(struct scene *scene, void *state)

@@ -143,7 +143,8 @@ static void scrape_create(void *context)
     *(struct scrape **)context = memory_alloc_zero(1, sizeof(struct scrape));
 }
 
-bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns)
+bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
+                  const char **missing)
 {
     struct sim_process *process = cluster_node(scene->cluster, node);
     const uint64_t end_ns = sim_now_ns(scene->world) + limit_ns;
@@ -159,10 +160,7 @@ bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, 
     while (well && scrape->missing != NULL && sim_now_ns(scene->world) < end_ns) {
         well = scrape_step(scene, node, scrape_ask, scrape) && scrape_step(scene, node, scrape_read, scrape);
     }
-    if (well && scrape->missing != NULL) {
-        sim_fail(scene->world, "the metrics of %s lack %s", scene->hosts[node], scrape->missing);
-        return false;
-    }
+    *missing = scrape->missing;
     if (!well || !scrape_step(scene, node, scrape_stop, scrape)) {
         return false;
     }

@@ -6,7 +6,9 @@
 #include "tests/sim/scene.h"
 
 /* Runs the lag service on that running node and scrapes it each second, until the pages have all `lines`, which ends
- * with NULL. Fails the world after `limit_ns`. */
-bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns);
+ * with NULL, or `limit_ns` has passed. `*missing` is the first line that the last pages lacked, or NULL. False if the
+ * world has failed. */
+bool scrape_until(struct scene *scene, unsigned node, const char *const *lines, uint64_t limit_ns,
+                  const char **missing);
 
 #endif
