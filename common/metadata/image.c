@@ -62,6 +62,7 @@ struct image *image_own(struct image *image)
     copy->epoch = image->epoch;
     copy->next_producer_id = image->next_producer_id;
     copy->partition_count = image->partition_count;
+    copy->topic_names_hash = image->topic_names_hash;
     ordered_copy(&copy->brokers, &image->brokers);
     ordered_copy(&copy->controllers, &image->controllers);
     ordered_copy(&copy->topics, &image->topics);

@@ -140,6 +140,8 @@ const struct controller_image *image_controller_at(const struct image *image, si
 
 /* Topics, ascending by name. */
 size_t image_topic_count(const struct image *image);
+/* A hash of the set of topic names, in constant time. It tells whether two images have the same names; 0: no topics. */
+uint64_t image_topic_names_hash(const struct image *image);
 const struct topic_image *image_topic_at(const struct image *image, size_t index);
 const struct topic_image *image_topic_by_name(const struct image *image, struct string name);
 const struct topic_image *image_topic_by_id(const struct image *image, struct uuid id);

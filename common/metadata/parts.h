@@ -67,6 +67,7 @@ struct image {
     int32_t epoch;
     int64_t next_producer_id;
     size_t partition_count;
+    uint64_t topic_names_hash;     /* the sum of the hashes of all topic names */
     struct ordered brokers;        /* of struct broker_item, by id */
     struct ordered controllers;    /* of struct controller_item, by id */
     struct ordered topics;         /* of struct topic_image, by name */

@@ -119,6 +119,7 @@ struct consumer_pattern {
     struct string *topics; /* ascending; one allocation */
     int64_t version;       /* of the metadata */
     int64_t resolved_ms;   /* wall clock */
+    uint64_t names_hash;   /* image_topic_names_hash of the metadata that this coordinator matched it against, or 0 */
 };
 
 /* A member that is gone, and its records not yet. */
@@ -143,9 +144,7 @@ struct consumer_group {
     struct map reads;  /* of struct read_topic: what is read, and by how many */
     struct map owned;  /* of struct owned_topic: partitions that somebody has */
     struct list patterns;
-    int64_t matched_ms;     /* wall clock, when all were held against the topics */
-    int64_t matched_offset; /* of the metadata then */
-    size_t matched_topics;  /* how many there were */
+    int64_t matched_ms; /* wall clock, when the last job that matches all patterns began */
     int32_t assignors[ASSIGNOR_COUNT]; /* members that name each */
     uint32_t places; /* of the table in which Kafka has the members; before the last one came */
     int64_t next_ms; /* nothing is due before: not later than the least deadline */

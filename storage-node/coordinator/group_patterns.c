@@ -12,8 +12,6 @@
 #define PROBLEM_MAX 256
 /* A group's patterns are not looked at again sooner than that. */
 #define REFRESH_MIN_MS 1000
-/* ... and after that even if there are as many topics as before. */
-#define REFRESH_MAX_MS 60000
 
 struct matched_pattern {
     struct string text; /* owned */
@@ -92,10 +90,14 @@ bool group_patterns_take(const struct pattern_job *job, struct consumer_group *g
         const struct matched_pattern *matched = &job->patterns[i];
         struct consumer_pattern *pattern = consumer_pattern_find(group, matched->text);
 
-        if (matched->problem[0] != '\0' || (pattern == NULL && !(job->fresh && i == 0))) {
+        if (pattern == NULL && !(job->fresh && i == 0)) {
             continue;
         }
         pattern = consumer_pattern_need(group, matched->text);
+        pattern->names_hash = image_topic_names_hash(job->image);
+        if (matched->problem[0] != '\0') {
+            continue;
+        }
         if (!same_topics(pattern, matched)) {
             consumer_pattern_set_topics(group, pattern, matched->topics, matched->count);
             changed = changed || pattern->members > 0;
@@ -175,21 +177,28 @@ static struct pattern_job *job_make(struct group_coordinator *groups, struct str
     return job;
 }
 
-/* Whether topics may have come or gone since the group's patterns were held against them. */
+/* Whether topics were created or deleted since any of the group's patterns was matched. Each pattern remembers the
+ * names behind its own result, because a job's results are dropped if its heartbeat is refused, and jobs may finish
+ * out of order. */
 static bool patterns_are_old(const struct consumer_group *group, const struct image *image, int64_t wall_ms)
 {
     const int64_t age_ms = wall_ms - group->matched_ms; /* less than 0: the clock was set back */
 
-    return !list_empty(&group->patterns) && group->matched_offset != image_offset(image) &&
-           (age_ms < 0 || age_ms >= REFRESH_MAX_MS ||
-            (age_ms >= REFRESH_MIN_MS && group->matched_topics != image_topic_count(image)));
+    if (age_ms >= 0 && age_ms < REFRESH_MIN_MS) {
+        return false;
+    }
+    LIST_EACH(link, &group->patterns)
+    {
+        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != image_topic_names_hash(image)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void job_add_known(struct pattern_job *job, struct consumer_group *group, int64_t wall_ms)
 {
     group->matched_ms = wall_ms;
-    group->matched_offset = image_offset(job->image);
-    group->matched_topics = image_topic_count(job->image);
     LIST_EACH(link, &group->patterns)
     {
         const struct string text = LIST_ENTRY(link, struct consumer_pattern, link)->text;
