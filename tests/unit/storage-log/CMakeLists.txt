@@ -1,6 +1,6 @@
 millrace_test(test_storage_log
     SOURCES main.c world.c workload.c test_append.c test_checkpoints.c test_compaction.c test_cut.c
-        test_epochs.c test_exhaustion.c test_faults.c
+        test_epochs.c test_exhaustion.c test_faults.c test_move.c
         test_journal.c test_producers.c test_read.c test_recovery.c test_recycle.c test_retention.c test_room.c test_writer.c
         ../../support/fault_disk.c
         ../../support/memory_disk.c ../../support/memory_points.c

@@ -116,6 +116,7 @@ size_t world_count_files(struct world *world, const char *ending);
 
 int test_append(void);
 int test_cut(void);
+int test_move(void);
 int test_writer(void);
 int test_read(void);
 int test_recovery(void);
