@@ -584,6 +584,30 @@ static void an_invalid_session_timeout_creates_no_group_and_joins_none(void **st
     assert_int_equal(join_with_short_session(fixture), ERROR_INVALID_SESSION_TIMEOUT);
 }
 
+/* The coordinator wants the next part of the log while a worker has that log for the end of a move. */
+static void a_coordinator_loads_while_its_log_moves_to_another_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    struct world *world = &fixture->box.world;
+    struct partition *partition = box_partition(&fixture->box, GROUPS, 0);
+    const uint16_t target = partition->directory == 0 ? 1 : 0;
+
+    commit(fixture, 0, 5);
+    world->hold_jobs = true;
+    change_coordinator(fixture);
+    world->hold_jobs = false;
+    /* The log is read; its replay is the job before the move's. */
+    world_turn(world, shard_of(&fixture->box.shards[0], maker_topic_id(GROUPS), 0));
+    world->hold_jobs = true;
+    assert_true(replica_set_move(partition->set, partition, target, target == 0 ? "/a" : "/b"));
+    world_sleep(world, NS_PER_MS);
+    assert_null(partition->log);
+    world->hold_jobs = false;
+    world_sleep(world, NS_PER_SECOND);
+    assert_int_equal(partition->directory, target);
+    assert_committed(fixture, 0, 5);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -607,6 +631,7 @@ int main(void)
         TEST(small_commits_are_appended_without_waiting_for_each_other),
         TEST(list_offsets_sees_the_produce_before_it),
         TEST(an_invalid_session_timeout_creates_no_group_and_joins_none),
+        TEST(a_coordinator_loads_while_its_log_moves_to_another_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -684,6 +684,31 @@ static void a_lost_connection_is_made_anew_with_all_partitions(void **state)
     assert_int_equal(named()->fetch_offset, 5);
 }
 
+/* The partition becomes due when the connection is lost. A worker has its log when the next connection opens. */
+static void a_due_partition_is_fetched_after_its_move_to_another_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fetch_response nothing;
+
+    tell_five();
+    stream_end(leader.stream);
+    world_run(&fixture->world);
+    assert_int_equal(disk_make_directories(&fixture->disk.disk, "/other"), STATUS_OK);
+    fixture->world.hold_jobs = true;
+    assert_true(replica_set_move(&fixture->set, follower(), 1, "/other"));
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    assert_null(follower()->log);
+    greet();
+    assert_int_equal(leader.request->topics_count, 0);
+    fetch_response_init(&nothing);
+    nothing.session_id = SESSION;
+    answer(API_FETCH, &nothing);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_int_equal(follower()->directory, 1);
+    assert_int_equal(last_fetch_offset(), 5);
+}
+
 struct warnings {
     char last[TRACE_LINE_MAX + 1];
     size_t count;
@@ -932,6 +957,7 @@ int main(void)
         FOLLOWS(a_high_watermark_alone_is_no_answer),
         FOLLOWS(a_leader_that_has_deleted_records_hears_that_we_have),
         FOLLOWS(a_lost_connection_is_made_anew_with_all_partitions),
+        FOLLOWS(a_due_partition_is_fetched_after_its_move_to_another_directory),
         FOLLOWS(failures_to_connect_are_logged_at_a_limited_rate),
         FOLLOWS(a_leader_that_keeps_rejecting_the_fetch_is_logged),
         FOLLOWS(who_leads_follows_nobody),
