@@ -124,6 +124,7 @@ static void a_client_cannot_fetch_as_a_replica(void **state)
     assert_int_equal(response.responses[0].partitions[0].error_code, UNKNOWN);
     request.replica_id = BOX_NODE;
     ask(*state, API_FETCH, 4, &request, &response);
+    assert_int_equal(response.responses_count, 1);
     assert_int_equal(response.responses[0].partitions[0].error_code, DENIED);
     request.replica_id = -1;
     request.replica_state.replica_id = BOX_NODE;
