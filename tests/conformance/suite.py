@@ -15,8 +15,8 @@ ROOT = os.path.dirname(os.path.dirname(HERE))
 BUILD = os.path.join(ROOT, 'build', 'conformance')
 # The dump comes last: it reads what all the others left, and what was recovered.
 PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_tools', 'group_kills', 'transactions',
-         'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'apps', 'mirrors', 'logins', 'secure',
-         'dump')
+         'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'health', 'apps', 'mirrors', 'logins',
+         'secure', 'dump')
 OUTPUT_SHOWN = 2000
 
 

@@ -1,0 +1,113 @@
+"""What operators and their scripts see of trouble: `--check-config`, `millrace status` and a node's /readyz."""
+import http.client
+import os
+import pathlib
+import random
+import re
+import socket
+import subprocess
+import tempfile
+
+import wire
+from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from suite import BUILD, command, expect, expect_in
+
+SECONDS = 30
+SAFE_DOWNGRADE = 2
+
+
+def check_config(role, lines):
+    """Returns the exit code and the error output of the role's server for a file with these additional lines."""
+    with tempfile.NamedTemporaryFile('w', dir=BUILD) as file:
+        file.write('\n'.join(['node.id=1', 'controller.quorum.voters=1@127.0.0.1:9093', *lines, '']))
+        file.flush()
+        done = subprocess.run([f'{MILLRACE}-{role}', '--config', file.name, '--check-config'], capture_output=True,
+                              text=True, timeout=SECONDS, check=False)
+    return done.returncode, done.stderr
+
+
+def check_reports_all_problems():
+    for role in ('node', 'controller'):
+        code, errors = check_config(role, ['no.such.key=1', 'http.port=none'])
+        expect(f'whether the {role} accepts the file', False, code == 0)
+        for key in ('no.such.key', 'http.port'):
+            expect_in(f'errors of the {role}', key, errors)
+
+
+def check_opens_key_files():
+    for role, listener in (('node', 'SSL'), ('controller', 'CONTROLLER')):
+        code, errors = check_config(role, [f'listeners={listener}://127.0.0.1:9093', 'ssl.keystore.location=absent.pem',
+                                           'listener.security.protocol.map=SSL:SSL,CONTROLLER:SSL'])
+        expect(f'whether the {role} accepts the file', False, code == 0)
+        expect_in(f'errors of the {role}', 'absent.pem', errors)
+
+
+class Health:
+    """A cluster of one controller and one node. `status` is given only the node's address."""
+
+    def __init__(self, folder):
+        self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        with socket.create_server(('127.0.0.1', 0)) as free:
+            self.http_port = free.getsockname()[1]
+
+    def start(self):
+        command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '1',
+                 '--port', str(random.randrange(*PORTS)), '--set', 'broker.heartbeat.interval.ms=200'], UP_SECONDS)
+        path = pathlib.Path(self.cluster.directory, 'node-1.properties')
+        path.write_text(re.sub(r'(?m)^http.port=.*$', '', path.read_text()) + f'\nhttp.port={self.http_port}\n')
+        self.cluster.restart('node', 1)
+
+    def status(self):
+        return subprocess.run([MILLRACE, 'status', '--bootstrap', self.cluster.bootstrap, '--timeout', '2'],
+                              capture_output=True, text=True, timeout=SECONDS, check=False)
+
+    def readiness(self):
+        connection = http.client.HTTPConnection('127.0.0.1', self.http_port, timeout=SECONDS)
+        try:
+            connection.request('GET', '/readyz')
+            return connection.getresponse().status
+        finally:
+            connection.close()
+
+    def wait_until_well(self):
+        wait_until('a healthy cluster', SECONDS, lambda: self.status().returncode == 0)
+        wait_until('a ready node', SECONDS, lambda: self.readiness() == http.client.OK)
+
+    def status_names_a_pending_upgrade(self):
+        self.wait_until_well()
+        with wire.Connection(self.cluster.bootstrap) as connection:
+            response = connection.ask('UpdateFeatures', 2, feature_updates=[
+                {'feature': 'group.version', 'max_version_level': 0, 'upgrade_type': SAFE_DOWNGRADE}])
+        expect('error of the downgrade', 0, response['error_code'])
+        wait_until('a notice of the upgrade', SECONDS, lambda: 'millrace upgrade' in self.status().stdout)
+        self.wait_until_well()
+        command([MILLRACE, 'upgrade', '--controllers', self.cluster.controllers], SECONDS)
+        wait_until('no notice', SECONDS, lambda: 'millrace upgrade' not in self.status().stdout)
+
+    def status_is_unhealthy_without_controllers(self):
+        done = self.status()
+        expect_in('status', 'Unhealthy', done.stdout)
+        expect('exit code', 1, done.returncode)
+
+    def node_is_not_ready_without_controllers(self):
+        wait_until('a node that is not ready', SECONDS, lambda: self.readiness() == http.client.SERVICE_UNAVAILABLE)
+
+    def both_recover_with_the_controller(self):
+        self.cluster.restart('controller', self.cluster.members('controller')[0])
+        self.wait_until_well()
+
+
+def run(suite):
+    for test in (check_reports_all_problems, check_opens_key_files):
+        suite.test(test.__name__, test)
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        health = Health(folder)
+        try:
+            health.start()
+            suite.test('status_names_a_pending_upgrade', health.status_names_a_pending_upgrade)
+            health.cluster.kill('controller', health.cluster.members('controller')[0])
+            for test in (health.node_is_not_ready_without_controllers, health.status_is_unhealthy_without_controllers,
+                         health.both_recover_with_the_controller):
+                suite.test(test.__name__, test)
+        finally:
+            health.cluster.dev('down')
