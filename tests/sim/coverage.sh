@@ -12,9 +12,12 @@ seeds=${1:-2000}
 jobs=${2:-$(nproc)}
 work=build/coverage
 
+# Only the measured folders get counters, so that the run takes little longer than one of the release build.
+flags="-O2 -fno-early-inlining --coverage '-fprofile-filter-files=/(storage-node|controller)/'"
+
 mkdir -p "$work"
 if ! { cmake -G Ninja -B "$work" -DCMAKE_C_COMPILER=gcc -DCMAKE_BUILD_TYPE=Coverage -DMILLRACE_TESTS=ON \
-    -DMILLRACE_WERROR=OFF "-DCMAKE_C_FLAGS_COVERAGE=-Og --coverage" -DCMAKE_EXE_LINKER_FLAGS=--coverage &&
+    -DMILLRACE_WERROR=OFF "-DCMAKE_C_FLAGS_COVERAGE=$flags" -DCMAKE_EXE_LINKER_FLAGS=--coverage &&
     ninja -C "$work" -j "$jobs" millrace-sim; } >"$work/build.log" 2>&1; then
     tail -n 30 "$work/build.log"
     exit 1
