@@ -199,20 +199,23 @@ static struct move_row *read_plan(const char *name, struct string text, struct a
     return rows;
 }
 
-/* The whole file, or standard input for "-"; false after an error line. */
+/* The whole file, or standard input for "-", as UTF-8 without a byte-order mark; false after an error line. */
 static bool read_file(const char *name, struct buffer *text)
 {
     FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
-    char piece[65536];
+    struct text_decoder decoder;
+    uint8_t piece[65536];
     size_t size;
 
     if (file == NULL) {
         cli_error("cannot read %s", name);
         return false;
     }
+    text_decoder_init(&decoder);
     while ((size = fread(piece, 1, sizeof(piece), file)) > 0 && text->size < PLAN_BYTES_MAX) {
-        buffer_append(text, piece, size);
+        text_decoder_add(&decoder, bytes_of(piece, size), text);
     }
+    text_decoder_end(&decoder, text);
     if (file != stdin) {
         fclose(file);
     }

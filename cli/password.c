@@ -1,6 +1,8 @@
 /* See password.h. */
 #include "cli/password.h"
 
+#include "common/base/encoding.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <termios.h>
@@ -25,6 +27,36 @@ static bool read_line(FILE *file, char password[PASSWORD_MAX])
     return true;
 }
 
+bool password_from_file(FILE *file, char password[PASSWORD_MAX])
+{
+    struct text_decoder decoder;
+    struct buffer text;
+    int next;
+
+    buffer_init(&text);
+    /* Reserved at once, so that growing leaves no copy of the password in freed memory. */
+    (void)buffer_reserve(&text, (size_t)2 * PASSWORD_MAX);
+    text_decoder_init(&decoder);
+    while (text.size < PASSWORD_MAX && memchr(text.data, '\n', text.size) == NULL && (next = getc(file)) != EOF) {
+        const uint8_t byte = (uint8_t)next;
+
+        text_decoder_add(&decoder, bytes_of(&byte, 1), &text);
+    }
+    text_decoder_end(&decoder, &text);
+    const uint8_t *end = memchr(text.data, '\n', text.size);
+    size_t size = end != NULL ? (size_t)(end - text.data) : text.size;
+    const bool done = ferror(file) == 0 && size <= PASSWORD_MAX - 2;
+
+    while (size > 0 && text.data[size - 1] == '\r') {
+        size--;
+    }
+    snprintf(password, PASSWORD_MAX, "%.*s", done ? (int)size : 0, (const char *)text.data);
+    explicit_bzero(text.data, text.size);
+    explicit_bzero(&decoder, sizeof(decoder));
+    buffer_deinit(&text);
+    return done;
+}
+
 static bool read_file(const char *path, char password[PASSWORD_MAX])
 {
     const bool from_input = strcmp(path, "-") == 0;
@@ -35,7 +67,7 @@ static bool read_file(const char *path, char password[PASSWORD_MAX])
         cli_error("cannot read %s: %s", path, strerror(errno));
         return false;
     }
-    done = read_line(file, password);
+    done = password_from_file(file, password);
     if (!done) {
         cli_error("%s: the first line is no password: at most %d bytes", from_input ? "standard input" : path,
                   PASSWORD_MAX - 2);

@@ -4,7 +4,13 @@
 
 #include "cli/client/cli.h"
 
+#include <stdio.h>
+
 #define PASSWORD_MAX 1024
+
+/* Reads the first line of `file` as UTF-8, without its line end and byte-order mark (common/base/encoding.h). An empty
+ * file gives an empty password. False if reading fails or the line has more than PASSWORD_MAX - 2 bytes. */
+MUST_USE bool password_from_file(FILE *file, char password[PASSWORD_MAX]);
 
 /* Reads a password: the first line of --password-file (which the command must declare; "-": standard input), else what
  * is typed, twice and without being shown, else the first line of standard input. `whose` is for the question. False

@@ -1,6 +1,7 @@
 /* Whole command lines, from the words to what is printed, in a directory with the files of a local cluster whose
  * members have stopped. No server is asked. */
 #include "cli/commands.h"
+#include "cli/password.h"
 #include "tests/unit/cli/tests.h"
 
 #include <fcntl.h>
@@ -184,6 +185,57 @@ static void passwords_come_from_files(void **state)
     assert_int_equal(unlink("login"), 0);
 }
 
+static void assert_password(struct string contents, const char *expected)
+{
+    char password[PASSWORD_MAX];
+    FILE *file = tmpfile();
+
+    assert_non_null(file);
+    assert_int_equal(fwrite(contents.data, 1, contents.size, file), contents.size);
+    rewind(file);
+    assert_int_equal(password_from_file(file, password), expected != NULL);
+    assert_string_equal(password, expected != NULL ? expected : "");
+    assert_int_equal(fclose(file), 0);
+}
+
+static void password_files_are_decoded(void **state)
+{
+    char longest[PASSWORD_MAX] = {0};
+
+    (void)state;
+    assert_password(STRING(""), "");
+    assert_password(STRING("x\ny\n"), "x");
+    assert_password(STRING(" two words "), " two words ");
+    assert_password(STRING("\xef\xbb\xbfpw\r\nrest"), "pw");
+    assert_password(STRING("\xff\xfep\0\xe9\0\r\0\n\0"), "p\xc3\xa9");
+    assert_password(STRING("\xfe\xff\0p\x01\n\0\n"), "p\xc4\x8a");
+    memset(longest, 'x', PASSWORD_MAX - 2);
+    assert_password(string_of(longest), longest);
+    longest[PASSWORD_MAX - 2] = 'x';
+    assert_password(string_of(longest), NULL);
+}
+
+/* Both plans lack a topic, which is reported only after the JSON has been parsed. */
+static void plans_may_have_a_byte_order_mark(void **state)
+{
+    static const char plan[] = "{\"partitions\":[{}]}\r\n";
+    struct fixture *fixture = *state;
+
+    for (int wide = 0; wide < 2; wide++) {
+        FILE *file = fopen("plan", "w");
+
+        assert_non_null(file);
+        assert_true(fputs(wide ? "\xff\xfe" : "\xef\xbb\xbf", file) >= 0);
+        for (const char *at = plan; *at != '\0'; at++) {
+            assert_int_equal(fwrite((char[]){*at, 0}, wide ? 2 : 1, 1, file), 1);
+        }
+        assert_int_equal(fclose(file), 0);
+        assert_int_equal(run(fixture, "move apply plan"), 1);
+        assert_int_equal(unlink("plan"), 0);
+        assert_non_null(strstr(fixture->errors, "partition 1 of the plan"));
+    }
+}
+
 static void results_that_cannot_be_written_are_an_error(void **state)
 {
     static const char *const lines[] = {"--help", "version", "version -o json", "explain", "dev status --dir c"};
@@ -257,6 +309,8 @@ int test_run(void)
         TEST(commands_that_are_advised_name_the_cluster),
         TEST(scripts_purge_without_being_asked),
         TEST(passwords_come_from_files),
+        TEST(password_files_are_decoded),
+        TEST(plans_may_have_a_byte_order_mark),
         TEST(results_that_cannot_be_written_are_an_error),
         TEST(all_errors_are_explained_as_json_too),
         TEST(commands_in_help_stand_alone),
