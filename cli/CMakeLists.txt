@@ -6,7 +6,7 @@ millrace_library(cli
         move/move_apply.c move/move_log_dirs.c move/move_plan.c move/move_progress.c
         text/advice.c text/command.c text/format.c text/help.c text/json_reader.c text/json_writer.c text/position.c
         text/produce_input.c text/produce_json.c text/table.c text/text.c text/times.c
-        client/address.c client/assignor.c client/cli.c client/cluster.c client/consumer.c client/credentials.c client/given.c
+        client/address.c client/assignor.c client/cli.c client/cluster.c client/consumer.c client/credentials.c client/drained.c client/given.c
         client/groups.c client/identity.c client/messages.c client/offsets.c client/producer.c client/properties.c client/routes.c
         client/servers.c client/session.c
         dev/dev_cluster.c dev/dev_control.c dev/dev_files.c dev/dev_outlive.c dev/dev_process.c dev/dev_secure.c

@@ -1,5 +1,6 @@
 /* millrace node ls, quorum, disk, api: tables of what servers say of themselves. */
 #include "cli/client/cluster.h"
+#include "cli/client/drained.h"
 #include "cli/commands.h"
 #include "common/base/memory.h"
 #include "common/metadata/records.h"
@@ -36,14 +37,46 @@ static struct node_load node_load(const struct metadata_response *topics, int32_
     return load;
 }
 
+/* The response for drained_in, or NULL if the server gives none: the list of nodes is useful without it. */
+static const struct describe_configs_response *describe_drained(struct server *server,
+                                                                const struct describe_cluster_response *nodes,
+                                                                struct reply *reply)
+{
+    struct describe_configs_request request;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX);
+    drained_request_init(&request, &arena, nodes->brokers_count > 0 ? (size_t)nodes->brokers_count : 0);
+    for (int32_t i = 0; i < nodes->brokers_count; i++) {
+        drained_request_add(&request, &arena, nodes->brokers[i].broker_id);
+    }
+    const enum status status = server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, reply);
+
+    arena_deinit(&arena);
+    return status == STATUS_OK ? reply_body(reply) : NULL;
+}
+
+static const char *node_state(bool fenced, bool cordoned, int64_t replicas)
+{
+    if (fenced) {
+        return "fenced";
+    }
+    if (cordoned) {
+        return replicas > 0 ? "draining" : "drained";
+    }
+    return "serves";
+}
+
 static void node_rows(struct cli *cli, const struct describe_cluster_response *body,
-                      const struct metadata_response *topics, struct table *table)
+                      const struct metadata_response *topics, const struct describe_configs_response *configs,
+                      struct table *table)
 {
     struct json_writer *json = &cli->writer;
 
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];
         const struct node_load load = node_load(topics, node->broker_id);
+        const bool cordoned = configs != NULL && drained_in(configs, node->broker_id);
 
         if (cli->json) {
             json_begin_object(json);
@@ -54,11 +87,12 @@ static void node_rows(struct cli *cli, const struct describe_cluster_response *b
             json_member_bool(json, "fenced", node->is_fenced);
             json_member_number(json, "leads", load.leads);
             json_member_number(json, "holds", load.holds);
+            json_member_bool(json, "cordoned", cordoned);
             json_end_object(json);
         }
         table_cell(table, "%d", node->broker_id);
         table_cell(table, "%.*s:%d", STRING_ARGS(node->host), node->port);
-        table_cell(table, "%s", node->is_fenced ? "fenced" : "serves");
+        table_cell(table, "%s", node_state(node->is_fenced, cordoned, load.holds));
         table_cell(table, "%" PRId64, load.leads);
         table_cell(table, "%" PRId64, load.holds);
         table_string(table, node->rack.size > 0 ? node->rack : STRING("-"));
@@ -81,10 +115,14 @@ int node_ls_command(struct cli *cli)
     const struct metadata_response *topics = cluster_topics(server, NULL, 0, &topics_reply);
 
     if (body != NULL) {
+        struct reply configs_reply = {.done = false};
+        const struct describe_configs_response *configs = describe_drained(server, body, &configs_reply);
+
         code = EXIT_DONE;
         cli_rows_begin(cli, "nodes", "ID> ADDRESS STATE LEADS> HOLDS> RACK", &table);
-        node_rows(cli, body, topics, &table);
+        node_rows(cli, body, topics, configs, &table);
         cli_rows_end(cli, &table, true);
+        reply_deinit(&configs_reply);
     }
     reply_deinit(&cluster_reply);
     reply_deinit(&topics_reply);

@@ -1,14 +1,12 @@
 /* Moves, as requests. */
 #include "cli/move/move_apply.h"
 
+#include "cli/client/drained.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/alter_partition_reassignments.h"
-#include "wire/describe_configs.h"
 
 #include <stdio.h>
-
-#define RESOURCE_NODE 4
 
 /* Partitions in one request: the controllers decide on it at once. */
 #define ROWS_MAX 1000
@@ -127,46 +125,23 @@ const struct list_partition_reassignments_response *moves_list(const struct cli 
     return body;
 }
 
-static bool is_drained(const struct describe_configs_response_results *result)
-{
-    for (int32_t i = 0; result->error_code == ERROR_NONE && i < result->configs_count; i++) {
-        if (string_is(result->configs[i].name, "cordoned.log.dirs") && string_is(result->configs[i].value, "*")) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* False after an error line. */
 static bool exclude_drained(struct server *server, struct move_plan *plan)
 {
-    struct string key = STRING("cordoned.log.dirs");
     struct describe_configs_request request;
     struct arena arena;
     struct reply reply;
 
     arena_init(&arena, SIZE_MAX);
-    describe_configs_request_init(&request);
-    request.resources = arena_need(&arena, plan->node_count + 1, sizeof(*request.resources));
+    drained_request_init(&request, &arena, plan->node_count);
     for (size_t i = 0; i < plan->node_count; i++) {
-        request.resources[request.resources_count++] = (struct describe_configs_request_resources){
-            .resource_type = RESOURCE_NODE,
-            .resource_name = arena_format(&arena, "%d", plan->nodes[i].id),
-            .configuration_keys = &key,
-            .configuration_keys_count = 1,
-        };
+        drained_request_add(&request, &arena, plan->nodes[i].id);
     }
     const bool described =
         server_call_or_complain(server, "find drained nodes", API_DESCRIBE_CONFIGS, &request, &reply) == STATUS_OK;
-    const struct describe_configs_response *body = described ? reply_body(&reply) : NULL;
 
-    /* A Kafka broker returns an error for every broker but itself; such a node counts as not drained. */
-    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
-        for (int32_t j = 0; is_drained(&body->results[i]) && j < request.resources_count; j++) {
-            if (string_equal(body->results[i].resource_name, request.resources[j].resource_name)) {
-                plan->nodes[j].usable = false;
-            }
-        }
+    for (size_t i = 0; described && i < plan->node_count; i++) {
+        plan->nodes[i].usable = plan->nodes[i].usable && !drained_in(reply_body(&reply), plan->nodes[i].id);
     }
     reply_deinit(&reply);
     arena_deinit(&arena);

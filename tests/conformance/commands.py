@@ -91,9 +91,16 @@ class Commands:
                                   timeout=SECONDS, check=True)
             return json.loads(done.stdout)['partitions']
 
+        def states():
+            done = subprocess.run([MILLRACE, 'node', 'ls', '--bootstrap', self.cluster.bootstrap], capture_output=True,
+                                  timeout=SECONDS, check=True, text=True)
+            return [line.split()[2] for line in done.stdout.splitlines()[1:]]
+
         self.result('node', 'drain', '2')
         for address in self.cluster.bootstrap.split(','):
             wait_until('a balancing plan without moves', SECONDS, lambda a=address: not planned(a))
+        wait_until('node 2 is listed as drained', SECONDS, lambda: states() == ['serves', 'drained'])
+        expect('cordoned', [False, True], [node['cordoned'] for node in self.result('node', 'ls')['nodes']])
         self.refused('too few', 'move', 'plan', '--replicas', '2')
         self.refused('too few', 'node', 'drain', '1')
         self.result('node', 'undrain', '2')
