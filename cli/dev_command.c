@@ -368,6 +368,59 @@ int dev_restart_command(struct cli *cli)
     return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
+/* Writes the last `lines` of a file as strings, except empty ones; nothing if the file is missing. */
+static void write_tail_json(struct json_writer *json, const char *path, int64_t lines)
+{
+    FILE *file = dev_open_tail(path, lines);
+    struct buffer line;
+
+    if (file == NULL) {
+        return;
+    }
+    buffer_init(&line);
+    for (int next = 0; next != EOF;) {
+        next = getc(file);
+        if (next != '\n' && next != EOF) {
+            buffer_append(&line, &(char){(char)next}, 1);
+        } else if (line.size > 0) {
+            json_string(json, (struct string){(const char *)line.data, line.size});
+            buffer_clear(&line);
+        }
+    }
+    buffer_deinit(&line);
+    (void)fclose(file);
+}
+
+/* Prints the last `lines` of the log of `only`, or of every member if it is NULL. */
+static void print_logs_json(struct cli *cli, const struct dev_cluster *cluster, const struct dev_member *only,
+                            int64_t lines)
+{
+    struct json_writer *json = cli_json_begin(cli);
+
+    json_name(json, "members");
+    json_begin_array(json);
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        const struct dev_member *member = &cluster->members[i];
+        char log[DEV_PATH_MAX];
+
+        if (only != NULL && only != member) {
+            continue;
+        }
+        dev_member_path(cluster, member, ".log", log);
+        json_begin_object(json);
+        json_member_text(json, "role", dev_role_name(member->role));
+        json_member_number(json, "id", member->id);
+        json_member_text(json, "log", log);
+        json_name(json, "lines");
+        json_begin_array(json);
+        write_tail_json(json, log, lines);
+        json_end_array(json);
+        json_end_object(json);
+    }
+    json_end_array(json);
+    cli_json_end(cli);
+}
+
 int dev_logs_command(struct cli *cli)
 {
     struct dev_cluster cluster;
@@ -386,6 +439,10 @@ int dev_logs_command(struct cli *cli)
         if (member == NULL) {
             return EXIT_USAGE;
         }
+    }
+    if (cli->json) {
+        print_logs_json(cli, &cluster, member, lines);
+        return EXIT_DONE;
     }
     for (size_t i = 0; i < cluster.member_count; i++) {
         if (member == NULL || member == &cluster.members[i]) {

@@ -171,12 +171,55 @@ static const struct rule rules[] = {
      "see its members: millrace group describe {{ $labels.group }}"},
 };
 
+static void write_rule_json(struct json_writer *json, const struct rule *rule)
+{
+    json_begin_object(json);
+    json_member_text(json, "alert", rule->name);
+    json_member_text(json, "expr", rule->expression);
+    json_member_text(json, "for", rule->patience);
+    json_name(json, "labels");
+    json_begin_object(json);
+    json_member_text(json, "severity", rule->severity);
+    json_end_object(json);
+    json_name(json, "annotations");
+    json_begin_object(json);
+    json_member_text(json, "summary", rule->summary);
+    json_member_text(json, "description", rule->remedy);
+    json_end_object(json);
+    json_end_object(json);
+}
+
+/* Prometheus reads JSON as YAML and rejects unknown members, so the document has no "_command" and "_version". */
+static int print_alerts_json(struct cli *cli)
+{
+    struct json_writer *json = &cli->writer;
+
+    json_writer_init(json, &cli->text);
+    json_begin_object(json);
+    json_name(json, "groups");
+    json_begin_array(json);
+    json_begin_object(json);
+    json_member_text(json, "name", "millrace");
+    json_name(json, "rules");
+    json_begin_array(json);
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
+        write_rule_json(json, &rules[i]);
+    }
+    json_end_array(json);
+    json_end_object(json);
+    json_end_array(json);
+    cli_json_end(cli);
+    return EXIT_DONE;
+}
+
 int generate_alerts_command(struct cli *cli)
 {
     struct buffer text;
     bool done;
 
-    (void)cli;
+    if (cli->json) {
+        return print_alerts_json(cli);
+    }
     buffer_init(&text);
     buffer_append_format(&text, "# Rules for Prometheus, made by millrace generate alerts.\ngroups:\n"
                                 "  - name: millrace\n    rules:\n");

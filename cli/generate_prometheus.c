@@ -20,6 +20,14 @@ struct member {
     int64_t http_port;
 };
 
+/* The configuration being written. Prometheus reads JSON as YAML and rejects unknown members, so the JSON form has no
+ * "_command" and "_version". */
+struct output {
+    struct buffer *text;
+    struct json_writer *json; /* writes to `text`; NULL for YAML */
+    const char *cluster;
+};
+
 /* The node's own http.port; 0: it has none; HTTP_PORT if it does not tell. */
 static int64_t node_http_port(struct session *session, const struct describe_cluster_response_brokers *node)
 {
@@ -66,35 +74,67 @@ static int64_t controller_http_port(const struct describe_cluster_response *node
     return HTTP_PORT;
 }
 
-static void write_member(struct buffer *out, const char *cluster, const struct member *member)
+static void write_member_json(struct json_writer *json, const char *cluster, const struct member *member,
+                              const char *pod)
 {
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX);
+    json_begin_object(json);
+    json_name(json, "targets");
+    json_begin_array(json);
+    json_string(json, arena_format(&arena, "%.*s:%d", STRING_ARGS(member->host), (int)member->http_port));
+    json_end_array(json);
+    json_name(json, "labels");
+    json_begin_object(json);
+    json_member_text(json, "role", member->role);
+    json_member_string(json, "id", arena_format(&arena, "%d", member->id));
+    json_member_text(json, "namespace", cluster);
+    json_member_text(json, "strimzi_io_cluster", cluster);
+    json_member_string(json, "strimzi_io_name", arena_format(&arena, "%s-kafka", cluster));
+    json_member_string(json, "kubernetes_pod_name", arena_format(&arena, "%s-%s%d", cluster, pod, member->id));
+    json_member_text(json, "container", "kafka");
+    json_end_object(json);
+    json_end_object(json);
+    arena_deinit(&arena);
+}
+
+static void write_member(const struct output *out, const struct member *member)
+{
+    const char *pod = member->role[0] == 'n' ? "kafka-" : "controller-kafka-";
+    const char *cluster = out->cluster;
+
     if (member->http_port <= 0) {
         cli_note("%s %d has no metrics: its http.port is 0", member->role, member->id);
         return;
     }
-    buffer_append_format(out,
+    if (out->json != NULL) {
+        write_member_json(out->json, cluster, member, pod);
+        return;
+    }
+    buffer_append_format(out->text,
                          "      - targets: ['%.*s:%d']\n"
                          "        labels: {role: %s, id: '%d', namespace: '%s', strimzi_io_cluster: '%s',\n"
                          "                 strimzi_io_name: '%s-kafka', kubernetes_pod_name: '%s-%s%d', "
                          "container: kafka}\n",
                          STRING_ARGS(member->host), (int)member->http_port, member->role, member->id, cluster, cluster,
-                         cluster, cluster, member->role[0] == 'n' ? "kafka-" : "controller-kafka-", member->id);
+                         cluster, cluster, pod, member->id);
 }
 
-static void write_nodes(struct session *session, const struct describe_cluster_response *nodes, const char *cluster,
-                        struct buffer *out)
+static void write_nodes(struct session *session, const struct describe_cluster_response *nodes,
+                        const struct output *out)
 {
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
         const struct member member = {"node", nodes->brokers[i].broker_id, nodes->brokers[i].host,
                                       node_http_port(session, &nodes->brokers[i])};
 
-        write_member(out, cluster, &member);
+        write_member(out, &member);
     }
 }
 
 /* As any server tells them, a node too: clients may have no way in to the controllers. */
-static void write_controllers(struct server *server, const struct describe_cluster_response *nodes, const char *cluster,
-                              struct buffer *out)
+static void write_controllers(struct server *server, const struct describe_cluster_response *nodes,
+                              const struct output *out)
 {
     struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
     struct describe_quorum_request_topics topic = {
@@ -117,10 +157,64 @@ static void write_controllers(struct server *server, const struct describe_clust
             const struct member member = {"controller", node->node_id, host,
                                           controller_http_port(nodes, host, node->listeners[0].port)};
 
-            write_member(out, cluster, &member);
+            write_member(out, &member);
         }
     }
     reply_deinit(&reply);
+}
+
+static void write_yaml(struct server *server, const struct describe_cluster_response *nodes, bool partitions,
+                       const struct output *out)
+{
+    buffer_append_format(out->text, "# For Prometheus, made by millrace generate prometheus.\n"
+                                    "global:\n  scrape_interval: 15s\n"
+                                    "# rule_files: [alerts.yml]   # millrace generate alerts > alerts.yml\n"
+                                    "scrape_configs:\n  - job_name: millrace\n    static_configs:\n");
+    write_nodes(server->session, nodes, out);
+    write_controllers(server, nodes, out);
+    if (partitions) {
+        buffer_append_format(out->text, "  # A line for each partition in each family.\n"
+                                        "  - job_name: millrace-partitions\n    metrics_path: /metrics/partitions\n"
+                                        "    scrape_interval: 60s\n    static_configs:\n");
+        write_nodes(server->session, nodes, out);
+    }
+}
+
+static void write_json(struct server *server, const struct describe_cluster_response *nodes, bool partitions,
+                       const struct output *out)
+{
+    struct json_writer *json = out->json;
+
+    json_writer_init(json, out->text);
+    json_begin_object(json);
+    json_name(json, "global");
+    json_begin_object(json);
+    json_member_text(json, "scrape_interval", "15s");
+    json_end_object(json);
+    json_name(json, "scrape_configs");
+    json_begin_array(json);
+    json_begin_object(json);
+    json_member_text(json, "job_name", "millrace");
+    json_name(json, "static_configs");
+    json_begin_array(json);
+    write_nodes(server->session, nodes, out);
+    write_controllers(server, nodes, out);
+    json_end_array(json);
+    json_end_object(json);
+    if (partitions) {
+        json_begin_object(json);
+        json_member_text(json, "job_name", "millrace-partitions");
+        json_member_text(json, "metrics_path", "/metrics/partitions");
+        json_member_text(json, "scrape_interval", "60s");
+        json_name(json, "static_configs");
+        json_begin_array(json);
+        write_nodes(server->session, nodes, out);
+        json_end_array(json);
+        json_end_object(json);
+    }
+    json_end_array(json);
+    json_end_object(json);
+    buffer_append(out->text, "\n", 1);
 }
 
 /* Letters, digits and what names of clusters have beside them: it goes into quotes, and into regular expressions. */
@@ -155,18 +249,9 @@ int generate_prometheus_command(struct cli *cli)
     nodes = cluster_nodes_or_complain(server, "find the cluster's nodes", &reply);
     buffer_init(&text);
     if (nodes != NULL) {
-        buffer_append_format(&text, "# For Prometheus, made by millrace generate prometheus.\n"
-                                    "global:\n  scrape_interval: 15s\n"
-                                    "# rule_files: [alerts.yml]   # millrace generate alerts > alerts.yml\n"
-                                    "scrape_configs:\n  - job_name: millrace\n    static_configs:\n");
-        write_nodes(session, nodes, cluster, &text);
-        write_controllers(server, nodes, cluster, &text);
-    }
-    if (nodes != NULL && arguments_has(&cli->arguments, "partitions")) {
-        buffer_append_format(&text, "  # A line for each partition in each family.\n"
-                                    "  - job_name: millrace-partitions\n    metrics_path: /metrics/partitions\n"
-                                    "    scrape_interval: 60s\n    static_configs:\n");
-        write_nodes(session, nodes, cluster, &text);
+        const struct output out = {&text, cli->json ? &cli->writer : NULL, cluster};
+
+        (cli->json ? write_json : write_yaml)(server, nodes, arguments_has(&cli->arguments, "partitions"), &out);
     }
     done = nodes != NULL && cli_print(buffer_bytes(&text));
     buffer_deinit(&text);

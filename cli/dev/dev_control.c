@@ -92,29 +92,37 @@ static bool find_program(enum dev_role role, char path[DEV_PATH_MAX])
     return false;
 }
 
-/* Prints the last `lines` of a file, each behind `prefix`. */
-void dev_print_tail(const char *path, const char *prefix, int64_t lines, FILE *out)
+FILE *dev_open_tail(const char *path, int64_t lines)
 {
     FILE *file = fopen(path, "re");
     char piece[1024]; /* of a line, or all of it */
     int64_t count = 0;
+
+    if (file == NULL) {
+        return NULL;
+    }
+    while (fgets(piece, sizeof(piece), file) != NULL) {
+        count += strchr(piece, '\n') != NULL;
+    }
+    rewind(file);
+    while (count > lines && fgets(piece, sizeof(piece), file) != NULL) {
+        count -= strchr(piece, '\n') != NULL;
+    }
+    return file;
+}
+
+void dev_print_tail(const char *path, const char *prefix, int64_t lines, FILE *out)
+{
+    FILE *file = dev_open_tail(path, lines);
+    char piece[1024]; /* of a line, or all of it */
     bool begins = true;
 
     if (file == NULL) {
         return;
     }
     while (fgets(piece, sizeof(piece), file) != NULL) {
-        count += strchr(piece, '\n') != NULL;
-    }
-    rewind(file);
-    while (fgets(piece, sizeof(piece), file) != NULL) {
-        const bool ends = strchr(piece, '\n') != NULL;
-
-        if (count <= lines) {
-            fprintf(out, "%s%s", begins ? prefix : "", piece);
-        }
-        begins = ends;
-        count -= ends;
+        fprintf(out, "%s%s", begins ? prefix : "", piece);
+        begins = strchr(piece, '\n') != NULL;
     }
     (void)fclose(file);
 }

@@ -13,6 +13,8 @@
 int dev_lock(const struct dev_cluster *cluster);
 /* Reads the state file. NOT_FOUND alone prints nothing. */
 MUST_USE enum status dev_cluster_load(struct dev_cluster *cluster);
+/* Opens a file for reading at the first of its last `lines`; NULL if it cannot be opened. The caller closes it. */
+FILE *dev_open_tail(const char *path, int64_t lines);
 /* Prints the last `lines` of a file, each behind `prefix`; nothing if it is not there. */
 void dev_print_tail(const char *path, const char *prefix, int64_t lines, FILE *out);
 

@@ -106,7 +106,13 @@ class Commands:
         self.result('node', 'undrain', '2')
         wait_until('a plan that uses the node again', SECONDS, lambda: self.result('move', 'plan')['partitions'])
 
+    def scrape_targets(self):
+        config = json.loads(self.call('generate', 'prometheus', '--partitions').stdout)
+        expect('members of the configuration', ['global', 'scrape_configs'], list(config))
+        return [[member['targets'][0] for member in job['static_configs']] for job in config['scrape_configs']]
+
     def node_commands(self):
+        expect('targets of each job', [3, 2], [len(set(job)) for job in self.scrape_targets()])
         expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
         expect('node undrain', {'node': 1, 'state': 'undrained'}, self.result('node', 'undrain', '1'))
         expect('dev restart', {'restarted': 1}, self.result('dev', 'restart', 'node', '2'))

@@ -300,6 +300,22 @@ static void what_is_generated_is_well_formed(void **state)
     assert_int_equal(run(fixture, "generate prometheus --name a'b"), 2);
 }
 
+static void alerts_and_logs_are_printed_as_json(void **state)
+{
+    static const char alerts[] = "{\"groups\":[{\"name\":\"millrace\",\"rules\":[{\"alert\":\"MillraceDown\",";
+    struct fixture *fixture = *state;
+
+    assert_int_equal(run(fixture, "generate alerts -o json"), 0);
+    assert_memory_equal(fixture->out, alerts, sizeof(alerts) - 1);
+    assert_non_null(strstr(fixture->out, "\"}}]}]}\n"));
+    assert_int_equal(run_into(fixture, "/dev/full", "generate alerts -o json"), 1);
+    write_file("c/node-1.log", "first\nwhy=\"second\"\nthird\n");
+    assert_int_equal(run(fixture, "dev logs --dir c -n 2 -o json"), 0);
+    assert_int_equal(unlink("c/node-1.log"), 0);
+    assert_non_null(strstr(fixture->out, "/controller-101.log\",\"lines\":[]},{\"role\":\"node\",\"id\":1,"));
+    assert_non_null(strstr(fixture->out, "\"lines\":[\"why=\\\"second\\\"\",\"third\"]}]}\n"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int test_run(void)
@@ -316,6 +332,7 @@ int test_run(void)
         TEST(commands_in_help_stand_alone),
         TEST(every_command_tells_the_version),
         TEST(what_is_generated_is_well_formed),
+        TEST(alerts_and_logs_are_printed_as_json),
     };
 
     return cmocka_run_group_tests_name("run", tests, NULL, NULL);
