@@ -28,8 +28,26 @@ struct output {
     const char *cluster;
 };
 
-/* The node's own http.port; 0: it has none; HTTP_PORT if it does not tell. */
-static int64_t node_http_port(struct session *session, const struct describe_cluster_response_brokers *node)
+static int64_t http_port_beside(int32_t port)
+{
+    return port > UINT16_MAX - HTTP_PORT_ABOVE ? port - HTTP_PORT_ABOVE : port + HTTP_PORT_ABOVE;
+}
+
+/* A guess for a node that does not respond. Nodes that share a host cannot all have the default port. */
+static int64_t assumed_http_port(const struct describe_cluster_response *nodes,
+                                 const struct describe_cluster_response_brokers *node)
+{
+    for (int32_t i = 0; i < nodes->brokers_count; i++) {
+        if (&nodes->brokers[i] != node && string_equal(nodes->brokers[i].host, node->host)) {
+            return http_port_beside(node->port);
+        }
+    }
+    return HTTP_PORT;
+}
+
+/* The node's own http.port; 0: it has none; a guess if it does not tell. */
+static int64_t node_http_port(struct session *session, const struct describe_cluster_response *nodes,
+                              const struct describe_cluster_response_brokers *node)
 {
     struct server *server = server_at_host(session, node->host, node->port);
     struct string key = STRING("http.port");
@@ -58,7 +76,8 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
         }
         reply_deinit(&reply);
     } else {
-        cli_note("node %d does not tell its http.port: %d is taken for it", node->broker_id, HTTP_PORT);
+        port = assumed_http_port(nodes, node);
+        cli_note("node %d does not tell its http.port: %d is taken for it", node->broker_id, (int)port);
     }
     return port;
 }
@@ -68,7 +87,7 @@ static int64_t controller_http_port(const struct describe_cluster_response *node
 {
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
         if (string_equal(nodes->brokers[i].host, host)) {
-            return port > UINT16_MAX - HTTP_PORT_ABOVE ? port - HTTP_PORT_ABOVE : port + HTTP_PORT_ABOVE;
+            return http_port_beside(port);
         }
     }
     return HTTP_PORT;
@@ -126,7 +145,7 @@ static void write_nodes(struct session *session, const struct describe_cluster_r
 {
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
         const struct member member = {"node", nodes->brokers[i].broker_id, nodes->brokers[i].host,
-                                      node_http_port(session, &nodes->brokers[i])};
+                                      node_http_port(session, nodes, &nodes->brokers[i])};
 
         write_member(out, &member);
     }

@@ -112,12 +112,14 @@ class Commands:
         return [[member['targets'][0] for member in job['static_configs']] for job in config['scrape_configs']]
 
     def node_commands(self):
-        expect('targets of each job', [3, 2], [len(set(job)) for job in self.scrape_targets()])
+        targets = self.scrape_targets()
+        expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
         expect('move cancel', {'cancelled': 0, 'refused': 0}, self.result('move', 'cancel', 'orders'))
         expect('node undrain', {'node': 1, 'state': 'undrained'}, self.result('node', 'undrain', '1'))
         expect('dev restart', {'restarted': 1}, self.result('dev', 'restart', 'node', '2'))
         killed = self.result('dev', 'kill', 'node', '2')
         expect('dev kill', ('node', 2), (killed['role'], killed['id']))
+        expect('targets while a node is down', targets, self.scrape_targets())
         removed = wait_until('the node is removed', SECONDS,
                              lambda: self.call('node', 'remove', '2', '--force', '--yes').stdout)
         expect('node remove', 'removed', json.loads(removed)['state'])
