@@ -40,6 +40,20 @@ foreach(wrong "expectation:2: start" "command:6: no such command: `juggle`" "pro
     set_tests_properties(scenario_wrong_${name} PROPERTIES LABELS sim TIMEOUT 60 PASS_REGULAR_EXPRESSION "${name}.txt:${text}")
 endforeach()
 
+# Wrong arguments are reported instead of ignored.
+function(sim_rejects name message)
+    add_test(NAME sim_rejects_${name} COMMAND millrace-sim ${ARGN})
+    set_tests_properties(sim_rejects_${name} PROPERTIES LABELS sim TIMEOUT 60 PASS_REGULAR_EXPRESSION "${message}")
+endfunction()
+sim_rejects(range "invalid arguments at: --seeds 5..1" --seeds 5..1)
+sim_rejects(threshold "matches no threshold" --workload chatter --seed 1 --small no.such.name)
+sim_rejects(scenario_option "not --twice" --scenario ${CMAKE_SOURCE_DIR}/tests/scenario/first-message.txt --twice)
+sim_rejects(scenario_directory "cannot be read" --scenario ${CMAKE_SOURCE_DIR}/tests/scenario)
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/no-commands.txt "# A comment and an empty line, with CRLF.\r\n\r\n")
+sim_rejects(scenario_without_commands "starts no cluster" --scenario ${CMAKE_CURRENT_BINARY_DIR}/no-commands.txt)
+
 # Planted bugs are looked for by hand, but that they fit the sources is seen to all the time.
 add_test(NAME planted_bugs_apply COMMAND ${CMAKE_SOURCE_DIR}/tests/sim/planted/run.sh --check)
 set_tests_properties(planted_bugs_apply PROPERTIES LABELS sim TIMEOUT 60)
+add_test(NAME planted_rejects_name COMMAND ${CMAKE_SOURCE_DIR}/tests/sim/planted/run.sh no-such-bug)
+set_tests_properties(planted_rejects_name PROPERTIES LABELS sim TIMEOUT 60 PASS_REGULAR_EXPRESSION "no patch begins with")

@@ -263,6 +263,22 @@ static bool totals_print(const struct batch_options *options, const struct total
     return reached;
 }
 
+/* False if --small selected no threshold that the runs used, so that they did not test what was asked for. */
+static bool small_was_used(const struct batch_options *options, const struct tally *tally)
+{
+    static const char prefix[] = "small: ";
+    bool used = options->small == NULL;
+
+    for (size_t i = 0; !used && i < tally->count; i++) {
+        used = strncmp(tally->rows[i].name, prefix, sizeof(prefix) - 1) == 0;
+    }
+    if (!used) {
+        printf("--small %s matches no threshold that these runs used; list them: git grep 'THRESHOLD(\"'\n",
+               options->small);
+    }
+    return used;
+}
+
 bool batch_run(const struct batch_options *options)
 {
     struct totals *totals = calloc(1, sizeof(*totals));
@@ -281,7 +297,7 @@ bool batch_run(const struct batch_options *options)
     } else {
         workers_run(options, totals);
     }
-    well = totals_print(options, totals) && totals->failures == 0;
+    well = totals_print(options, totals) && totals->failures == 0 && small_was_used(options, &totals->tally);
     free(totals);
     return well;
 }

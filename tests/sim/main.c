@@ -83,6 +83,9 @@ static bool parse_arguments(int count, char **texts, struct batch_options *argum
             arguments->workload = workload_find(value);
             i++;
         } else {
+            if (strcmp(texts[i], "--help") != 0) {
+                fprintf(stderr, "millrace-sim: invalid arguments at: %s %s\n", texts[i], value);
+            }
             return false;
         }
     }

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define INDENT "    "
 #define TOLD_MAX 256
@@ -54,25 +55,29 @@ static void replay_told(void *context, uint64_t ms, const char *text)
 static bool replay_read(struct replay *replay)
 {
     FILE *file = fopen(replay->path, "rb");
-    long size = -1;
+    struct stat about;
 
-    if (file == NULL || fseek(file, 0, SEEK_END) != 0 || (size = ftell(file)) < 0 || fseek(file, 0, SEEK_SET) != 0) {
+    if (file == NULL || fstat(fileno(file), &about) != 0 || !S_ISREG(about.st_mode)) {
         printf("%s: cannot be read\n", replay->path);
         if (file != NULL) {
             fclose(file);
         }
         return false;
     }
-    replay->contents = sim_alloc((size_t)size + 1);
-    size = (long)fread(replay->contents, 1, (size_t)size, file);
+    replay->contents = sim_alloc((size_t)about.st_size + 1);
+    const size_t size = fread(replay->contents, 1, (size_t)about.st_size, file);
+
     fclose(file);
-    replay->lines = sim_alloc(((size_t)size + 1) * sizeof(char *));
+    replay->lines = sim_alloc((size + 1) * sizeof(char *));
     for (char *at = replay->contents; *at != '\0';) {
         char *end = strchr(at, '\n');
 
         replay->lines[replay->line_count++] = at;
         if (end == NULL) {
             break;
+        }
+        if (end > at && end[-1] == '\r') {
+            end[-1] = '\0';
         }
         *end = '\0';
         at = end + 1;
@@ -308,6 +313,9 @@ bool scenario_run(const char *path, const struct scenario_options *options)
     replay_lines(&replay);
     if (replay.scenario.stage != NULL) {
         stage_destroy(replay.scenario.stage);
+    } else if (replay.failures == 0) {
+        printf("%s: the scenario starts no cluster\n", path);
+        replay.failures++;
     }
     if (replay.out != NULL) {
         FILE *file;
@@ -333,8 +341,14 @@ int scenario_main(int count, char **texts)
     unsigned failed = 0;
 
     for (int i = 0; i < count; i++) {
-        options.accept = options.accept || strcmp(texts[i], "--accept") == 0;
-        options.trace = options.trace || strcmp(texts[i], "--trace") == 0;
+        if (strcmp(texts[i], "--accept") == 0) {
+            options.accept = true;
+        } else if (strcmp(texts[i], "--trace") == 0) {
+            options.trace = true;
+        } else if (strncmp(texts[i], "--", 2) == 0) {
+            fprintf(stderr, "millrace-sim: --scenario takes --accept and --trace, not %s\n", texts[i]);
+            return EXIT_USAGE;
+        }
     }
     for (int i = 0; i < count; i++) {
         if (strncmp(texts[i], "--", 2) != 0) {

@@ -39,9 +39,16 @@ if [ "${1:-}" = --check ]; then
     exit
 fi
 if [ "${1:-}" = --seeds ]; then
+    case "${2:-}" in '' | *[!0-9]*) echo "run.sh: --seeds needs a number" >&2; exit 2 ;; esac
     seeds_max=$2
     shift 2
 fi
+# Arguments are checked before the build, which takes minutes.
+for prefix in "$@"; do
+    case "$prefix" in -h | --help) sed -n '/^set -u/q; 2,$s/^# \{0,1\}//p' "$patches/run.sh"; exit 0 ;; esac
+    [ -n "$(find "$patches" -name "$prefix*.patch")" ] ||
+        { echo "run.sh: no patch begins with $prefix; see --help" >&2; exit 2; }
+done
 mkdir -p "$work/src" || exit 1
 
 sources() {
