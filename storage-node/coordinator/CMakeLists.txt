@@ -7,7 +7,7 @@ millrace_library(coordinator
         group_records.c group_table.c group_transactions.c holdings.c java_order.c own_string.c pending_offsets.c
         subscription.c transaction_coordinator.c transaction_describe.c transaction_expiry.c transaction_table.c transactions.c
     LINK replica partition_log metadata config batch trace wire env base)
-target_sources(coordinator PRIVATE gone_topics.c group_survey.c)
+target_sources(coordinator PRIVATE gone_topics.c group_survey.c group_write.c)
 target_sources(coordinator PRIVATE classic_words.c consumer_classic.c consumer_describe.c group_migration.c
     group_patterns.c)
 target_sources(coordinator PRIVATE group_store.c group_streams.c record_writer.c streams_assign.c streams_describe.c

@@ -170,8 +170,7 @@ bool consumer_group_has_news(const struct consumer_group *group)
            !list_empty(&group->departed);
 }
 
-void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink,
-                          struct list *departed)
+void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink)
 {
     struct record_writer record;
     struct list *link;
@@ -181,7 +180,7 @@ void consumer_group_write(struct consumer_group *group, struct string id, const 
     {
         erase_member(&record, LIST_ENTRY(gone, struct consumer_departed, link)->id);
     }
-    list_move_all(departed, &group->departed);
+    consumer_departed_free(&group->departed);
     put_patterns(&record, group);
     put_changed(&record, group, CONSUMER_CHANGE_METADATA, put_member);
     if (group->epoch_changed) {
@@ -207,9 +206,8 @@ void consumer_group_write(struct consumer_group *group, struct string id, const 
     }
 }
 
-void consumer_group_unwritten(struct consumer_group *group, struct list *departed)
+void consumer_group_unwritten(struct consumer_group *group)
 {
-    list_move_all(&group->departed, departed);
     group->epoch_changed = true;
     group->assignment_changed = true;
     LIST_EACH(link, &group->members)

@@ -25,12 +25,10 @@ struct consumer_sink {
 
 /* Whether something has changed that is not written down. */
 bool consumer_group_has_news(const struct consumer_group *group);
-/* Writes that down. `departed` gets the members whose records were taken back; the caller keeps them until one of
- * the next two is called. */
-void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink,
-                          struct list *departed);
+/* Writes that down, and forgets departed members: if the write fails, the caller must repeat its tombstones. */
+void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink);
 /* It was not written down after all: the next time all is. */
-void consumer_group_unwritten(struct consumer_group *group, struct list *departed);
+void consumer_group_unwritten(struct consumer_group *group);
 /* Takes all back. */
 void consumer_group_erase(const struct consumer_group *group, struct string id, const struct consumer_sink *sink);
 

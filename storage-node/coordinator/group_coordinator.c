@@ -6,6 +6,7 @@
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/consumer_classic.h"
+#include "storage-node/coordinator/group_write.h"
 
 /* --- the machine on its partition --- */
 
@@ -161,9 +162,9 @@ static void group_stored(void *context, int16_t error)
     memory_free(store);
 }
 
-static void group_store_begin(struct group_coordinator *groups, const struct group *group)
+static void group_store_begin(struct group_coordinator *groups, struct group *group)
 {
-    struct coordinator_write *write = coordinator_write_begin(groups->coordinator);
+    struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
     struct group_store *store = memory_alloc_zero(1, sizeof(*store));
     struct group_metadata_value value;
     struct buffer key;
@@ -178,8 +179,8 @@ static void group_store_begin(struct group_coordinator *groups, const struct gro
     buffer_init(&body);
     classic_group_record(&group->classic, &arena, &value);
     group_record_of_metadata(group->id, &value, &key, &body);
-    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
-    coordinator_write_commit(write, group_stored, store);
+    group_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    group_write_commit(write, group_stored, store);
     buffer_deinit(&key);
     buffer_deinit(&body);
     arena_deinit(&arena);

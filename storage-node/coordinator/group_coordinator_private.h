@@ -47,7 +47,7 @@ void group_forget(struct group_coordinator *groups, struct group *group, int64_t
 /* After group_forget, for a group that stays classic: writes the record of an empty group that tells when members last
  * left. A classic group has no other record before its first assignment, which may never come, and without one the next
  * coordinator would count the retention of its offsets from their commits. */
-void group_store_placeholder(struct group_coordinator *groups, const struct group *group);
+void group_store_placeholder(struct group_coordinator *groups, struct group *group);
 struct pattern_job;
 
 /* A heartbeat whose pattern is known, perhaps by `matched`, which is NULL else. */

@@ -6,7 +6,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group_coordinator_private.h"
-#include "storage-node/coordinator/streams_records.h"
+#include "storage-node/coordinator/group_write.h"
 #include "storage-node/coordinator/subscription.h"
 
 /* Offsets that one batch takes back. */
@@ -32,31 +32,6 @@ static void erase_offset(const struct group_coordinator *groups, struct coordina
     buffer_deinit(&key);
 }
 
-static void add_record(void *context, struct bytes key, struct bytes value)
-{
-    coordinator_write_add(context, key, value);
-}
-
-static void erase_group(struct coordinator_write *write, const struct group *group)
-{
-    const struct consumer_sink sink = {add_record, write};
-    struct buffer key;
-
-    if (group->streams != NULL) {
-        streams_group_erase(group->streams, group->id, &sink);
-        return;
-    }
-    if (group->consumer != NULL) {
-        consumer_group_erase(group->consumer, group->id, &sink);
-        return;
-    }
-
-    buffer_init(&key);
-    group_record_no_metadata(group->id, &key);
-    coordinator_write_add(write, buffer_bytes(&key), BYTES_NULL);
-    buffer_deinit(&key);
-}
-
 /* --- a whole group --- */
 
 struct group_deletion {
@@ -79,7 +54,7 @@ static void deletion_end(struct group_deletion *deletion, int16_t error)
     memory_free(deletion);
 }
 
-static void deletion_go_on(struct group_deletion *deletion, const struct group *group);
+static void deletion_go_on(struct group_deletion *deletion, struct group *group);
 
 static void deletion_written(void *context, int16_t error)
 {
@@ -115,9 +90,9 @@ static void erase_pending(void *context, struct string topic, int32_t partition)
 }
 
 /* The next part; the last one takes back the group itself. */
-static void deletion_go_on(struct group_deletion *deletion, const struct group *group)
+static void deletion_go_on(struct group_deletion *deletion, struct group *group)
 {
-    const struct group_coordinator *groups = deletion->groups;
+    struct group_coordinator *groups = deletion->groups;
     struct deletion_batch batch = {groups, group, coordinator_write_begin(groups->coordinator)};
     const struct committed_topic *topic;
     size_t count = 0;
@@ -134,7 +109,11 @@ static void deletion_go_on(struct group_deletion *deletion, const struct group *
     }
     if (count == group->offsets.count &&
         pending_offsets_each(&groups->pending, group->id, ERASED_PER_BATCH - count, erase_pending, &batch)) {
-        erase_group(batch.write, group);
+        struct group_write *last = group_write_begin(groups, group, batch.write);
+
+        group_write_erase(last, group);
+        group_write_commit(last, deletion_written, deletion);
+        return;
     }
     coordinator_write_commit(batch.write, deletion_written, deletion);
 }

@@ -5,8 +5,8 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/classic_rebalance.h"
 #include "storage-node/coordinator/consumer_classic.h"
-#include "storage-node/coordinator/consumer_records.h"
 #include "storage-node/coordinator/group_coordinator_private.h"
+#include "storage-node/coordinator/group_write.h"
 #include "storage-node/coordinator/subscription.h"
 
 bool group_upgrade(struct group_coordinator *groups, struct group *group, struct group_step *step)
@@ -37,11 +37,6 @@ struct downgrade {
     struct list waits;
 };
 
-static void add_record(void *context, struct bytes key, struct bytes value)
-{
-    coordinator_write_add(context, key, value);
-}
-
 static void downgrade_written(void *context, int16_t error)
 {
     struct downgrade *downgrade = context;
@@ -61,7 +56,7 @@ static void downgrade_written(void *context, int16_t error)
 void group_maybe_downgrade(struct group_coordinator *groups, struct group *group, struct group_step *step)
 {
     struct group_metadata_value value;
-    struct coordinator_write *write;
+    struct group_write *write;
     struct downgrade *downgrade;
     struct buffer key;
     struct buffer body;
@@ -79,12 +74,12 @@ void group_maybe_downgrade(struct group_coordinator *groups, struct group *group
     downgrade->service = groups->service;
     list_init(&downgrade->waits);
     list_move_all(&downgrade->waits, &step->answered);
-    write = coordinator_write_begin(groups->coordinator);
-    consumer_group_erase(group->consumer, group->id, &(struct consumer_sink){add_record, write});
+    write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
+    group_write_erase(write, group);
     consumer_group_to_classic(group->consumer, step, &arena, &value);
     group_record_of_metadata(group->id, &value, &key, &body);
-    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
-    coordinator_write_commit(write, downgrade_written, downgrade);
+    group_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    group_write_commit(write, downgrade_written, downgrade);
     consumer_group_destroy(group->consumer);
     group->consumer = NULL;
     classic_group_restore(&group->classic, &value);

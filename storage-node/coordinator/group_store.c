@@ -3,6 +3,7 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/classic_members.h"
 #include "storage-node/coordinator/group_coordinator_private.h"
+#include "storage-node/coordinator/group_write.h"
 #include "storage-node/coordinator/own_string.h"
 #include "storage-node/coordinator/streams_records.h"
 
@@ -11,26 +12,11 @@ struct modern_store {
     struct group_coordinator *groups;
     struct string group_id; /* owned */
     struct list waits;      /* of struct group_wait */
-    struct list departed;
 };
-
-static void store_add(void *context, struct bytes key, struct bytes value)
-{
-    coordinator_write_add(context, key, value);
-}
 
 static bool has_news(const struct group *group)
 {
     return group->streams != NULL ? streams_group_has_news(group->streams) : consumer_group_has_news(group->consumer);
-}
-
-static void unwritten(struct group *group, struct list *departed)
-{
-    if (group->streams != NULL) {
-        streams_group_unwritten(group->streams, departed);
-    } else if (group->consumer != NULL) {
-        consumer_group_unwritten(group->consumer, departed);
-    }
 }
 
 static void store_written(void *context, int16_t error)
@@ -42,9 +28,6 @@ static void store_written(void *context, int16_t error)
     if (group != NULL && group->storing == store) {
         group->storing = NULL;
     }
-    if (error != ERROR_NONE && group != NULL) {
-        unwritten(group, &store->departed);
-    }
     LIST_EACH(link, &store->waits)
     {
         struct group_wait *wait = LIST_ENTRY(link, struct group_wait, link);
@@ -54,14 +37,13 @@ static void store_written(void *context, int16_t error)
         }
     }
     group_answer_later(groups->service, &store->waits);
-    consumer_departed_free(&store->departed);
     free_string(store->group_id);
     memory_free(store);
 }
 
 void group_modern_store(struct group_coordinator *groups, struct group *group, struct list *answered)
 {
-    struct coordinator_write *write;
+    struct group_write *write;
     struct consumer_sink sink;
     struct modern_store *store;
 
@@ -76,54 +58,29 @@ void group_modern_store(struct group_coordinator *groups, struct group *group, s
     store->groups = groups;
     store->group_id = own_string(group->id);
     list_init(&store->waits);
-    list_init(&store->departed);
     list_move_all(&store->waits, answered);
-    write = coordinator_write_begin(groups->coordinator);
-    sink = (struct consumer_sink){store_add, write};
+    write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
+    sink = group_write_sink(write);
     if (group->streams != NULL) {
-        streams_group_write(group->streams, group->id, &sink, &store->departed);
+        streams_group_write(group->streams, group->id, &sink);
     } else {
-        consumer_group_write(group->consumer, group->id, &sink, &store->departed);
+        consumer_group_write(group->consumer, group->id, &sink);
     }
     group->storing = store;
-    coordinator_write_commit(write, store_written, store);
+    group_write_commit(write, store_written, store);
 }
 
 /* --- a group without members becomes one of another kind --- */
-
-static void ended(void *context, int16_t error)
-{
-    /* If it is not written down, what is left of the group is replaced when the log is replayed. */
-    (void)context;
-    (void)error;
-}
-
-static void erase_records(const struct group *group, struct coordinator_write *write)
-{
-    const struct consumer_sink sink = {store_add, write};
-    struct buffer key;
-
-    if (group->streams != NULL) {
-        streams_group_erase(group->streams, group->id, &sink);
-    } else if (group->consumer != NULL) {
-        consumer_group_erase(group->consumer, group->id, &sink);
-    } else {
-        buffer_init(&key);
-        group_record_no_metadata(group->id, &key);
-        coordinator_write_add(write, buffer_bytes(&key), BYTES_NULL);
-        buffer_deinit(&key);
-    }
-}
 
 void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms)
 {
     group->membership_ms = group_membership_ms(group);
     if (group->streams != NULL || group->consumer != NULL || group->classic.protocol_type.data != NULL ||
         group->membership_ms >= 0) {
-        struct coordinator_write *write = coordinator_write_begin(groups->coordinator);
+        struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
 
-        erase_records(group, write);
-        coordinator_write_commit(write, ended, NULL);
+        group_write_erase(write, group);
+        group_write_commit(write, NULL, NULL);
     }
     streams_group_destroy(group->streams);
     group->streams = NULL;
@@ -133,9 +90,9 @@ void group_forget(struct group_coordinator *groups, struct group *group, int64_t
     classic_group_init(&group->classic, &groups->service->limits, wall_ms);
 }
 
-void group_store_placeholder(struct group_coordinator *groups, const struct group *group)
+void group_store_placeholder(struct group_coordinator *groups, struct group *group)
 {
-    struct coordinator_write *write = coordinator_write_begin(groups->coordinator);
+    struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
     struct group_metadata_value value;
     struct buffer key;
     struct buffer body;
@@ -148,8 +105,8 @@ void group_store_placeholder(struct group_coordinator *groups, const struct grou
     buffer_init(&key);
     buffer_init(&body);
     group_record_of_metadata(group->id, &value, &key, &body);
-    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
-    coordinator_write_commit(write, ended, NULL);
+    group_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    group_write_commit(write, NULL, NULL);
     buffer_deinit(&key);
     buffer_deinit(&body);
 }

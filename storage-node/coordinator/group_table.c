@@ -26,6 +26,13 @@ void group_table_init(struct group_table *table, const struct classic_limits *li
 
 static void group_free(struct group *group)
 {
+    void *tombstone;
+    size_t at = 0;
+
+    while ((tombstone = map_next(&group->owed_tombstones, &at)) != NULL) {
+        memory_free(tombstone);
+    }
+    map_deinit(&group->owed_tombstones);
     classic_group_deinit(&group->classic);
     consumer_group_destroy(group->consumer);
     streams_group_destroy(group->streams);
@@ -61,6 +68,7 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group->due.place = HEAP_NOWHERE;
         group->membership_ms = -1;
         classic_group_init(&group->classic, table->limits, wall_ms);
+        map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
         map_insert(&table->groups, hash_keyed(id.data, id.size), group);
     }

@@ -23,6 +23,7 @@ struct group {
     struct consumer_group *consumer; /* owned; NULL: it is of another kind, as the next */
     struct streams_group *streams;
     struct modern_store *storing;    /* the last write of one of these that is under way */
+    struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
     /* Wall clock, when members last came or went as far as `classic` does not know it: in a consumer or streams group,
      * or before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */

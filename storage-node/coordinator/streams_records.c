@@ -159,8 +159,7 @@ bool streams_group_has_news(const struct streams_group *group)
            !list_empty(&group->changed) || !list_empty(&group->departed);
 }
 
-void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink,
-                         struct list *departed)
+void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink)
 {
     struct record_writer record;
     struct list *link;
@@ -170,7 +169,7 @@ void streams_group_write(struct streams_group *group, struct string id, const st
     {
         erase_member(&record, LIST_ENTRY(gone, struct consumer_departed, link)->id);
     }
-    list_move_all(departed, &group->departed);
+    consumer_departed_free(&group->departed);
     put_changed(&record, group, CONSUMER_CHANGE_METADATA, put_member);
     if (group->topology_changed && group->topology != NULL) {
         put_topology(&record, group);
@@ -196,9 +195,8 @@ void streams_group_write(struct streams_group *group, struct string id, const st
     }
 }
 
-void streams_group_unwritten(struct streams_group *group, struct list *departed)
+void streams_group_unwritten(struct streams_group *group)
 {
-    list_move_all(&group->departed, departed);
     group->topology_changed = group->topology != NULL;
     group->epoch_changed = true;
     group->assignment_changed = true;

@@ -17,9 +17,8 @@ enum streams_record {
 };
 
 bool streams_group_has_news(const struct streams_group *group);
-void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink,
-                         struct list *departed);
-void streams_group_unwritten(struct streams_group *group, struct list *departed);
+void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink);
+void streams_group_unwritten(struct streams_group *group);
 void streams_group_erase(const struct streams_group *group, struct string id, const struct consumer_sink *sink);
 
 struct streams_record_key {

@@ -167,11 +167,7 @@ static void log_add(void *context, struct bytes key, struct bytes value)
 
 static void write_down(struct fixture *fixture)
 {
-    struct list departed;
-
-    list_init(&departed);
-    streams_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log}, &departed);
-    consumer_departed_free(&departed);
+    streams_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log});
     assert_false(streams_group_has_news(fixture->group));
 }
 

@@ -34,6 +34,7 @@ millrace_test(test_route_classes SOURCES ${box} test_route_classes.c LINK server
 millrace_test(test_server_groups SOURCES ${box} test_groups.c LINK server)
 millrace_test(test_server_group_offsets SOURCES ${box} test_group_offsets.c LINK server)
 millrace_test(test_server_group_patterns SOURCES ${box} test_group_patterns.c LINK server)
+millrace_test(test_server_group_writes SOURCES ${box} test_group_writes.c LINK server)
 millrace_test(test_transaction_gate SOURCES ${world} ../rpc/frames.c images.c peer.c replicas.c test_transaction_gate.c
               LINK server)
 millrace_test(test_transaction_order SOURCES ${box} talk.c peer.c test_transaction_order.c LINK server)
