@@ -630,7 +630,7 @@ enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *pos
             const struct bytes part = {buffer, got};
 
             status = file_write(to, *position, &part, 1);
-            *position += got;
+            *position += status == STATUS_OK ? got : 0;
         }
     }
     memory_free(buffer);

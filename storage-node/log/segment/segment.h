@@ -117,7 +117,8 @@ MUST_USE enum status segment_find_from(struct log_files *files, struct segment *
  * largest timestamp of what is left. Not synced. */
 MUST_USE enum status segment_truncate(struct log_files *files, struct segment *segment, uint32_t position,
                                       int64_t offset);
-/* Copies [*position, end) to the same position of `to`, advancing *position; stops at the end of `from`. Blocking. */
+/* Copies [*position, end) to the same position of `to`; stops at the end of `from`. *position advances only over what
+ * was written, so the copy can resume there after an error. Blocking. */
 MUST_USE enum status segment_copy_bytes(struct file *from, struct file *to, uint64_t *position, uint64_t end);
 /* Replaces the .log with a synced copy of its first `size` bytes; descriptors that are open keep the old contents.
  * Blocking. segment_truncate must follow, and the directory is not synced. On failure the .log is unchanged. */

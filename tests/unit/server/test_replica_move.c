@@ -264,6 +264,39 @@ static void a_disk_that_fails_leaves_the_partition_where_it_can_be(void **state)
     assert_int_equal(partition->state, PARTITION_ONLINE);
 }
 
+/* The log is large enough to be copied while it is in use. Such a copy resumes after an error, at any disk call. */
+static void a_move_that_resumes_after_a_full_disk_copies_every_byte(void **state)
+{
+    static const char *const ROOTS[] = {"/data", "/other"};
+    static const char *const FILES[] = {OLD "/00000000000000000000.log", NEW "/00000000000000000000.log"};
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    struct buffer original;
+    struct wait wait;
+
+    for (size_t i = 0; i < 3; i++) {
+        append(fixture, partition, &wait, i, true, &(struct batch_recipe){.records = 1, .value_size = 900000});
+        world_run(&fixture->world);
+    }
+    buffer_init(&original);
+    buffer_append(&original, memory_disk_contents(&fixture->disk, FILES[0])->data, 900000);
+    for (uint64_t at = 1; at <= 4; at++) {
+        const uint16_t directory = partition->directory == 0 ? 1 : 0;
+
+        run_for(fixture, 3 * NS_PER_SECOND);
+        fixture->disk.fail_at = fixture->disk.operations + at;
+        fixture->disk.fail_status = STATUS_NO_SPACE;
+        assert_true(replica_set_move(&fixture->set, partition, directory, ROOTS[directory]));
+        run_for(fixture, NS_PER_SECOND / 2);
+        fixture->disk.fail_at = 0;
+        run_for(fixture, 3 * NS_PER_SECOND);
+        assert_int_equal(partition->directory, directory);
+        assert_true(memcmp(memory_disk_contents(&fixture->disk, FILES[directory])->data, original.data,
+                           original.size) == 0);
+    }
+    buffer_deinit(&original);
+}
+
 static void a_partition_that_is_deleted_takes_its_copy_along(void **state)
 {
     struct fixture *fixture = *state;
@@ -294,6 +327,7 @@ int main(void)
         TEST(whoever_changes_his_mind_leaves_nothing),
         TEST(a_stop_does_not_forget_a_move),
         TEST(a_disk_that_fails_leaves_the_partition_where_it_can_be),
+        TEST(a_move_that_resumes_after_a_full_disk_copies_every_byte),
         TEST(a_partition_that_is_deleted_takes_its_copy_along),
     };
 
