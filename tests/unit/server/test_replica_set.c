@@ -195,6 +195,23 @@ static void classes_without_fsync_commit_what_is_written(void **state)
     }
 }
 
+static void a_weaker_class_commits_a_waiting_append_at_once(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+    static struct wait wait; /* outlives a failed assertion */
+
+    fixture->world.hold_jobs = true;
+    append(fixture, partition, &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->wait_count, 0);
+    fixture->log.durability = DURABILITY_MEMORY;
+    replica_set_configure(&fixture->set, topic_id(1), 4, &fixture->config, &fixture->log);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->wait_count, 1);
+    assert_int_equal(partition->high_watermark, 2);
+}
+
 static void a_duplicate_waits_for_its_first_copy(void **state)
 {
     static const struct batch_recipe IDEMPOTENT = {.records = 3, .producer_id = 77};
@@ -462,6 +479,7 @@ int main(void)
         TEST(waits_end_in_the_order_of_their_offsets),
         TEST(one_sync_serves_all_that_was_written_meanwhile),
         TEST(classes_without_fsync_commit_what_is_written),
+        TEST(a_weaker_class_commits_a_waiting_append_at_once),
         TEST(a_duplicate_waits_for_its_first_copy),
         TEST(a_partition_under_load_is_cared_for),
         TEST(old_records_go_when_all_partitions_are_looked_at),
