@@ -110,6 +110,7 @@ static void follow_cut(struct follow *follow, int64_t offset, bool restart)
         trace_info("log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", offset), T_INT("end", partition_log_end_offset(partition->log)));
     }
+    follow->inner_start = 0;
     follow->cut = (struct replica_cut){.offset = offset, .restart = restart};
     follow->state = FOLLOW_CUTTING;
     follow_cut_now(follow);
@@ -227,6 +228,7 @@ static void follow_take(struct follow *follow, struct bytes records, int32_t fir
 
     if (follow_begins_earlier(follow, records, &offset)) {
         follow_cut(follow, offset, true);
+        follow->inner_start = follow->leader_start;
         return;
     }
     while (status == STATUS_OK && (status = batch_next(&records, &batch)) == STATUS_OK) {
@@ -309,6 +311,7 @@ static void follow_move_start(struct follow *follow)
 /* Restarts the log at the leader's start, because the leader has purged tombstones or markers beyond our end. */
 static void follow_recopy(struct follow *follow, int64_t purged_end)
 {
+    follow->inner_start = 0;
     follow->cut = (struct replica_cut){.offset = follow->leader_start,
                                        .restart = true,
                                        .purged_end = purged_end,
@@ -382,8 +385,9 @@ int64_t follow_offset(struct follow *follow)
         return 0;
     }
     if (partition_log_start_offset(log) == partition_log_end_offset(log)) {
-        /* Nothing lies in front of the leader's start, and our log may begin with the batch that has it. */
-        return kept > follow->leader_start ? kept : follow->leader_start;
+        /* The fetch offset may exceed the log end offset only within the first batch. Otherwise the replica could join
+         * the ISR with an end below the high watermark, and as the leader assign offsets a second time. */
+        return kept > follow->inner_start ? kept : follow->inner_start;
     }
     follow_move_start(follow);
     return kept;
@@ -442,6 +446,7 @@ void follow_look(struct follow *follow)
     if (moved) {
         feed_leave(follow);
         follow->leader_start = -1;
+        follow->inner_start = 0;
         if (leader >= 0) {
             feed_join(follow->feeds, leader, follow);
         }

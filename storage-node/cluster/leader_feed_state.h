@@ -33,6 +33,7 @@ struct follow {
     struct replica_cut cut;
     struct purge_baseline baseline;
     int64_t leader_start;     /* the leader's log start as told last; -1: not yet */
+    int64_t inner_start;      /* the leader's start, if the log was restarted at the batch that contains it; else 0 */
     int64_t said_start;       /* where ours begins, as the last fetch that named it said */
     size_t keeping;           /* bytes that are being written and synced, ... */
     uint16_t keeping_in;      /* ... counted for this log directory */

@@ -536,6 +536,17 @@ static void a_probe_that_finds_the_head_missing_restarts_the_log(void **state)
     assert_int_equal(last_fetch_offset(), 90);
 }
 
+static void an_empty_log_acknowledges_nothing_after_a_probe(void **state)
+{
+    (void)state;
+    follower()->log->head_doubtful = true;
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 50});
+    assert_int_equal(last_fetch_offset(), partition_log_end_offset(follower()->log));
+    tell(&(struct told){.error = ERROR_OFFSET_OUT_OF_RANGE, .log_start = 50});
+    assert_int_equal(last_fetch_offset(), 50);
+    assert_int_equal(partition_log_end_offset(follower()->log), 50);
+}
+
 static void a_former_leader_does_not_doubt_its_head(void **state)
 {
     recover_with_a_doubtful_head(*state);
@@ -949,6 +960,7 @@ int main(void)
         FOLLOWS(who_may_lack_the_first_records_is_not_in_sync_before_he_knows),
         FOLLOWS(a_probe_below_the_leaders_start_discards_no_records),
         FOLLOWS(a_probe_that_finds_the_head_missing_restarts_the_log),
+        FOLLOWS(an_empty_log_acknowledges_nothing_after_a_probe),
         FOLLOWS(a_former_leader_does_not_doubt_its_head),
         FOLLOWS(a_leader_that_never_served_still_doubts_its_head),
         FOLLOWS(a_disk_that_is_behind_stops_the_fetches),
