@@ -90,7 +90,7 @@ struct follower_state {
     const void *source; /* its session */
 };
 
-/* False: it is none of this partition. */
+/* False: it is none of this partition. A state with a lower broker epoch than the last one is ignored. */
 bool followers_heard(struct followers *followers, const struct follower_state *state,
                      const struct leader_state *leader);
 /* The session has ended, or does not follow the partition any more, because its disk has failed: nobody asks for it to

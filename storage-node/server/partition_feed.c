@@ -213,7 +213,28 @@ static enum followed_state followed_judge(struct followed *followed, struct feed
     return FOLLOWED_AGREES;
 }
 
-/* Tells the partition how far the follower has come. False: it is no replica, as far as we know yet. */
+/* The follower's session whose position for the partition arrived last, or NULL. */
+static struct followed *followed_latest(const struct partition *partition, int32_t follower_id)
+{
+    for (struct list *link = partition->readers.previous; link != &partition->readers; link = link->previous) {
+        struct partition_reader *reader = LIST_ENTRY(link, struct partition_reader, link);
+
+        if (reader->news == followed_news) {
+            struct followed *followed = CONTAINER_OF(reader, struct followed, reader);
+
+            if (followed->feed->options.follower_id == follower_id) {
+                return followed;
+            }
+        }
+    }
+    return NULL;
+}
+
+/* Tells the partition how far the follower has come. False: it is no replica, as far as we know yet.
+ *
+ * A position can wait a long time for this node's metadata, and the follower may have sent a newer one in another
+ * session by then. The older one must not replace it: after a power cut of the follower nothing closes the older
+ * connection, and the follower does not repeat its position for an idle partition. */
 static bool followed_hear(struct followed *followed)
 {
     const struct partition_feed *feed = followed->feed;
@@ -226,6 +247,9 @@ static bool followed_hear(struct followed *followed)
                                              .source = feed};
 
         followed->hot = followed->wish.offset + 1 >= partition_log_end_offset(followed->partition->log);
+        if (feed_is_follower(feed) && followed_latest(followed->partition, state.id) != followed) {
+            return true;
+        }
         followed->heard = !feed_is_follower(feed) || partition_heard(followed->partition, &state);
     }
     return followed->heard;
@@ -237,20 +261,16 @@ static void followed_make_way(struct followed *followed)
 {
     struct partition *partition = followed->partition;
     const int32_t follower_id = followed->feed->options.follower_id;
+    struct followed *other = followed_latest(partition, follower_id);
+    struct feed_item item;
 
     partition_follower_gone(partition, follower_id, followed->feed);
-    LIST_EACH(link, &partition->readers)
-    {
-        struct partition_reader *reader = LIST_ENTRY(link, struct partition_reader, link);
-        struct followed *other = CONTAINER_OF(reader, struct followed, reader);
-        struct feed_item item;
-
-        if (reader->news == followed_news && other->feed->options.follower_id == follower_id && other->heard &&
-            followed_judge(other, &item) == FOLLOWED_AGREES) {
-            other->heard = false;
+    if (other != NULL) {
+        other->heard = false;
+        if (followed_judge(other, &item) == FOLLOWED_AGREES) {
             (void)followed_hear(other);
-            return;
         }
+        feed_has_news(other);
     }
 }
 
@@ -320,6 +340,10 @@ static void feed_take_wish(struct partition_feed *feed, const struct feed_wish *
     followed->named = true;
     followed->heard = false;
     followed_find_partition(followed);
+    if (followed->partition != NULL && feed_is_follower(feed)) {
+        list_remove(&followed->reader.link); /* followed_latest relies on the order of arrival */
+        list_append(&followed->partition->readers, &followed->reader.link);
+    }
     if (followed_judge(followed, &item) == FOLLOWED_AGREES) {
         (void)followed_hear(followed); /* now: producers wait for it, whenever the next report is due */
     }

@@ -105,6 +105,17 @@ static void test_commits_what_all_in_sync_have_kept(void **given)
         followers_heard(state->followers, &(struct follower_state){.id = 4}, &(struct leader_state){.end = 10}));
 }
 
+static void test_position_of_an_earlier_process_is_ignored(void **given)
+{
+    struct state *state = *given;
+    const struct follower_state earlier = {.id = 3, .broker_epoch = 50, .kept_end = 10, .source = given};
+
+    hear(state, 2, 10, 10, 1);
+    hear(state, 3, 7, 10, 1);
+    assert_true(followers_heard(state->followers, &earlier, &(struct leader_state){.end = 10}));
+    assert_int_equal(committed(state, 10, 0, MIN_ISR), 7);
+}
+
 static void test_high_watermark_never_goes_back(void **given)
 {
     struct state *state = *given;
@@ -390,6 +401,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_commits_what_all_in_sync_have_kept, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_position_of_an_earlier_process_is_ignored, setup, teardown),
         cmocka_unit_test_setup_teardown(test_high_watermark_never_goes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stands_still_below_min_isr, setup, teardown),
         cmocka_unit_test_setup_teardown(test_who_lags_leaves, setup, teardown),

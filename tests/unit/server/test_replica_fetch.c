@@ -904,6 +904,27 @@ static void a_late_request_of_an_older_connection_takes_nothing_back(void **stat
     assert_null(follower->source);
 }
 
+/* Three sessions wait for leader epoch 2. The follower has abandoned the first two, and only the second gets closed. */
+static void the_position_that_arrived_last_counts(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fake_stream *streams[3];
+
+    store(fixture, 0);
+    store(fixture, 0);
+    for (int64_t i = 0; i < 3; i++) {
+        streams[i] = fixture->follower = box_connect(&fixture->box, 0);
+        fixture->session_epoch = 0;
+        name(fixture, 0, i)->current_leader_epoch = 2;
+        send_fetch(fixture);
+    }
+    lead(fixture, 0, 2, 2);
+    assert_int_equal(events(fixture, 0)->followers->list[0].kept_end, 2);
+    stream_end(streams[1]);
+    world_run(&fixture->box.world);
+    assert_int_equal(events(fixture, 0)->followers->list[0].kept_end, 2);
+}
+
 static void a_partition_that_is_forgotten_and_named_at_once_is_served(void **state)
 {
     struct fixture *fixture = *state;
@@ -948,6 +969,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(sessions_are_of_one_connection_and_one_life, setup, teardown),
         cmocka_unit_test_setup_teardown(a_late_request_of_an_older_connection_takes_nothing_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_position_that_arrived_last_counts, setup, teardown),
         cmocka_unit_test_setup_teardown(a_partition_that_is_forgotten_and_named_at_once_is_served, setup, teardown),
     };
 
