@@ -42,6 +42,7 @@ struct session_partition {
     int64_t sent_high_watermark;
     int64_t sent_log_start_offset;
     bool sent_error;
+    uint64_t error_due_ns; /* a fetch that is served from news repeats the error if it arrives at this time or later */
     uint32_t answer; /* the last that told of it, if the session has news */
 };
 

@@ -583,7 +583,8 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
     item->log_start_offset = partition_log_start_offset(followed->partition->log);
     item->replicated_end = followed->partition->replicated_end;
     item->purged_end = partition_log_purged_end(followed->partition->log);
-    return item->error != ERROR_NONE || item->slice.size > 0;
+    return item->error != ERROR_NONE || item->slice.size > 0 ||
+           (followed->wish.wants_watermark && item->high_watermark >= 0);
 }
 
 static void feed_reported(struct env_message *message)

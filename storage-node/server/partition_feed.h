@@ -34,6 +34,7 @@ struct feed_wish {
     int64_t offset;    /* where it goes on: a follower has kept all below */
     int64_t log_start; /* a follower's */
     bool forget;    /* it follows the partition no longer */
+    bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
 };
 
 struct feed_order {

@@ -5,8 +5,9 @@
  *     owning loops   partition_feed.c: report what has records, or an error
  *     home loop      the first report answers the fetch, if there is anything in it that the client does not know
  *
- * An error is told once, and looked at again with the next fetch: whoever hears it anew from each would ask again at
- * once, and go on so. */
+ * An error is checked again with every fetch, but sent at most once per max_wait_ms: a client that got it in every
+ * response would fetch in a busy loop. It is repeated because it may have changed, or the client may have discarded the
+ * response. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
@@ -32,6 +33,8 @@ struct fetch_news {
     struct env_timer timer;      /* its time is up */
     struct list unserved;        /* of struct session_partition: this node does not lead them, and has said so */
     int64_t unserved_at;         /* by the image with this offset */
+    uint64_t arrived_ns;         /* when the last fetch arrived */
+    uint64_t expires_ns;         /* when its max_wait_ms is over */
     uint32_t answer;             /* counts them */
     bool taken_in;               /* all that the request says */
     bool hurry;                  /* then it is to be answered at once */
@@ -113,7 +116,13 @@ static struct fetch_response_responses_partitions *answer_add(struct news_answer
     return answer->next++;
 }
 
-static void answer_add_error(struct news_answer *answer, struct session_partition *partition, int16_t error)
+static bool news_error_is_due(const struct fetch_news *news, const struct session_partition *partition)
+{
+    return !partition->sent_error || news->arrived_ns >= partition->error_due_ns;
+}
+
+static void answer_add_error(struct news_answer *answer, const struct fetch_news *news,
+                             struct session_partition *partition, int16_t error)
 {
     struct fetch_response_responses_partitions *place = answer_add(answer, partition);
 
@@ -122,6 +131,7 @@ static void answer_add_error(struct news_answer *answer, struct session_partitio
     place->last_stable_offset = -1;
     answer->leaderless |= leader_hint_wanted(error);
     partition->sent_error = true;
+    partition->error_due_ns = news->expires_ns;
     partition->sent_high_watermark = -1;
 }
 
@@ -153,9 +163,9 @@ static void answer_add_item(struct news_answer *answer, struct fetch_news *news,
     }
     fetch_session_name(news->session, partition); /* if the client does not name it again, it wants the same again */
     if (item->error != ERROR_NONE) {
-        if (!partition->sent_error) {
+        if (news_error_is_due(news, partition)) {
             partition->answer = news->answer;
-            answer_add_error(answer, partition, news_error(news, partition, item->error));
+            answer_add_error(answer, news, partition, news_error(news, partition, item->error));
         }
         return;
     }
@@ -184,7 +194,7 @@ static uint32_t news_count_unserved(const struct fetch_news *news)
 
     LIST_EACH(link, &news->unserved)
     {
-        count += LIST_ENTRY(link, struct session_partition, named_link)->sent_error ? 0 : 1;
+        count += news_error_is_due(news, LIST_ENTRY(link, struct session_partition, named_link)) ? 1 : 0;
     }
     return count;
 }
@@ -204,8 +214,8 @@ static void news_fill(struct fetch_news *news, struct news_answer *answer)
     {
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
 
-        if (!partition->sent_error) {
-            answer_add_error(answer, partition, partition->resolved_error);
+        if (news_error_is_due(news, partition)) {
+            answer_add_error(answer, news, partition, partition->resolved_error);
         }
     }
     for (; report != NULL; report = feed_reader_take(&news->reader, left)) {
@@ -279,6 +289,8 @@ static void news_cancel(struct rpc_request *request)
 static void news_name(struct fetch_news *news, struct session_partition *partition)
 {
     const struct shard *home = news->reader.home;
+    /* As in Kafka, a partition that was added to the session is reported once even if it has no records. */
+    const bool lacks_watermark = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
     const struct topic_image *topic;
     struct partition_image row;
 
@@ -298,7 +310,8 @@ static void news_name(struct fetch_news *news, struct session_partition *partiti
                                                         .leader_epoch = partition->current_leader_epoch,
                                                         .last_fetched_epoch = partition->last_fetched_epoch,
                                                         .bytes_max = partition->partition_max_bytes,
-                                                        .offset = partition->fetch_offset});
+                                                        .offset = partition->fetch_offset,
+                                                        .wants_watermark = lacks_watermark});
 }
 
 static void news_take_in(struct rpc_request *request)
@@ -379,6 +392,8 @@ void fetch_news_serve(struct rpc_request *request, struct fetch_session *session
         list_move_all(&session->named, &news->unserved);
     }
     news->request = request;
+    news->arrived_ns = env_now_ns(home->env);
+    news->expires_ns = news->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
     news->taken_in = false;
     news->hurry = rpc_request_is_deserted(request);
     request->release = news_release;

@@ -291,6 +291,49 @@ static void an_error_is_told_once(void **state)
     assert_int_equal(only(fixture, 7)->error_code, ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static void an_error_is_repeated_after_max_wait(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    name(fixture, 3, 100);
+    for (int i = 0; i < 2; i++) {
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_equal(only(fixture, 3)->error_code, ERROR_OFFSET_OUT_OF_RANGE);
+        send_fetch(fixture);
+        assert_false(answered(fixture));
+        world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+        assert_true(answered(fixture));
+    }
+}
+
+static void an_added_partition_without_records_is_reported_once(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t five = 5;
+    struct fetch_request_forgotten_topics_data forgotten = {
+        .topic_id = maker_topic_id(1), .partitions = &five, .partitions_count = 1};
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.forgotten_topics_data = &forgotten;
+    fixture->request.forgotten_topics_data_count = 1;
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.forgotten_topics_data_count = 0;
+    name(fixture, 5, 0);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->high_watermark, 0);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+}
+
 static void an_offset_that_is_not_there_is_told(void **state)
 {
     struct fixture *fixture = *state;
@@ -344,6 +387,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(forgotten_partitions_are_not_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_seek_makes_reports_void, setup, teardown),
         cmocka_unit_test_setup_teardown(an_error_is_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_error_is_repeated_after_max_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_added_partition_without_records_is_reported_once, setup, teardown),
         cmocka_unit_test_setup_teardown(an_offset_that_is_not_there_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_session_may_ask_in_both_ways, setup, teardown),
     };
