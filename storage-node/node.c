@@ -327,17 +327,37 @@ static void node_name_taken(struct env_message *message)
     memory_free(taken);
 }
 
-static void shard_name_taken(void *context, const char *path, bool late)
+static void node_name_abandoned(struct env_message *message)
 {
-    struct shard *shard = context;
+    struct taken_name *taken = CONTAINER_OF(message, struct taken_name, message);
+
+    if (!taken->node->stop_round_started) {
+        node_judge_abandoned(taken->node, taken->path);
+    }
+    memory_free(taken->path);
+    memory_free(taken);
+}
+
+static void shard_post_name(struct shard *shard, const char *path, bool late, void (*deliver)(struct env_message *))
+{
     struct node *node = CONTAINER_OF(shard->service, struct node, service);
     struct taken_name *taken = memory_alloc_zero(1, sizeof(*taken));
 
     taken->node = node;
     taken->path = memory_copy_text(path, strlen(path));
     taken->late = late;
-    taken->message.deliver = node_name_taken;
+    taken->message.deliver = deliver;
     env_post(node->env, &taken->message);
+}
+
+static void shard_name_taken(void *context, const char *path, bool late)
+{
+    shard_post_name(context, path, late, node_name_taken);
+}
+
+static void shard_name_abandoned(void *context, const char *path)
+{
+    shard_post_name(context, path, false, node_name_abandoned);
 }
 
 static struct leader_feeds *node_create_feeds(const struct node *node, struct shard *shard)
@@ -392,6 +412,7 @@ static void node_create_shard(struct node *node, uint32_t index)
         .directory_failed = shard_directory_failed,
         .opened = shard_partition_opened,
         .name_taken = shard_name_taken,
+        .name_abandoned = shard_name_abandoned,
         .context = shard,
     };
     struct rpc_server_options server_options = {

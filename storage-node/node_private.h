@@ -111,6 +111,9 @@ void node_drop_strays(struct node *node);
  * and the directory is not that of a topic of today, it goes; only if it is `late` one that was opened by this
  * process, or that does not say whose it is, since somebody may still be busy there. */
 void node_free_name(struct node *node, const char *path, bool late);
+/* The partition that waited for this directory's name was closed. A directory that names no topic is removed or set
+ * aside as at a start, once the node is ready. */
+void node_judge_abandoned(struct node *node, const char *path);
 
 /* node_readiness.c: whether no controller has accepted a heartbeat for about a session. A node that is cut off is
  * fenced and never told. After the node has started. */

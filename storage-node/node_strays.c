@@ -230,6 +230,32 @@ void node_keep_stray(struct node *node, const char *path)
     memory_free(stray);
 }
 
+/* A partition that the metadata has assigned under the same name meanwhile asks for the name itself. */
+static void stray_settle_abandoned(struct node *node, const struct stray *stray)
+{
+    const struct topic_image *topic = image_topic_by_name(node->image, stray->entry.topic);
+    struct partition_image row;
+
+    if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row) ||
+        !row_has_replica(&row, node->id)) {
+        stray_settle(node, stray, stray_judge(node, stray));
+    }
+}
+
+void node_judge_abandoned(struct node *node, const char *path)
+{
+    struct stray *stray = stray_read(node, path);
+
+    if (stray != NULL && !stray_names_topic(stray)) {
+        if (!node->ready) {
+            list_append(&node->strays, &stray->link); /* for node_remove_strays */
+            return;
+        }
+        stray_settle_abandoned(node, stray);
+    }
+    memory_free(stray);
+}
+
 /* --- at the start --- */
 
 struct stray_scan {
@@ -255,6 +281,13 @@ void node_remove_strays(struct node *node)
     struct stray_scan scan = {.node = node};
     struct list *link;
 
+    LIST_EACH(each, &node->strays) {
+        const struct stray *stray = LIST_ENTRY(each, struct stray, link);
+
+        if (!stray->set_aside && !stray_names_topic(stray)) {
+            stray_settle_abandoned(node, stray);
+        }
+    }
     node_drop_strays(node); /* the scan finds again what was kept while the node started */
     /* Removing changes what is walked: collect first. */
     list_init(&scan.found);

@@ -46,6 +46,8 @@ struct replica_set_options {
     /* A partition waits for the directory `path`, which is another topic's or nobody's; `late`: for
      * REPLICA_NAME_LATE_NS. Comes again while it waits. May be NULL. */
     void (*name_taken)(void *context, const char *path, bool late);
+    /* A partition was closed while it waited for the directory `path`, which is still there. May be NULL. */
+    void (*name_abandoned)(void *context, const char *path);
     /* The log of `partition` lacks records that it had (D13 of the design): the controllers have to know before it is
      * online, which it is after replica_set_loss_told. NULL: nobody can be told. */
     void (*records_lost)(void *context, struct partition *partition);
