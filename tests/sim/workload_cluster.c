@@ -9,6 +9,7 @@
 #include "tests/sim/keyed.h"
 #include "tests/sim/mover.h"
 #include "tests/sim/operator.h"
+#include "tests/sim/orphans.h"
 #include "tests/sim/producer.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/wakeups.h"
@@ -39,6 +40,7 @@ struct core {
     struct producer producers[PRODUCERS];
     struct consumer consumers[CONSUMERS];
     struct operator operator;
+    struct orphans orphans;
 };
 
 static struct core *core_of(struct scene *scene)
@@ -326,6 +328,7 @@ static bool scene_recovers(struct scene *scene)
     struct core *core = core_of(scene);
     bool well = scene_wait(scene, cluster_ready, scene->cluster, "a controller is active and all nodes are ready");
 
+    orphans_elect(&core->orphans, scene, core->renewed);
     operator_finish(&core->operator);
     well = well && scene_wait(scene, operator_is_finished, &core->operator, "a topic is created");
     for (unsigned i = 0; i < PRODUCERS; i++) {
