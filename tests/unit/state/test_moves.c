@@ -143,6 +143,28 @@ static void a_partition_moves_from_one_node_to_another(void **state)
     assert_true(uuid_equal(partition.directories[0], uuid_of(104)));
 }
 
+/* The list of directories is the same before and after, because none is assigned yet. */
+static void replicas_without_directories_can_be_reordered(void **state)
+{
+    struct fixture *fixture = *state;
+    struct uuid unassigned[2] = {UUID_ZERO, UUID_ZERO};
+    int32_t before[] = {1, 2};
+    int32_t after[] = {2, 1};
+    struct partition_change_record *record;
+
+    prepare(fixture);
+    record = record_list_add(decide(fixture)->records, METADATA_PARTITION_CHANGE_RECORD);
+    record->topic_id = topic_image_id(image_topic_by_name(fixture->image, STRING("a")));
+    record->partition_id = 0;
+    record->replicas = before;
+    record->replicas_count = 2;
+    record->directories = unassigned;
+    record->directories_count = 2;
+    commit(fixture);
+    assert_int_equal(move(fixture, after, 2, false), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).replicas[0], 2);
+}
+
 static void a_move_can_be_taken_back(void **state)
 {
     struct fixture *fixture = *state;
@@ -250,6 +272,7 @@ int run_move_tests(void)
         cmocka_unit_test_setup_teardown(who_leaves_a_growing_partition_is_not_eligible, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_partition_moves_from_one_node_to_another, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(replicas_without_directories_can_be_reordered, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_move_can_be_taken_back, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(going_back_loses_no_records, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_move_may_change_its_aim, fixture_setup, fixture_teardown),
