@@ -1,6 +1,7 @@
 /* Part `quiet_write`: in the calm spell one record or one burst, of any size and with any acks, goes to a partition to
  * which nobody else writes. It must be answered and committed within QUIET_WRITE_BOUND_NS. In that time it must
- * also reach the consumer of part `tailer`, whose fetch would wait for longer. */
+ * also reach the consumer of part `tailer`, whose fetch would wait for longer, unless that consumer is sent to another
+ * node just then (tailer_reroutes). */
 #include "tests/sim/bulk_producer.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/scene.h"
@@ -26,6 +27,7 @@ struct quiet_write {
     struct bulk_order order;
     const struct tailer *tailer; /* NULL: none has to get the batch */
     int64_t end; /* that the high watermark must reach */
+    uint32_t reroutes; /* tailer_reroutes when the previous batch had been delivered */
 };
 
 static void quiet_write_open(struct scene *scene, void *state)
@@ -41,6 +43,19 @@ static void quiet_write_open(struct scene *scene, void *state)
     write->process = sim_process_add(scene->world, "quiet-producer", 1, &write->producer.program);
 }
 
+static uint32_t write_reroutes(const struct quiet_write *write)
+{
+    return write->tailer != NULL ? tailer_reroutes(write->tailer, write->order.topic, write->order.partition) : 0;
+}
+
+static bool write_is_delivered(void *context)
+{
+    const struct quiet_write *write = context;
+
+    return write->tailer == NULL ||
+           tailer_position(write->tailer, write->order.topic, write->order.partition) >= write->end;
+}
+
 static bool write_is_committed(void *context)
 {
     struct quiet_write *write = context;
@@ -48,8 +63,7 @@ static bool write_is_committed(void *context)
 
     return bulk_producer_is_idle(&write->producer) &&
            peek_high_watermark(write->cluster, order->topic->id, order->partition) >= write->end &&
-           (write->tailer == NULL ||
-            tailer_position(write->tailer, order->topic, order->partition) >= write->end);
+           (write_is_delivered(write) || write_reroutes(write) != write->reroutes);
 }
 
 static bool write_within(struct scene *scene, struct quiet_write *write, uint64_t bound_ns)
@@ -62,7 +76,12 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
              order->padding, order->acks);
     write->end = peek_high_watermark(write->cluster, order->topic->id, order->partition) + order->count;
     bulk_producer_order(&write->producer, order);
-    return scene_wait_within(scene, bound_ns, write_is_committed, write, what);
+    if (!scene_wait_within(scene, bound_ns, write_is_committed, write, what) ||
+        !scene_wait(scene, write_is_delivered, write, what)) {
+        return false;
+    }
+    write->reroutes = write_reroutes(write);
+    return true;
 }
 
 static void write_draw_size(struct scene *scene, struct bulk_order *order)

@@ -113,6 +113,13 @@ static void place_release(struct place *place)
     place->sent_offset = -1;
 }
 
+static void place_reroute(struct tailer_run *run, struct place *place, int32_t replica)
+{
+    place_release(place);
+    place->replica = replica;
+    run->tailer->reroutes[place->cursor.topic - run->ledger->topics][place->cursor.partition]++;
+}
+
 static void place_fail(struct tailer_run *run, struct place *place, int16_t code)
 {
     ledger_error(run->ledger, code);
@@ -153,9 +160,8 @@ static void place_assign(struct tailer_run *run, struct place *place)
         return;
     }
     if (place->leader_epoch != known->leader_epoch) {
-        place_release(place);
+        place_reroute(run, place, -1);
         place->leader_epoch = known->leader_epoch;
-        place->replica = -1;
         if (place->stage == FETCHING && place->cursor.epoch >= 0 && ledger_name_is_stable(place->cursor.topic)) {
             place->stage = VALIDATING;
         }
@@ -416,8 +422,7 @@ static void place_take(struct tailer_run *run, struct place *place,
     if (data->error_code != ERROR_NONE) {
         place_take_error(run, place, data);
     } else if (data->preferred_read_replica >= 0) {
-        place_release(place);
-        place->replica = data->preferred_read_replica;
+        place_reroute(run, place, data->preferred_read_replica);
     } else if (data->diverging_epoch.end_offset >= 0) {
         /* Compaction or retention has removed all batches of that epoch. */
         place_check_epoch_end(place, data->diverging_epoch.epoch, data->diverging_epoch.end_offset);
@@ -659,6 +664,11 @@ void tailer_init(struct tailer *tailer, const struct tailer_options *options)
 int64_t tailer_position(const struct tailer *tailer, const struct ledger_topic *topic, int32_t partition)
 {
     return tailer->positions[topic - tailer->options.ledger->topics][partition];
+}
+
+uint32_t tailer_reroutes(const struct tailer *tailer, const struct ledger_topic *topic, int32_t partition)
+{
+    return tailer->reroutes[topic - tailer->options.ledger->topics][partition];
 }
 
 bool tailer_has_caught_up(void *context)

@@ -23,10 +23,14 @@ struct tailer {
     bool finishing; /* set by the owner: it no longer seeks or pauses */
     /* The next offset of each partition of the ledger. */
     int64_t positions[LEDGER_TOPICS_MAX][LEDGER_PARTITIONS_MAX];
+    uint32_t reroutes[LEDGER_TOPICS_MAX][LEDGER_PARTITIONS_MAX]; /* see tailer_reroutes */
 };
 
 void tailer_init(struct tailer *tailer, const struct tailer_options *options);
 int64_t tailer_position(const struct tailer *tailer, const struct ledger_topic *topic, int32_t partition);
+/* How often the partition has got a new leader epoch or a preferred read replica. As in Kafka's consumer, the partition
+ * then waits until the fetch that is in flight to its next node returns, for up to TAILER_WAIT_MOST_MS. */
+uint32_t tailer_reroutes(const struct tailer *tailer, const struct ledger_topic *topic, int32_t partition);
 /* It is behind every acknowledged record of the topics that nobody deletes. As sim_run_until takes it. */
 bool tailer_has_caught_up(void *tailer);
 
