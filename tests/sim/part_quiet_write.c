@@ -27,7 +27,7 @@ struct quiet_write {
     struct bulk_order order;
     const struct tailer *tailer; /* NULL: none has to get the batch */
     int64_t end; /* that the high watermark must reach */
-    uint32_t reroutes; /* tailer_reroutes when the previous batch had been delivered */
+    uint32_t reroutes; /* tailer_reroutes before the untimed record */
 };
 
 static void quiet_write_open(struct scene *scene, void *state)
@@ -76,12 +76,8 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
              order->padding, order->acks);
     write->end = peek_high_watermark(write->cluster, order->topic->id, order->partition) + order->count;
     bulk_producer_order(&write->producer, order);
-    if (!scene_wait_within(scene, bound_ns, write_is_committed, write, what) ||
-        !scene_wait(scene, write_is_delivered, write, what)) {
-        return false;
-    }
-    write->reroutes = write_reroutes(write);
-    return true;
+    return scene_wait_within(scene, bound_ns, write_is_committed, write, what) &&
+           scene_wait(scene, write_is_delivered, write, what);
 }
 
 static void write_draw_size(struct scene *scene, struct bulk_order *order)
@@ -117,6 +113,7 @@ static bool quiet_write_once(struct scene *scene, struct quiet_write *write)
                                        .partition = (int32_t)prng_below(prng, (uint64_t)topic->partition_count),
                                        .acks = ACKS_ALL,
                                        .count = 1};
+    write->reroutes = write_reroutes(write);
     if (!write_within(scene, write, SCENE_PATIENCE_NS)) {
         return false;
     }
