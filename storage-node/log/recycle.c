@@ -22,11 +22,14 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/env/disk.h"
 
 /* Only partitions that roll as often keep a spare, and none longer: it takes room that retention has promised to give
  * back. A second one is kept where the first has come too late. */
 #define SPARE_AGE_MAX_MS 60000
+/* A shorter file is not worth keeping: most of the next segment would be new pages anyway. */
+#define SPARE_BYTES_MIN(log) THRESHOLD("log.spare_bytes", (log)->config.segment_bytes / 2, 1, 500)
 
 bool log_is_busy(const struct partition_log *log, int64_t now_ms)
 {
@@ -36,7 +39,7 @@ bool log_is_busy(const struct partition_log *log, int64_t now_ms)
 bool log_spare_candidate(const struct partition_log *log, const struct segment *segment, int64_t now_ms)
 {
     if (log->env == NULL || !log_is_busy(log, now_ms) || segment == log_active(log) ||
-        segment->size < log->config.segment_bytes / 2 || segment->pinned != NULL || segment->slot.file == NULL ||
+        segment->size < SPARE_BYTES_MIN(log) || segment->pinned != NULL || segment->slot.file == NULL ||
         segment->slot.outlived || segment->sent || segment->lent > 0 || file_is_shared(segment->slot.file)) {
         return false;
     }

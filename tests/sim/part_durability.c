@@ -26,7 +26,7 @@
 #define LOOK_NS (200 * NS_PER_MS)
 #define PATH_SIZE 96
 
-SITUATIONS("power cut under a weaker class", "durability edited in the nodes' files");
+SITUATIONS("power cut under a weaker class", "durability edited in the nodes' files", "expired segment reused");
 
 static const char *const CLASSES[] = {"memory", "interval", "fsync"};
 
