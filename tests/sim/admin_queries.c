@@ -10,14 +10,17 @@
 #include "tests/sim/watch.h"
 #include "wire/alter_configs.h"
 #include "wire/alter_user_scram_credentials.h"
+#include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_log_dirs.h"
 #include "wire/describe_quorum.h"
 #include "wire/describe_topic_partitions.h"
 #include "wire/describe_user_scram_credentials.h"
+#include "wire/incremental_alter_configs.h"
 #include "wire/list_config_resources.h"
 #include "wire/list_partition_reassignments.h"
+#include "wire/metadata.h"
 #include "wire/update_features.h"
 
 #include <stdio.h>
@@ -30,6 +33,9 @@
 #define ENDPOINT_NODES 1
 #define ENDPOINT_CONTROLLERS 2
 #define PARTITION_LIMIT_MOST 12
+/* From these versions on a Metadata request can forbid the creation of topics, and can name a topic by its id. */
+#define METADATA_VERSION_NO_CREATION 4
+#define METADATA_VERSION_IDS 12
 
 #define EXPECT(admin, condition) expect(admin, condition, __func__, #condition)
 
@@ -275,6 +281,119 @@ static int16_t check_features(const struct admin *admin, const void *message, co
     return response->error_code == ERROR_INVALID_UPDATE_VERSION ? ERROR_NONE : response->error_code;
 }
 
+/* --- topics --- */
+
+/* Names TOPIC twice, a topic that does not exist and one that cannot; in new versions also TOPIC and no topic by id. */
+static void send_metadata(struct admin *admin)
+{
+    const struct ledger_topic *known = ledger_find_name(&admin->scene->ledger, TOPIC);
+    const bool by_id = known != NULL && draw(admin, 2) == 0;
+    struct metadata_request_topics topics[] = {{.name = STRING(TOPIC)},
+                                               {.name = STRING("missing")},
+                                               {.name = STRING(TOPIC)},
+                                               {.name = STRING("?")},
+                                               {.topic_id = {{1}}, .name = STRING_NULL},
+                                               {.topic_id = by_id ? known->id : UUID_ZERO, .name = STRING_NULL}};
+    const struct metadata_request request = {.topics_count = (int32_t)ARRAY_COUNT(topics) - (by_id ? 0 : 2),
+                                             .topics = topics};
+
+    admin_send(admin, ADMIN_ANY_NODE, API_METADATA, by_id ? METADATA_VERSION_IDS : METADATA_VERSION_NO_CREATION,
+               &request);
+}
+
+static void check_described(const struct admin *admin, const struct metadata_response_topics *row,
+                            const struct image *image)
+{
+    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, STRING(TOPIC)) : NULL;
+
+    EXPECT(admin, row->error_code != ERROR_NONE || string_is(row->name, TOPIC));
+    if (topic != NULL) {
+        EXPECT(admin, row->error_code == ERROR_NONE && row->partitions_count == topic_image_partition_count(topic));
+    }
+}
+
+static int16_t check_metadata(const struct admin *admin, const void *message, const struct image *image)
+{
+    const struct metadata_response *response = message;
+    const struct metadata_response_topics *rows = response->topics;
+
+    if (response->topics_count != 3 && response->topics_count != 5) {
+        EXPECT(admin, response->topics_count == 3);
+        return ERROR_NONE;
+    }
+    check_described(admin, &rows[0], image);
+    EXPECT(admin, rows[1].error_code == ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    EXPECT(admin, rows[2].error_code == ERROR_INVALID_TOPIC_EXCEPTION);
+    EXPECT(admin, image == NULL || image_topic_by_name(image, STRING("missing")) == NULL);
+    if (response->topics_count == 5) {
+        EXPECT(admin, rows[3].error_code == ERROR_UNKNOWN_TOPIC_ID);
+        check_described(admin, &rows[4], image);
+    }
+    return ERROR_NONE;
+}
+
+/* Topics that CreateTopics only validates. Those with `partitions` -1 have a manual assignment: partition i is on the
+ * first replicas[i] of `nodes`. */
+static const struct creation {
+    const char *name;
+    int16_t error;
+    int32_t partitions;
+    int16_t replication;
+    int32_t replicas[2];
+    int32_t nodes[2];
+} creations[] = {
+    {"assigned", ERROR_NONE, -1, -1, {1, 1}, {CLUSTER_NODE_ID_FIRST}},
+    {"uneven", ERROR_INVALID_REPLICA_ASSIGNMENT, -1, -1, {1, 2}, {CLUSTER_NODE_ID_FIRST, CLUSTER_NODE_ID_FIRST + 1}},
+    {"twice", ERROR_INVALID_REPLICA_ASSIGNMENT, -1, -1, {2, 2}, {CLUSTER_NODE_ID_FIRST, CLUSTER_NODE_ID_FIRST}},
+    {"unregistered", ERROR_INVALID_REPLICA_ASSIGNMENT, -1, -1, {1, 1}, {CLUSTER_NODE_ID_FIRST + CLUSTER_NODES_MAX}},
+    {"no-partitions", ERROR_INVALID_PARTITIONS, 0, 1, {0}, {0}},
+    {"too-many-partitions", ERROR_INVALID_PARTITIONS, INT32_MAX, 1, {0}, {0}},
+    {"no-replicas", ERROR_INVALID_REPLICATION_FACTOR, 1, 0, {0}, {0}},
+    {"too-many-replicas", ERROR_INVALID_REPLICATION_FACTOR, 1, INT16_MAX, {0}, {0}},
+};
+
+static void send_creations(struct admin *admin)
+{
+    struct create_topics_request_topics_assignments assignments[ARRAY_COUNT(creations)][2];
+    struct create_topics_request_topics topics[ARRAY_COUNT(creations)];
+    int32_t nodes[ARRAY_COUNT(creations)][2];
+    const struct create_topics_request request = {
+        .topics_count = ARRAY_COUNT(topics), .topics = topics, .timeout_ms = AGENT_TIMEOUT_MS, .validate_only = true};
+
+    for (size_t i = 0; i < ARRAY_COUNT(creations); i++) {
+        for (int32_t j = 0; j < 2; j++) {
+            nodes[i][j] = creations[i].nodes[j];
+            assignments[i][j] = (struct create_topics_request_topics_assignments){
+                .partition_index = j, .broker_ids_count = creations[i].replicas[j], .broker_ids = nodes[i]};
+        }
+        topics[i] = (struct create_topics_request_topics){.name = string_of(creations[i].name),
+                                                          .num_partitions = creations[i].partitions,
+                                                          .replication_factor = creations[i].replication,
+                                                          .assignments_count = creations[i].partitions < 0 ? 2 : 0,
+                                                          .assignments = assignments[i]};
+    }
+    admin_send(admin, ADMIN_ANY_SERVER, API_CREATE_TOPICS, 2, &request);
+}
+
+/* The valid assignment is refused too while its node is fenced. */
+static int16_t check_creations(const struct admin *admin, const void *message, const struct image *image)
+{
+    const struct create_topics_response *response = message;
+    const struct create_topics_response_topics *rows = response->topics;
+
+    if (response->topics_count != ARRAY_COUNT(creations)) {
+        EXPECT(admin, response->topics_count == ARRAY_COUNT(creations));
+        return ERROR_NONE;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(creations); i++) {
+        EXPECT(admin, string_is(rows[i].name, creations[i].name));
+        EXPECT(admin, rows[i].error_code == creations[i].error ||
+                          (rows[0].error_code != ERROR_NONE && rows[i].error_code != ERROR_NONE));
+        EXPECT(admin, image == NULL || image_topic_by_name(image, rows[i].name) == NULL);
+    }
+    return rows[0].error_code;
+}
+
 /* --- configs --- */
 
 static void send_configs(struct admin *admin)
@@ -375,6 +494,39 @@ static int16_t check_replace(const struct admin *admin, const void *message, con
     return code;
 }
 
+/* The limits of a group's settings are in the nodes' files: a node refuses the second group and forwards the first. */
+static void send_group_limits(struct admin *admin)
+{
+    struct incremental_alter_configs_request_resources_configs good = {.name = STRING("streams.num.standby.replicas"),
+                                                                       .value = STRING("1")};
+    struct incremental_alter_configs_request_resources_configs bad = {.name = STRING("consumer.session.timeout.ms"),
+                                                                      .value = STRING("2000000000")};
+    struct incremental_alter_configs_request_resources resources[] = {
+        {.resource_type = CONFIG_GROUP, .resource_name = STRING(USER), .configs_count = 1, .configs = &good},
+        {.resource_type = CONFIG_GROUP, .resource_name = STRING("missing"), .configs_count = 1, .configs = &bad}};
+    const struct incremental_alter_configs_request request = {.resources_count = ARRAY_COUNT(resources),
+                                                              .resources = resources};
+
+    admin_send(admin, ADMIN_ANY_NODE, API_INCREMENTAL_ALTER_CONFIGS, 0, &request);
+}
+
+static int16_t check_group_limits(const struct admin *admin, const void *message, const struct image *image)
+{
+    const struct incremental_alter_configs_response *response = message;
+    int16_t code = ERROR_NONE;
+
+    EXPECT(admin, response->responses_count == 2);
+    EXPECT(admin, image == NULL || image_config_count(image, CONFIG_GROUP, STRING("missing")) == 0);
+    for (int32_t i = 0; i < response->responses_count; i++) {
+        if (string_is(response->responses[i].resource_name, USER)) {
+            code = response->responses[i].error_code;
+        } else {
+            EXPECT(admin, response->responses[i].error_code == ERROR_INVALID_CONFIG);
+        }
+    }
+    return code;
+}
+
 /* --- users --- */
 
 static void send_password(struct admin *admin)
@@ -433,7 +585,10 @@ static const struct query {
 } queries[] = {
     {send_password, check_password},
     {send_replace, check_replace},
+    {send_group_limits, check_group_limits},
     {send_features, check_features},
+    {send_creations, check_creations},
+    {send_metadata, check_metadata},
     {send_reassignments, check_reassignments},
     {send_partitions, check_partitions},
     {send_log_dirs, check_log_dirs},
