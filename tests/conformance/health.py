@@ -1,4 +1,4 @@
-"""What operators and their scripts see of trouble: `--check-config`, `millrace status` and a node's /readyz."""
+"""What operators and their scripts see of trouble: `--check-config`, `millrace status`, /readyz and metrics."""
 import http.client
 import os
 import pathlib
@@ -47,31 +47,45 @@ class Health:
 
     def __init__(self, folder):
         self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
-        with socket.create_server(('127.0.0.1', 0)) as free:
-            self.http_port = free.getsockname()[1]
+        self.http_ports = {}
 
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '1',
                  '--port', str(random.randrange(*PORTS)), '--set', 'broker.heartbeat.interval.ms=200'], UP_SECONDS)
-        path = pathlib.Path(self.cluster.directory, 'node-1.properties')
-        path.write_text(re.sub(r'(?m)^http.port=.*$', '', path.read_text()) + f'\nhttp.port={self.http_port}\n')
-        self.cluster.restart('node', 1)
+        for role in ('controller', 'node'):
+            with socket.create_server(('127.0.0.1', 0)) as free:
+                port = self.http_ports[role] = free.getsockname()[1]
+            path = next(pathlib.Path(self.cluster.directory).glob(f'{role}-*.properties'))
+            path.write_text(re.sub(r'(?m)^http.port=.*$', '', path.read_text()) + f'\nhttp.port={port}\n')
+            self.cluster.restart(role, self.cluster.members(role)[0])
 
     def status(self):
         return subprocess.run([MILLRACE, 'status', '--bootstrap', self.cluster.bootstrap, '--timeout', '2'],
                               capture_output=True, text=True, timeout=SECONDS, check=False)
 
-    def readiness(self):
-        connection = http.client.HTTPConnection('127.0.0.1', self.http_port, timeout=SECONDS)
+    def get(self, role, path):
+        """Returns the status code and the lines of the body."""
+        connection = http.client.HTTPConnection('127.0.0.1', self.http_ports[role], timeout=SECONDS)
         try:
-            connection.request('GET', '/readyz')
-            return connection.getresponse().status
+            connection.request('GET', path)
+            response = connection.getresponse()
+            return response.status, response.read().decode().splitlines()
         finally:
             connection.close()
+
+    def readiness(self, role='node'):
+        return self.get(role, '/readyz')[0]
 
     def wait_until_well(self):
         wait_until('a healthy cluster', SECONDS, lambda: self.status().returncode == 0)
         wait_until('a ready node', SECONDS, lambda: self.readiness() == http.client.OK)
+
+    def controller_is_ready_and_has_metrics(self):
+        samples = {'kafka_controller_kafkacontroller_activecontrollercount 1', 'kafka_brokers 1',
+                   'kafka_controller_kafkacontroller_activebrokercount 1',
+                   'kafka_server_raftmetrics_current_state{current_state="leader"} 1'}
+        wait_until('a ready controller', SECONDS, lambda: self.readiness('controller') == http.client.OK)
+        wait_until(f'the samples {samples}', SECONDS, lambda: samples <= set(self.get('controller', '/metrics')[1]))
 
     def status_names_a_pending_upgrade(self):
         self.wait_until_well()
@@ -104,6 +118,7 @@ def run(suite):
         health = Health(folder)
         try:
             health.start()
+            suite.test('controller_is_ready_and_has_metrics', health.controller_is_ready_and_has_metrics)
             suite.test('status_names_a_pending_upgrade', health.status_names_a_pending_upgrade)
             health.cluster.kill('controller', health.cluster.members('controller')[0])
             for test in (health.node_is_not_ready_without_controllers, health.status_is_unhealthy_without_controllers,
