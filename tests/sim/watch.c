@@ -7,6 +7,7 @@
 #include "common/metadata/image.h"
 #include "controller/controller.h"
 #include "controller/quorum/quorum.h"
+#include "controller/state/ids.h"
 #include "storage-node/node_private.h"
 #include "tests/sim/process.h"
 
@@ -39,6 +40,13 @@ struct image_view {
     const char *who;
 };
 
+/* A partition in the newest image that was seen. */
+struct partition_view {
+    int32_t partition_epoch;
+    int16_t adding_count;
+    int32_t adding[CLUSTER_NODES_MAX];
+};
+
 struct watch {
     struct sim_world *world;
     struct cluster *cluster;
@@ -54,6 +62,7 @@ struct watch {
     int64_t image_capacity;
     uint64_t forgotten[CLUSTER_CONTROLLERS_MAX]; /* a disk that was replaced may have had entries up to here */
     struct member_view views[MEMBERS_MAX];
+    struct partition_view partitions[LEDGER_TOPICS_MAX][LEDGER_PARTITIONS_MAX]; /* as in the ledger */
 };
 
 /* Room for `need` things of `size` bytes, new ones zero. */
@@ -221,6 +230,46 @@ static void watch_majority(struct watch *watch)
 
 /* --- images --- */
 
+/* W7 and W8: what is wrong with the partition, or NULL. */
+static const char *partition_flaw(const struct partition_view *before, const struct partition_image *row)
+{
+    if (row->leader >= 0 && !ids_have(row->isr, row->isr_count, row->leader)) {
+        return "its leader is not in the ISR";
+    }
+    for (int16_t i = 0; i < row->isr_count; i++) {
+        if (!ids_have(row->replicas, row->replica_count, row->isr[i]) ||
+            ids_have(row->elr, row->elr_count, row->isr[i])) {
+            return "a member of its ISR is no replica, or is in the ELR too";
+        }
+    }
+    for (int16_t i = 0; row->partition_epoch == before->partition_epoch + 1 && i < before->adding_count; i++) {
+        const int32_t id = before->adding[i];
+
+        if (ids_have(row->replicas, row->replica_count, id) && !ids_have(row->adding, row->adding_count, id) &&
+            !ids_have(row->removing, row->removing_count, id) && !ids_have(row->isr, row->isr_count, id)) {
+            return "its reassignment is complete before a new replica is in sync";
+        }
+    }
+    return NULL;
+}
+
+static void watch_partition(struct watch *watch, const struct ledger_topic *topic, int32_t index,
+                            const struct partition_image *row)
+{
+    struct partition_view *view = &watch->partitions[topic - watch->ledger->topics][index];
+    const char *flaw = partition_flaw(view, row);
+
+    if (flaw != NULL) {
+        sim_fail(watch->world, "%s-%d in partition epoch %d: %s", topic->name, index, row->partition_epoch, flaw);
+    }
+    if (row->partition_epoch >= view->partition_epoch) {
+        *view = (struct partition_view){.partition_epoch = row->partition_epoch, .adding_count = row->adding_count};
+        for (int16_t i = 0; i < row->adding_count; i++) {
+            view->adding[i] = row->adding[i];
+        }
+    }
+}
+
 static void watch_partitions(struct watch *watch, const struct image *image)
 {
     for (size_t i = 0; i < image_topic_count(image); i++) {
@@ -232,6 +281,7 @@ static void watch_partitions(struct watch *watch, const struct image *image)
 
             if (topic_image_partition(topic, j, &partition)) {
                 ledger_leader(watch->ledger, known, j, partition.leader_epoch, partition.leader);
+                watch_partition(watch, known, j, &partition);
             }
         }
     }

@@ -7,6 +7,8 @@
  *     W4 a controller's commit index never falls, applied <= committed <= last
  *     W5 images of controllers and nodes at one offset are equal, however they came there
  *     W6 a leader epoch of a partition has one leader (with the ledger's)
+ *     W7 a leader is in the ISR, and the members of the ISR are replicas outside the ELR
+ *     W8 a reassignment completes only when its new replicas are in sync
  */
 #ifndef SIM_WATCH_H
 #define SIM_WATCH_H
