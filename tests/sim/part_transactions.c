@@ -72,7 +72,10 @@ static bool transactions_configure(struct scene *scene, void *state)
 static void transactions_ended(void *context, int32_t leader)
 {
     const struct scene *scene = context;
+    struct transactions_part *part = scene_state(scene, "transactions");
 
+    /* Not earlier: the nemesis is created after the `storm` hooks. */
+    part->transfers.clock_jumps = &nemesis_counts(scene->nemesis)[NEMESIS_JUMP];
     nemesis_relied(scene->nemesis, cluster_node(scene->cluster, (unsigned)leader - CLUSTER_NODE_ID_FIRST));
 }
 
@@ -86,13 +89,14 @@ static void transactions_open(struct scene *scene, void *state)
     transfers_init(&part->transfers, &scene->ledger, &part->style);
     part->transfers.ended = transactions_ended;
     part->transfers.ended_context = scene;
+    part->transfers.shared_id = scene->seed % 3 == 0;
     for (unsigned i = 0; i < TRANSACTORS; i++) {
         const struct transactor_options mine = {.transfers = &part->transfers,
                                                 .ledger = &scene->ledger,
                                                 .hosts = scene->hosts,
                                                 .port = CLUSTER_NODE_PORT,
                                                 .replicas = scene->replicas,
-                                                .id = scene->seed % 3 == 0 ? 0 : i};
+                                                .id = part->transfers.shared_id ? 0 : i};
 
         transactor_init(&part->transactors[i], &mine);
         if (one_in(scene, 5)) {

@@ -74,6 +74,19 @@ static void transactor_recover(struct transactor_run *run)
     }
 }
 
+/* T10. A coordinator that takes over goes by wall clocks, which may have drifted apart: hence half the timeout. */
+static void transactor_check_fenced(const struct transactor_run *run)
+{
+    const struct transfers *transfers = run->transfers;
+    const uint64_t age_ms = (sim_now_ns(run->agent.world) - run->opened_ns) / NS_PER_MS;
+
+    if (run->phase != PHASE_BEGIN && age_ms < (uint64_t)transfers->style.timeout_ms / 2 && !transfers->shared_id &&
+        transfers->unanswered_begins[run->transactor->options.id] == 0 && transfers->clock_jumps != NULL &&
+        *transfers->clock_jumps == 0 && transfers->events[TRANSFERS_EXPIRED] == 0) {
+        transfers_fail(transfers, "T10: transfer %" PRIu64 " is fenced after %" PRIu64 " ms", run->number, age_ms);
+    }
+}
+
 bool transactor_refused(struct transactor_run *run, int16_t error)
 {
     if (error == ERROR_NONE) {
@@ -99,6 +112,7 @@ bool transactor_refused(struct transactor_run *run, int16_t error)
     case ERROR_PRODUCER_FENCED:
     case ERROR_INVALID_PRODUCER_EPOCH:
         transfers_count(run->transfers, TRANSFERS_FENCED);
+        transactor_check_fenced(run);
         transactor_recover(run);
         break;
     case ERROR_UNKNOWN_SERVER_ERROR:
@@ -270,6 +284,7 @@ static void begin_done(struct rpc_call *call)
     struct transfers_owner *owner = &run->transfers->owners[run->transactor->options.id];
 
     run->pending = false;
+    run->transfers->unanswered_begins[run->transactor->options.id] -= call->status == STATUS_OK ? 1 : 0;
     if (!transactor_refused(run, call->status == STATUS_OK ? response->error_code : TRANSACTOR_NO_ANSWER)) {
         if (run->invalid) {
             transfers_fail(run->transfers, "a transaction timeout above transaction.max.timeout.ms is accepted");
@@ -305,6 +320,7 @@ static void transactor_begin(struct transactor_run *run)
         request.producer_epoch = run->producer_epoch;
     }
     transactor_send(run, rpc, begin_done, API_INIT_PRODUCER_ID, version, &request);
+    run->transfers->unanswered_begins[run->transactor->options.id] += run->pending ? 1 : 0;
 }
 
 /* --- a new transfer --- */
@@ -329,6 +345,7 @@ static void transactor_open(struct transactor_run *run)
     row.batches = (uint8_t)(1 + env_random(run->agent.env) % run->transfers->style.batches_most);
     row.input = row.kind == TRANSFER_INPUT ? (int32_t)(env_random(run->agent.env) % TRANSFERS_PARTITIONS) : 0;
     run->number = transfers_begin(run->transfers, &row);
+    run->opened_ns = sim_now_ns(run->agent.world);
     run->commit = alternating ? !run->commit : !transactor_chance(run, 4);
     run->partition = transactor_next_partition(run, 0);
     run->acknowledged = 0;

@@ -66,6 +66,7 @@ struct transactor_run {
 
     /* The present transfer. */
     uint64_t number;
+    uint64_t opened_ns; /* before its first request */
     bool commit;
     bool scrap;    /* TRANSFERS_SCRAP_TOPIC joins it */
     bool doubtful; /* a request without an answer may still be on its way: the next epoch keeps it out */

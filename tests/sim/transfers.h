@@ -11,6 +11,7 @@
  *     T8  exactly once: the transfers that took effect have read their input without a gap or an overlap, and the
  *         group's offset is the end of the last one
  *     T9  an offset counts if and only if its transaction commits, and then stays until it is deleted or expires
+ *     T10 a producer that has its transactional id to itself is not fenced early in a transaction
  *
  * Where disks rot none of this holds: Kafka's index of aborted transactions has no checksum. */
 #ifndef SIM_TRANSFERS_H
@@ -118,6 +119,10 @@ struct transfers {
     int64_t shared_ends[TRANSFERS_PARTITIONS][TRANSFERS_SHARED_KEYS];
     uint64_t events[TRANSFERS_EVENTS];
     bool resting; /* no new ones */
+    /* By transactional id: InitProducerId requests without a response. One may arrive at any time, and fences. */
+    unsigned unanswered_begins[TRANSFERS_IDS];
+    bool shared_id;              /* the producers fence each other */
+    const uint64_t *clock_jumps; /* so far; NULL: not known */
     /* Called when an end was answered, with the partition's leader, as far as is known: he has the marker, or gets it
      * now. May be NULL. */
     void (*ended)(void *context, int32_t leader);
