@@ -6,6 +6,7 @@
 #include "common/batch/record_batch.h"
 #include "common/wire/error.h"
 #include "tests/sim/agent.h"
+#include "tests/sim/session_proof.h"
 #include "wire/fetch.h"
 #include "wire/find_coordinator.h"
 #include "wire/heartbeat.h"
@@ -20,6 +21,7 @@
 #define GROUP_ID STRING("readers")
 #define PROTOCOL STRING("by turns")
 #define SESSION_MS 2000
+#define SESSION_NS (SESSION_MS * NS_PER_MS)
 #define HEARTBEAT_NS (500 * NS_PER_MS)
 #define PACE_MOST_NS (400 * NS_PER_MS)
 #define VERSION_MAX 10 /* of all requests but Fetch */
@@ -55,6 +57,9 @@ struct member_run {
     int64_t positions[LEDGER_PARTITIONS_MAX];
     int32_t partition; /* that is being read */
     uint64_t heard_ns;
+    uint64_t sent_ns; /* of the present request, in the world's time */
+    uint64_t beat_ns; /* when the last accepted heartbeat of the calm spell was sent; 0: none in this generation */
+    struct session_proof session;
     bool proven;      /* its last commit was taken: the coordinator knows its members */
     unsigned doubted; /* since then a heartbeat of nobody was answered well so many times */
     /* What JoinGroup told a leader: who gets how much. */
@@ -94,6 +99,7 @@ static struct rpc_client *member_coordinator(struct member_run *run)
 static void member_send(struct member_run *run, struct rpc_client *rpc, void (*done)(struct rpc_call *call),
                         int16_t key, const void *request)
 {
+    run->sent_ns = sim_now_ns(run->agent.world);
     rpc_call_init(&run->call, done, run);
     run->pending = agent_call(rpc, &run->call, key, key == API_FETCH ? FETCH_VERSION_MAX : VERSION_MAX, request);
 }
@@ -112,6 +118,12 @@ static int16_t member_answered(struct member_run *run, int16_t error)
 /* What every answer of a coordinator may say. */
 static void member_refused(struct member_run *run, int16_t error)
 {
+    if (error == ERROR_UNKNOWN_MEMBER_ID &&
+        session_proof_holds(&run->session, SESSION_NS, sim_now_ns(run->agent.world))) {
+        sim_fail(run->agent.world, "member-%u is removed before its session timeout", run->member->options.number + 1);
+    }
+    run->session.since_ns = 0;
+    run->beat_ns = 0;
     switch (error) {
     case ERROR_REBALANCE_IN_PROGRESS:
         run->phase = JOIN;
@@ -220,6 +232,8 @@ static void join_done(struct rpc_call *call)
         member_answered(run, call->status == STATUS_OK ? response->error_code : NO_ANSWER);
 
     run->share_count = 0;
+    run->session.since_ns = 0;
+    run->beat_ns = 0;
     if (error == ERROR_MEMBER_ID_REQUIRED) {
         identity_take(&run->self, response->member_id);
         agent_wake(&run->agent);
@@ -343,6 +357,12 @@ static void member_sync(struct member_run *run)
 
 /* --- resume --- */
 
+/* The leader epoch that is committed with an offset, and has to come back with it. */
+static int32_t epoch_of_offset(int64_t offset)
+{
+    return offset >= 0 ? (int32_t)(offset % INT16_MAX) : -1;
+}
+
 static void member_take_offsets(struct member_run *run, const struct offset_fetch_response_groups_topics *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
@@ -353,6 +373,10 @@ static void member_take_offsets(struct member_run *run, const struct offset_fetc
             return;
         }
         roster_fetched(run->roster, row->partition_index, run->floors[row->partition_index], row->committed_offset);
+        if (row->committed_leader_epoch != epoch_of_offset(row->committed_offset) && !run->roster->ledger->rot) {
+            sim_fail(run->agent.world, "a committed offset comes back with another leader epoch, %d",
+                     row->committed_leader_epoch);
+        }
         run->positions[row->partition_index] = row->committed_offset >= 0 ? row->committed_offset : 0;
     }
 }
@@ -517,6 +541,9 @@ static void commit_done(struct rpc_call *call)
         run->doubted = run->proven ? run->doubted : 0;
         if (error != ERROR_NONE) {
             member_refused(run, error);
+        } else if (run->beat_ns != 0) {
+            /* The last heartbeat has shown that no rebalance, with its own timeout, had begun. */
+            run->session.since_ns = run->beat_ns;
         }
     }
     rpc_call_deinit(call);
@@ -545,6 +572,7 @@ static void member_commit(struct member_run *run, const struct roster_identity *
             offset_commit_request_topics_partitions_init(row);
             row->partition_index = i;
             row->committed_offset = run->positions[i];
+            row->committed_leader_epoch = epoch_of_offset(run->positions[i]);
             row->committed_metadata = STRING("");
             run->sent[i] = run->positions[i];
             roster_try(run->roster, i, run->positions[i]);
@@ -576,6 +604,8 @@ static void heartbeat_done(struct rpc_call *call)
     } else {
         run->heard_ns = env_now_ns(run->agent.env);
         run->roster->members[run->member->options.number].heard_ns = sim_now_ns(run->agent.world);
+        run->beat_ns = run->roster->calm_ns != 0 && run->sent_ns > run->roster->calm_ns ? run->sent_ns : 0;
+        session_proof_extend(&run->session, SESSION_NS, run->sent_ns, sim_now_ns(run->agent.world));
     }
     rpc_call_deinit(call);
 }

@@ -7,6 +7,7 @@
  *     G3 who was fenced, because a newer generation is at work or a static member's process was replaced, commits
  *        nothing; who is no member is none
  *     G4 once nobody disturbs, all members are soon in one generation, which covers all partitions
+ *     G5 and none is removed before its session timeout (session_proof.h)
  *
  * A generation is at work, and a static member's new id is its id, when a member was told its assignment: by then both
  * are written down, and no coordinator may forget them. */

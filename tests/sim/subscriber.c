@@ -7,6 +7,9 @@
 #include <stdio.h>
 
 #define PACE_MOST_NS (250 * NS_PER_MS)
+#define SESSION_NS (SUBSCRIBER_SESSION_MS * NS_PER_MS)
+/* After this many heartbeats a revocation that was stalled in the storm has been learnt of and acknowledged. */
+#define CALM_BEATS 3
 #define DEAF_NS (1500 * NS_PER_MS)
 /* From this version on, OffsetCommit and OffsetFetch carry a member epoch. */
 #define EPOCH_VERSION 9
@@ -148,6 +151,8 @@ static void subscriber_clear(struct subscriber *subscriber)
     subscriber->syncs = false;
     subscriber->full = true;
     subscriber->stalled_ns = 0;
+    subscriber->calm_beats = 0;
+    subscriber->session.since_ns = 0;
 }
 
 /* The member id is never used for a heartbeat again. */
@@ -215,10 +220,32 @@ static bool error_fences(int16_t error)
            error == ERROR_GROUP_ID_NOT_FOUND;
 }
 
+/* With the response to a heartbeat of the consumer or the streams protocol. */
+static void subscriber_check_session(struct subscriber *subscriber, int16_t error)
+{
+    const uint64_t now_ns = sim_now_ns(subscriber_world(subscriber));
+
+    if (error == ERROR_UNKNOWN_MEMBER_ID && session_proof_holds(&subscriber->session, SESSION_NS, now_ns)) {
+        sim_fail(subscriber_world(subscriber), "member %s is removed before its session timeout", subscriber->self.id);
+    }
+    if (error != ERROR_NONE || subscriber->group->calm_ns == 0 || subscriber->caller.sent_ns < subscriber->deaf_ns) {
+        subscriber->calm_beats = 0;
+        subscriber->session.since_ns = 0;
+    } else if (subscriber->calm_beats < CALM_BEATS) {
+        subscriber->calm_beats++;
+    } else {
+        /* These protocols refuse a heartbeat while the coordinator loads, so it is a proof by itself. */
+        subscriber->session.since_ns = subscriber->caller.sent_ns;
+    }
+}
+
 bool subscriber_heard(struct subscriber *subscriber, int16_t error)
 {
     const bool classic = subscriber->protocol == &classic_protocol;
 
+    if (!classic) {
+        subscriber_check_session(subscriber, error);
+    }
     subscriber->full = true;
     if (subscriber_retries(subscriber, error)) {
         if (!subscriber->joined) {

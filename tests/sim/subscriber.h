@@ -9,6 +9,7 @@
 #include "tests/sim/caller.h"
 #include "tests/sim/claims.h"
 #include "tests/sim/offset_batch.h"
+#include "tests/sim/session_proof.h"
 
 #define SUBSCRIBERS_MAX 4
 #define SUBSCRIBER_SESSION_MS 2000
@@ -61,6 +62,8 @@ struct subscriber {
     uint64_t heard_ns;   /* when the last successful heartbeat was sent; 0: none since the coordinator was found */
     uint64_t stalled_ns; /* until then it revokes nothing */
     uint64_t deaf_ns;    /* until then the responses to its heartbeats count as lost */
+    unsigned calm_beats; /* heartbeats in a row that were accepted in the calm spell, up to CALM_BEATS */
+    struct session_proof session;
     struct offset_batch batch;
     struct claimant *committer; /* of the commit that is under way */
 
