@@ -155,6 +155,8 @@ static void find_done(struct rpc_call *call)
 
         snprintf(run->host, sizeof(run->host), "%.*s", (int)found->host.size, found->host.data);
         run->port = (uint16_t)found->port;
+        run->session.since_ns = 0; /* this coordinator may be a deposed one */
+        run->beat_ns = 0;
         run->phase = run->working ? WORK : JOIN;
         agent_wake(&run->agent);
     }

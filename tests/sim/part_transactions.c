@@ -1,6 +1,7 @@
 /* Part `transactions`: transactional producers (transactor.h), a read_committed consumer (auditor.h) and an
  * administrator (transaction_admin.h). Each seed draws what its transactions are like. */
 #include "tests/sim/auditor.h"
+#include "tests/sim/peek.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/transaction_admin.h"
@@ -34,6 +35,7 @@ struct transactions_part {
     struct auditor auditor;
     struct transaction_admin admin;
     uint64_t committed_before_expiry;
+    int64_t era; /* the highest so far: a deposed controller may show an older one */
 };
 
 static bool one_in(const struct scene *scene, uint64_t count)
@@ -72,11 +74,32 @@ static bool transactions_configure(struct scene *scene, void *state)
 static void transactions_ended(void *context, int32_t leader)
 {
     const struct scene *scene = context;
-    struct transactions_part *part = scene_state(scene, "transactions");
 
-    /* Not earlier: the nemesis is created after the `storm` hooks. */
-    part->transfers.clock_jumps = &nemesis_counts(scene->nemesis)[NEMESIS_JUMP];
     nemesis_relied(scene->nemesis, cluster_node(scene->cluster, (unsigned)leader - CLUSTER_NODE_ID_FIRST));
+}
+
+/* The sum of the leader epochs of __transaction_state: see transfers.era. */
+static int64_t transactions_era(void *context)
+{
+    const struct scene *scene = context;
+    struct transactions_part *part = scene_state(scene, "transactions");
+    const struct image *image = peek_image(scene->cluster);
+    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, STRING("__transaction_state")) : NULL;
+    bool settled = topic != NULL && scene->nemesis != NULL && nemesis_counts(scene->nemesis)[NEMESIS_JUMP] == 0 &&
+                   part->transfers.events[TRANSFERS_EXPIRED] == 0;
+    struct partition_image row;
+    int64_t era = 0;
+
+    for (int32_t i = 0; topic != NULL && topic_image_partition(topic, i, &row); i++) {
+        era += row.leader_epoch;
+        for (int32_t id = CLUSTER_NODE_ID_FIRST; id < CLUSTER_NODE_ID_FIRST + (int32_t)scene->shape.nodes; id++) {
+            const struct partition *replica = peek_replica(scene->cluster, id, topic_image_id(topic), i);
+
+            settled = settled && (replica != NULL && replica->role.leader) == (id == row.leader);
+        }
+    }
+    part->era = era > part->era ? era : part->era;
+    return settled && era == part->era ? era : -1;
 }
 
 /* In every third seed the producers share a transactional id and fence each other. */
@@ -89,6 +112,7 @@ static void transactions_open(struct scene *scene, void *state)
     transfers_init(&part->transfers, &scene->ledger, &part->style);
     part->transfers.ended = transactions_ended;
     part->transfers.ended_context = scene;
+    part->transfers.era = transactions_era;
     part->transfers.shared_id = scene->seed % 3 == 0;
     for (unsigned i = 0; i < TRANSACTORS; i++) {
         const struct transactor_options mine = {.transfers = &part->transfers,

@@ -8,8 +8,9 @@
 
 #define PACE_MOST_NS (250 * NS_PER_MS)
 #define SESSION_NS (SUBSCRIBER_SESSION_MS * NS_PER_MS)
-/* After this many heartbeats a revocation that was stalled in the storm has been learnt of and acknowledged. */
-#define CALM_BEATS 3
+/* A commit, which a deposed coordinator cannot accept, and three heartbeats: by then a revocation that was stalled in
+ * the storm has been acknowledged. */
+#define CALM_BEATS 4
 #define DEAF_NS (1500 * NS_PER_MS)
 /* From this version on, OffsetCommit and OffsetFetch carry a member epoch. */
 #define EPOCH_VERSION 9
@@ -228,7 +229,7 @@ static void subscriber_check_session(struct subscriber *subscriber, int16_t erro
     if (error == ERROR_UNKNOWN_MEMBER_ID && session_proof_holds(&subscriber->session, SESSION_NS, now_ns)) {
         sim_fail(subscriber_world(subscriber), "member %s is removed before its session timeout", subscriber->self.id);
     }
-    if (error != ERROR_NONE || subscriber->group->calm_ns == 0 || subscriber->caller.sent_ns < subscriber->deaf_ns) {
+    if (error != ERROR_NONE || subscriber->calm_beats == 0 || subscriber->caller.sent_ns < subscriber->deaf_ns) {
         subscriber->calm_beats = 0;
         subscriber->session.since_ns = 0;
     } else if (subscriber->calm_beats < CALM_BEATS) {
@@ -315,6 +316,7 @@ static void commit_done(void *context, const void *response)
             claims_accepted(claims, committer, row_topic(subscriber, row), row->partition, row->offset,
                             subscriber->caller.sent_ns);
             subscriber->confirmed = true;
+            subscriber->calm_beats += subscriber->calm_beats == 0 && subscriber->group->calm_ns != 0 ? 1 : 0;
         } else if (open) {
             claims_open(claims, committer, row_topic(subscriber, row), row->partition, row->offset);
         }
@@ -481,6 +483,8 @@ static void subscriber_act(void *context)
     if (rpc == NULL) {
         subscriber->heard_ns = 0;
         subscriber->confirmed = false;
+        subscriber->calm_beats = 0;
+        subscriber->session.since_ns = 0;
         return;
     }
     if (subscriber->joined && subscriber->heard_ns != 0 && !calm && subscriber_misbehave(subscriber, rpc)) {

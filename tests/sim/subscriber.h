@@ -62,7 +62,7 @@ struct subscriber {
     uint64_t heard_ns;   /* when the last successful heartbeat was sent; 0: none since the coordinator was found */
     uint64_t stalled_ns; /* until then it revokes nothing */
     uint64_t deaf_ns;    /* until then the responses to its heartbeats count as lost */
-    unsigned calm_beats; /* heartbeats in a row that were accepted in the calm spell, up to CALM_BEATS */
+    unsigned calm_beats; /* requests in a row that were accepted in the calm spell: see CALM_BEATS */
     struct session_proof session;
     struct offset_batch batch;
     struct claimant *committer; /* of the commit that is under way */

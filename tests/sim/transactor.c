@@ -74,15 +74,15 @@ static void transactor_recover(struct transactor_run *run)
     }
 }
 
-/* T10. A coordinator that takes over goes by wall clocks, which may have drifted apart: hence half the timeout. */
+/* T10. Half of the timeout is left for wall clocks that drift. */
 static void transactor_check_fenced(const struct transactor_run *run)
 {
     const struct transfers *transfers = run->transfers;
     const uint64_t age_ms = (sim_now_ns(run->agent.world) - run->opened_ns) / NS_PER_MS;
 
     if (run->phase != PHASE_BEGIN && age_ms < (uint64_t)transfers->style.timeout_ms / 2 && !transfers->shared_id &&
-        transfers->unanswered_begins[run->transactor->options.id] == 0 && transfers->clock_jumps != NULL &&
-        *transfers->clock_jumps == 0 && transfers->events[TRANSFERS_EXPIRED] == 0) {
+        transfers->unanswered_begins[run->transactor->options.id] == 0 && run->opened_era >= 0 &&
+        run->opened_era == transfers->era(transfers->ended_context)) {
         transfers_fail(transfers, "T10: transfer %" PRIu64 " is fenced after %" PRIu64 " ms", run->number, age_ms);
     }
 }
@@ -346,6 +346,7 @@ static void transactor_open(struct transactor_run *run)
     row.input = row.kind == TRANSFER_INPUT ? (int32_t)(env_random(run->agent.env) % TRANSFERS_PARTITIONS) : 0;
     run->number = transfers_begin(run->transfers, &row);
     run->opened_ns = sim_now_ns(run->agent.world);
+    run->opened_era = run->transfers->era(run->transfers->ended_context);
     run->commit = alternating ? !run->commit : !transactor_chance(run, 4);
     run->partition = transactor_next_partition(run, 0);
     run->acknowledged = 0;

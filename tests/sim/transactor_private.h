@@ -67,6 +67,7 @@ struct transactor_run {
     /* The present transfer. */
     uint64_t number;
     uint64_t opened_ns; /* before its first request */
+    int64_t opened_era; /* transfers.era then */
     bool commit;
     bool scrap;    /* TRANSFERS_SCRAP_TOPIC joins it */
     bool doubtful; /* a request without an answer may still be on its way: the next epoch keeps it out */

@@ -121,8 +121,10 @@ struct transfers {
     bool resting; /* no new ones */
     /* By transactional id: InitProducerId requests without a response. One may arrive at any time, and fences. */
     unsigned unanswered_begins[TRANSFERS_IDS];
-    bool shared_id;              /* the producers fence each other */
-    const uint64_t *clock_jumps; /* so far; NULL: not known */
+    bool shared_id; /* the producers fence each other */
+    /* A number that changes when a transaction coordinator moves; takes `ended_context`. -1: a producer may be fenced
+     * at any time, because a deposed coordinator is still running or a wall clock has jumped. */
+    int64_t (*era)(void *context);
     /* Called when an end was answered, with the partition's leader, as far as is known: he has the marker, or gets it
      * now. May be NULL. */
     void (*ended)(void *context, int32_t leader);
