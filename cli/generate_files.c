@@ -1,5 +1,5 @@
 /* millrace generate grafana and alerts: a dashboard, and rules that tell when something is wrong. Both ask for series
- * that /metrics has; docs/operations.md tells of them. */
+ * that /metrics has; docs/monitoring.md describes them. */
 #include "cli/commands.h"
 
 #include <stdio.h>

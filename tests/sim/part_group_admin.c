@@ -3,7 +3,7 @@
  *
  *     A1 in the calm spell, what was committed is there and its group is listed once; what was deleted is gone
  *     A2 a group with a member cannot be deleted, nor can the offsets of a topic that the member subscribes to
- *     A3 offsets expire by the rule of docs/operations.md: not earlier, and within EXPIRY_NS
+ *     A3 offsets expire by the rule of docs/consumer-groups.md: not earlier, and within EXPIRY_NS
  *
  * For A3 the nodes' clocks advance by hours after all other audits, so this part is the last one. */
 #include "common/wire/error.h"

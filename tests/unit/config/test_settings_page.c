@@ -178,7 +178,7 @@ static void make_page(struct buffer *page)
         "# Settings\n\n"
         "Every key of the servers' files and of topics, made from the tables that the programs read\n"
         "(`test_settings_page --write`). How files, environment and flags go together is in\n"
-        "[operations.md](operations.md#settings).\n\n"
+        "[configuration.md](configuration.md).\n\n"
         "- ◆ is a key of Millrace's own, all others are Kafka's.\n"
         "- ⟳ can be changed while the cluster runs: `millrace config set`, or any Kafka client.\n"
         "- ◇ can be given for one listener: `listener.name.NAME.KEY`, the name in small letters.\n"
