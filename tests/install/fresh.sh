@@ -96,8 +96,8 @@ clone)
     case "$source" in
     file://*) git clone -q --bare --depth 1 "$source" "$root${source#file://}" ;;
     esac
-    order="02"
-    [ "$suite" != bookworm ] || order="03 02"
+    order="03"
+    [ "$suite" != bookworm ] || order="02 03"
     cat >"$root/readme/clone" <<'END'
 set -ex
 git clone --depth 1 "$1" /millrace
