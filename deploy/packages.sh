@@ -21,14 +21,14 @@ esac
 what=${1:-build}
 build="gcc g++ make cmake ninja-build pkg-config python3 libuv1-dev libraft-dev libisal-dev zlib1g-dev liblz4-dev"
 build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libre2-dev"
-# patch: the bugs of tests/sim/planted. zstd: the data of earlier releases.
-check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven git iproute2 patch zstd"
+# patch: the bugs of tests/sim/planted. zstd and openssl: the data of earlier releases. mold: links the tests.
+check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven git iproute2 patch zstd openssl mold"
 # e2fsprogs and mount: the file systems that tests/hostile fills up.
-extended="clang libclang-rt-14-dev golang-go e2fsprogs mount"
+extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
 extended="$extended fish mandoc zsh systemd"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.
-extended="$extended debhelper lintian mmdebstrap patchelf g++-aarch64-linux-gnu qemu-user"
+extended="$extended build-essential debhelper lintian mmdebstrap patchelf g++-aarch64-linux-gnu qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
 extended="$extended clang-tidy shellcheck node-typescript"
 
@@ -55,6 +55,8 @@ satisfied() {
     # Go 1.21 is the first that the Go client needs; bookworm's own is 1.19.
     golang-go) go version 2>/dev/null | grep -qE 'go(1\.(2[1-9]|[3-9][0-9])|[2-9])' ;;
     maven) command -v mvn >/dev/null 2>&1 ;;
+    nodejs) command -v node >/dev/null 2>&1 ;;
+    npm) command -v npm >/dev/null 2>&1 ;;
     node-typescript) command -v tsc >/dev/null 2>&1 ;;
     libraft-dev)
         installed libraft-dev && dpkg --compare-versions "$(dpkg-query -W -f '${Version}' libraft-dev)" ge 0.22

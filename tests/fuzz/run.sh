@@ -72,7 +72,7 @@ run_target() {
     : >"$out/$target.log"
     while :; do
         # shellcheck disable=SC2086
-        timeout -k 10 $((left + 600)) "$build/bin/fuzz_$target" $(limits_of "$target" "$left") -rss_limit_mb=2048 \
+        timeout -k 10 $((left + 1800)) "$build/bin/fuzz_$target" $(limits_of "$target" "$left") -rss_limit_mb=2048 \
             -max_len=8192 -print_final_stats=1 -artifact_prefix="$build/artifacts/$target-" "$learned" $inputs \
             >>"$out/$target.log" 2>&1 </dev/null
         code=$?

@@ -100,6 +100,7 @@ clone)
     [ "$suite" != bookworm ] || order="02 03"
     cat >"$root/readme/clone" <<'END'
 set -ex
+export CFLAGS=-g0 # nobody debugs this build
 git clone --depth 1 "$1" /millrace
 cd /millrace
 shift

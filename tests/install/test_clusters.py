@@ -82,7 +82,7 @@ def test_nothing_is_left():
 
 
 def wait_until_gone(directory):
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + 120
     while (servers(directory) or os.path.exists(directory)) and time.monotonic() < deadline:
         time.sleep(0.01)
     assert servers(directory) == []

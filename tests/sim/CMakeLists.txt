@@ -29,6 +29,12 @@ foreach(workload chatter cluster replicas orders majority retention)
     set_tests_properties(sim_${workload} PROPERTIES LABELS sim TIMEOUT 900)
 endforeach()
 
+# 150 more seeds of the default workload, in pieces that ctest spreads over the cores.
+foreach(seeds 6..55 56..105 106..155)
+    add_test(NAME seeds_${seeds} COMMAND millrace-sim --seeds ${seeds})
+    set_tests_properties(seeds_${seeds} PROPERTIES LABELS seeds TIMEOUT 900 COST 40)
+endforeach()
+
 # Scenarios as they are written down, and three that must be found wrong, with their place.
 file(GLOB scenarios CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/tests/scenario/*.txt)
 add_test(NAME scenarios COMMAND millrace-sim --scenario ${scenarios})

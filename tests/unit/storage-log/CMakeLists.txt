@@ -4,7 +4,7 @@ millrace_test(test_storage_log
         test_journal.c test_producers.c test_read.c test_recovery.c test_recycle.c test_retention.c test_room.c test_writer.c
         ../../support/fault_disk.c
         ../../support/memory_disk.c ../../support/memory_points.c
-    LINK partition_log)
+    LINK partition_log COST 100)
 millrace_test(test_log_purge
     SOURCES test_purge.c world.c ../../support/fault_disk.c ../../support/memory_disk.c ../../support/memory_points.c
     LINK partition_log)

@@ -35,7 +35,7 @@ static uint64_t sweep_lives(uint64_t seed, enum memory_crash how)
 {
     uint64_t at = 1;
 
-    for (bool ended = true; ended; at++) {
+    for (bool ended = true; ended; at += sweep_stride()) {
         struct world *world;
         struct owner owner;
         void *state;
@@ -50,7 +50,7 @@ static uint64_t sweep_lives(uint64_t seed, enum memory_crash how)
         check_windows(world, &owner);
         world_teardown(&state);
     }
-    return at - 1;
+    return (at - 1) / sweep_stride();
 }
 
 static void a_process_without_memory_loses_nothing_confirmed(void **state)
@@ -72,7 +72,7 @@ static void a_start_without_memory_may_be_repeated(void **state)
     for (uint64_t seed = 40; seed < 46; seed++) {
         bool ended = true;
 
-        for (uint64_t at = 1; ended; at++, points++) {
+        for (uint64_t at = 1; ended; at += sweep_stride(), points++) {
             struct memory_points memory;
             struct world *world;
             struct owner owner;

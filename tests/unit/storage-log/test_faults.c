@@ -10,7 +10,7 @@ static uint64_t sweep_power_cuts(uint64_t seed, enum memory_crash how, struct di
     bool cut = true;
     uint64_t at = 1;
 
-    for (; cut; at++) {
+    for (; cut; at += sweep_stride()) {
         struct world *world;
         struct owner owner;
         void *state;
@@ -28,7 +28,7 @@ static uint64_t sweep_power_cuts(uint64_t seed, enum memory_crash how, struct di
         check_windows(world, &owner);
         world_teardown(&state);
     }
-    return at - 1;
+    return (at - 1) / sweep_stride();
 }
 
 static void a_power_cut_at_any_operation_loses_nothing_confirmed(void **state)
@@ -63,7 +63,7 @@ static uint64_t sweep_kills(uint64_t seed, enum durability durability, enum memo
     bool killed = true;
     uint64_t at = 1;
 
-    for (; killed; at++) {
+    for (; killed; at += sweep_stride()) {
         struct world *world;
         struct owner owner;
         void *state;
@@ -95,7 +95,7 @@ static uint64_t sweep_kills(uint64_t seed, enum durability durability, enum memo
         check_windows(world, &owner);
         world_teardown(&state);
     }
-    return at - 1;
+    return (at - 1) / sweep_stride();
 }
 
 static void a_kill_at_any_operation_loses_nothing_written(void **state)
@@ -127,7 +127,7 @@ static uint64_t sweep_recycling(uint64_t seed, enum memory_crash how)
     bool failed = true;
     uint64_t at = 1;
 
-    for (; failed; at++) {
+    for (; failed; at += sweep_stride()) {
         struct world *world;
         struct owner owner;
         void *state;
@@ -149,7 +149,7 @@ static uint64_t sweep_recycling(uint64_t seed, enum memory_crash how)
         check_windows(world, &owner);
         world_teardown(&state);
     }
-    return at - 1;
+    return (at - 1) / sweep_stride();
 }
 
 static void a_crash_never_takes_old_batches_of_a_file_for_new_ones(void **state)
@@ -174,7 +174,7 @@ static void a_second_power_cut_while_recovering_loses_nothing_either(void **stat
     for (uint64_t seed = 10; seed < 22; seed++) {
         bool cut = true;
 
-        for (uint64_t at = 1; cut; at++, points++) {
+        for (uint64_t at = 1; cut; at += sweep_stride(), points++) {
             struct world *world;
             struct owner owner;
             void *own;
@@ -211,7 +211,7 @@ static void after_any_failing_call_nothing_false_is_confirmed(void **state)
     for (size_t kind = 0; kind < ARRAY_COUNT(failures); kind++) {
         bool failed = true;
 
-        for (uint64_t at = 1; failed; at++, points++) {
+        for (uint64_t at = 1; failed; at += sweep_stride(), points++) {
             struct world *world;
             struct owner owner;
             void *own;

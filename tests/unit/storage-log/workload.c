@@ -3,6 +3,8 @@
 
 #include "common/base/memory.h"
 
+#include <stdlib.h>
+
 #define STEPS 40
 /* With files that are written over: until that has happened a few times. */
 #define STEPS_RECYCLING 100
@@ -174,6 +176,15 @@ void check_windows(struct world *world, struct owner *owner)
     step_append(world, owner);
     assert_true(world_sync(world));
     world_check_contents(world);
+}
+
+uint64_t sweep_stride(void)
+{
+    const char *text = getenv("MILLRACE_SWEEP_STRIDE");
+    const uint64_t stride = text != NULL ? strtoull(text, NULL, 10) : 1;
+
+    assert_true(stride > 0);
+    return stride;
 }
 
 void tell_points(const char *what, uint64_t points)
