@@ -4,23 +4,81 @@
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/config/controller_config.h"
+#include "common/runtime/loop.h"
 #include "controller/state/feature_table.h"
 
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
-#define PORTS_FROM 10000
+/* Below 9000: ./check runs suites with real servers at the same time, on the ports above. */
+#define PORTS_FROM 1200
 #define PORTS_EACH 64
-#define PORTS_PROCESSES 350
+#define PORTS_PROCESSES 120
+/* Turns in which a request and its response cross the loopback device. */
+#define TURNS_PER_TICK 4
+#define WORKER_WAIT_US 100
+#define REQUEST_JOBS_MAX 16
+
+static _Atomic uint64_t monotonic_ns = 1000 * NS_PER_SECOND;
+
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
+{
+    const uint64_t now_ns = monotonic_ns;
+
+    if (clock != CLOCK_MONOTONIC) {
+        return __real_clock_gettime(clock, now);
+    }
+    *now = (struct timespec){.tv_sec = (time_t)(now_ns / NS_PER_SECOND), .tv_nsec = (long)(now_ns % NS_PER_SECOND)};
+    return 0;
+}
+
+void clock_advance(uint64_t ns)
+{
+    monotonic_ns += ns;
+}
+
+/* The unfinished jobs of ENV_LANE_REQUESTS with their callbacks. The runtime counts only the jobs of all lanes. */
+static struct {
+    struct env_job *job;
+    void (*done)(struct env_job *job);
+} request_jobs[REQUEST_JOBS_MAX];
+static size_t request_job_count;
+
+static void request_job_done(struct env_job *job)
+{
+    size_t i = 0;
+
+    while (request_jobs[i].job != job) {
+        i++;
+    }
+    job->done = request_jobs[i].done;
+    request_jobs[i] = request_jobs[--request_job_count];
+    job->done(job);
+}
+
+void __real_workers_submit(struct env *env, enum env_lane lane, struct env_job *job);
+void __wrap_workers_submit(struct env *env, enum env_lane lane, struct env_job *job);
+
+void __wrap_workers_submit(struct env *env, enum env_lane lane, struct env_job *job)
+{
+    if (lane == ENV_LANE_REQUESTS && job->done != NULL) {
+        assert_true(request_job_count < REQUEST_JOBS_MAX);
+        request_jobs[request_job_count].job = job;
+        request_jobs[request_job_count++].done = job->done;
+        job->done = request_job_done;
+    }
+    __real_workers_submit(env, lane, job);
+}
 
 static void on_timeout(void *context)
 {
-    struct cluster *cluster = context;
-
-    cluster->timed_out = true;
-    env_stop(cluster->env);
+    env_stop(((struct cluster *)context)->env);
 }
 
 static void on_fatal(void *context, const char *what, enum status why)
@@ -144,12 +202,32 @@ void cluster_close(struct cluster *cluster)
     memory_free(cluster);
 }
 
-void cluster_run_for(struct cluster *cluster, uint64_t ns)
+static void turn_once(struct cluster *cluster)
 {
-    env_timer_start(cluster->env, &cluster->timer, ns);
+    env_timer_start(cluster->env, &cluster->timer, 1);
+    clock_advance(1);
     runtime_loop_run(cluster->loop);
     env_timer_stop(cluster->env, &cluster->timer);
-    cluster->timed_out = false;
+}
+
+static void wait_for_workers(struct cluster *cluster)
+{
+    while (cluster->loop->jobs > (cluster->jobs_held > 0 ? request_job_count : 0)) {
+        usleep(WORKER_WAIT_US);
+        turn_once(cluster);
+    }
+}
+
+void cluster_run_for(struct cluster *cluster, uint64_t ns)
+{
+    turn_once(cluster);
+    for (uint64_t passed_ns = 0; passed_ns < ns; passed_ns += NS_PER_MS) {
+        clock_advance(NS_PER_MS);
+        for (int i = 0; i < TURNS_PER_TICK; i++) {
+            turn_once(cluster);
+            wait_for_workers(cluster);
+        }
+    }
 }
 
 void cluster_until(struct cluster *cluster, bool (*condition)(void *context), void *context)

@@ -1,5 +1,8 @@
 /* Controllers on the real runtime, all on one loop, with directories that vanish and ports that the system chose; and a
- * client that asks them one thing at a time. */
+ * client that asks them one thing at a time.
+ *
+ * The monotonic clock is the test's own (the linker wraps clock_gettime). It advances in cluster_run_for, and only when
+ * the loop and its workers are idle, so a busy machine or a slow disk cannot cause an election or end a session. */
 #ifndef TESTS_CONTROLLER_SUPPORT_H
 #define TESTS_CONTROLLER_SUPPORT_H
 
@@ -33,7 +36,7 @@ struct cluster {
     struct env *env;
     struct config *config;
     struct env_timer timer;
-    bool timed_out;
+    int jobs_held; /* in ENV_LANE_REQUESTS, by the test: while there are any, the clock does not wait for that lane */
     int count;
     char root[64];
     char directories[CLUSTER_MAX][96];
@@ -48,7 +51,10 @@ void cluster_start(struct cluster *cluster, int index);
 void cluster_stop(struct cluster *cluster, int index);
 /* Turns the loop until `condition` holds or patience ends, which fails the test. */
 void cluster_until(struct cluster *cluster, bool (*condition)(void *context), void *context);
+/* Turns the loop while the clock advances by `ns`; with 0, once. */
 void cluster_run_for(struct cluster *cluster, uint64_t ns);
+/* Advances the clock while the loop does not run, as for a frozen process. */
+void clock_advance(uint64_t ns);
 /* Waits for an active controller and returns its index. */
 int cluster_active(struct cluster *cluster);
 /* Waits until all running controllers have committed the same offset and more than `offset`. */

@@ -6,8 +6,6 @@
 #include "wire/describe_cluster.h"
 #include "wire/describe_quorum.h"
 
-#include <time.h>
-
 struct fixture {
     struct cluster *cluster;
     int active;
@@ -124,7 +122,7 @@ static void the_quorum_is_described_by_any_controller(void **state)
         answer = &((struct describe_quorum_response *)client_call(&client, API_DESCRIBE_QUORUM, 2, &request))
                       ->topics[0].partitions[0];
         if (all_have(answer, answer->high_watermark)) {
-            break; /* the active one has heard of everybody: on a busy machine that takes a while */
+            break; /* the active one has heard of everybody */
         }
     }
     assert_int_equal(answer->leader_id, 100 + cluster_active(fixture->cluster));
@@ -245,11 +243,9 @@ static void what_a_controller_passed_on_is_not_passed_on_again(void **state)
 /* The request waits in its socket while the process stands still for long enough that another could lead. */
 static const void *ask_one_that_stands_still(struct client *client, int16_t key, int16_t version, const void *request)
 {
-    const struct timespec pause = {.tv_nsec = 4 * ELECTION_MS * (long)NS_PER_MS};
-
     client_begin(client, key, version, request);
     cluster_run_for(client->cluster, 0);
-    nanosleep(&pause, NULL);
+    clock_advance(4 * ELECTION_MS * NS_PER_MS);
     return client_end(client);
 }
 

@@ -66,19 +66,30 @@ static bool is_back(void *context)
     return ((const struct stopper *)context)->back;
 }
 
+/* The clock stands still meanwhile: nothing may time out because the worker's thread is slow. */
+static void wait_for_worker(struct fixture *fixture, bool (*condition)(void *context), int index)
+{
+    while (!condition(&fixture->stoppers[index])) {
+        usleep(100);
+        cluster_run_for(fixture->cluster, 0);
+    }
+}
+
 /* Whatever comes to the worker from now on waits for the end of stopper `index`. */
 static void hold_worker(struct fixture *fixture, int index)
 {
     struct stopper *stopper = &fixture->stoppers[index];
 
     *stopper = (struct stopper){.job = {.work = stop, .done = stopper_back}};
+    fixture->cluster->jobs_held++;
     env_submit(fixture->cluster->env, ENV_LANE_REQUESTS, &stopper->job);
 }
 
 static void free_worker(struct fixture *fixture, int index)
 {
     atomic_store(&fixture->stoppers[index].over, true);
-    cluster_until(fixture->cluster, is_back, &fixture->stoppers[index]);
+    fixture->cluster->jobs_held--;
+    wait_for_worker(fixture, is_back, index);
 }
 
 /* Everything that is on its way arrives, however busy the machine is. */
@@ -256,7 +267,7 @@ static void one_that_is_overtaken_again_and_again_comes_to_an_end(void **state)
         assert_int_equal(create_topic(&fixture->client, existing[i], 1), ERROR_NONE);
         hold_worker(fixture, i + 1);
         free_worker(fixture, i);
-        cluster_until(fixture->cluster, has_begun, &fixture->stoppers[i + 1]);
+        wait_for_worker(fixture, has_begun, i + 1);
         take_turns(fixture);
     }
     cluster_settle(fixture->cluster, CROWD);

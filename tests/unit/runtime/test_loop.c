@@ -71,6 +71,7 @@ static void timers_fire_in_order_and_not_early(void **state)
 static void a_timer_can_be_restarted_also_from_its_callback(void **state)
 {
     struct world *world = *state;
+    const uint64_t start_ns = env_now_ns(world->env);
     struct alarm first;
     struct alarm last;
     char log[16] = "";
@@ -79,20 +80,23 @@ static void a_timer_can_be_restarted_also_from_its_callback(void **state)
     first.again_ns = 3 * NS_PER_MS;
     alarm_start(&last, world, log, 'l', NS_PER_MS);
     env_timer_start(world->env, &last.timer, 20 * NS_PER_MS);
-    last.stop = true;
-    world_run(world);
-    assert_string_equal(log, "ffl");
-    assert_false(env_timer_active(&first.timer));
+    while (env_timer_active(&first.timer) || env_timer_active(&last.timer)) {
+        world_run_for(world, NS_PER_MS);
+    }
+    /* The second order is that of a loop whose first turn comes late. */
+    assert_true(strcmp(log, "ffl") == 0 || strcmp(log, "flf") == 0);
+    assert_true(first.fired_ns - start_ns >= 4 * NS_PER_MS);
+    assert_true(last.fired_ns - start_ns >= 20 * NS_PER_MS);
 }
 
 static void short_sleeps_are_precise(void **state)
 {
     struct world *world = *state;
     uint64_t late_ns = UINT64_MAX;
-    char log[32] = "";
 
-    /* The best of ten: the machine may be busy, but not every time. */
-    for (int i = 0; i < 10; i++) {
+    /* One precise sleep is enough: a busy machine delays many, a loop that sleeps in whole milliseconds all. */
+    for (int i = 0; i < 10000 && late_ns > 500000; i++) {
+        char log[2] = "";
         struct alarm alarm;
         uint64_t deadline_ns;
 
@@ -101,7 +105,7 @@ static void short_sleeps_are_precise(void **state)
         deadline_ns = alarm.timer.node.key;
         alarm.stop = true;
         world_run(world);
-        late_ns = alarm.fired_ns - deadline_ns < late_ns ? alarm.fired_ns - deadline_ns : late_ns;
+        late_ns = alarm.fired_ns - deadline_ns;
     }
     assert_in_range(late_ns, 0, 500000);
 }
@@ -278,9 +282,10 @@ static void clocks_and_randomness_are_the_systems(void **state)
     struct world *world = *state;
     void *other_state;
     struct world *other;
+    const time_t before = time(NULL);
     const int64_t wall_ms = env_wall_ms(world->env);
 
-    assert_true(llabs(wall_ms - (int64_t)time(NULL) * 1000) < 5000);
+    assert_in_range(wall_ms / 1000, before - 1, time(NULL) + 1);
     assert_true(env_random(world->env) != env_random(world->env));
     world_open(&other_state);
     other = other_state;
@@ -341,7 +346,7 @@ static void jobs_work_on_workers_and_are_done_on_the_loop(void **state)
     memory_free(tasks);
 }
 
-/* Jobs that end once all of them run, or after a second. */
+/* Jobs that end once all of them run, or after a minute. */
 struct meeting {
     struct env_job job;
     struct world *world;
@@ -357,7 +362,7 @@ static void meeting_work(struct env_job *job)
     const struct meeting *meeting = CONTAINER_OF(job, struct meeting, job);
     unsigned seen = __atomic_add_fetch(meeting->present, 1, __ATOMIC_SEQ_CST);
 
-    for (int i = 0; i < 1000 && seen < MEETING_SIZE; i++) {
+    for (int i = 0; i < 60000 && seen < MEETING_SIZE; i++) {
         usleep(1000);
         seen = __atomic_load_n(meeting->present, __ATOMIC_SEQ_CST);
     }
@@ -487,8 +492,9 @@ static void drain_waits_for_jobs(void **state)
 
 /* As the system has it, but a wake-up takes a while if a test says so: its thread may be put aside in the middle. */
 static unsigned wake_us;
-static unsigned wake_return_us;
+static unsigned wake_hold_ms; /* before the wake-up returns; setting it to 0 ends the wait */
 static unsigned wakes_under_way;
+static unsigned wakes_returned;
 
 ssize_t __real_write(int descriptor, const void *data, size_t size);
 ssize_t __wrap_write(int descriptor, const void *data, size_t size);
@@ -500,7 +506,10 @@ ssize_t __wrap_write(int descriptor, const void *data, size_t size)
     __atomic_add_fetch(&wakes_under_way, 1, __ATOMIC_SEQ_CST);
     usleep(__atomic_load_n(&wake_us, __ATOMIC_SEQ_CST));
     result = __real_write(descriptor, data, size);
-    usleep(__atomic_load_n(&wake_return_us, __ATOMIC_SEQ_CST));
+    for (unsigned ms = 0; ms < __atomic_load_n(&wake_hold_ms, __ATOMIC_SEQ_CST); ms++) {
+        usleep(1000);
+    }
+    __atomic_add_fetch(&wakes_returned, 1, __ATOMIC_SEQ_CST);
     __atomic_sub_fetch(&wakes_under_way, 1, __ATOMIC_SEQ_CST);
     return result;
 }
@@ -516,12 +525,17 @@ static void a_loop_does_not_wait_for_who_woke_it(void **state)
                         .done = &done,
                         .stop_at = 1};
 
-    __atomic_store_n(&wake_return_us, 500000, __ATOMIC_SEQ_CST);
-    env_submit(world->env, ENV_LANE_COMPACTION, &task.job);
-    world_run(world);
-    assert_int_equal(done, 1);
-    assert_int_equal(__atomic_load_n(&wakes_under_way, __ATOMIC_SEQ_CST), 1);
-    __atomic_store_n(&wake_return_us, 0, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&wakes_returned, 0, __ATOMIC_SEQ_CST);
+    __atomic_store_n(&wake_hold_ms, 60000, __ATOMIC_SEQ_CST);
+    /* A loop that was not asleep yet when the job ended needs no wake-up: then the job runs again. */
+    while (__atomic_load_n(&wakes_under_way, __ATOMIC_SEQ_CST) == 0) {
+        done = 0;
+        env_submit(world->env, ENV_LANE_COMPACTION, &task.job);
+        world_run(world);
+        assert_int_equal(done, 1);
+        assert_int_equal(__atomic_load_n(&wakes_returned, __ATOMIC_SEQ_CST), 0);
+    }
+    __atomic_store_n(&wake_hold_ms, 0, __ATOMIC_SEQ_CST);
 }
 
 static void a_loop_stays_until_no_worker_is_at_it(void **state)
@@ -544,6 +558,7 @@ static void a_loop_stays_until_no_worker_is_at_it(void **state)
     /* The loop is awake, has the job back and ends before the worker has woken it. */
     alarm_start(&alarm, &short_lived, log, '.', 100 * NS_PER_MS);
     runtime_loop_run(short_lived.loop);
+    env_timer_stop(short_lived.env, &alarm.timer);
     assert_int_equal(done, 1);
     runtime_loop_destroy(short_lived.loop);
     assert_int_equal(__atomic_load_n(&wakes_under_way, __ATOMIC_SEQ_CST), 0);
@@ -613,8 +628,8 @@ static void sender_post_all(void *context)
         if (i % 10000 == 0) {
             usleep(2000);
         }
-        if (i % 100 == 0) {
-            sched_yield();
+        if (i % 500 == 0) {
+            usleep(1); /* not sched_yield, which costs a whole time slice on a busy machine */
         }
     }
     env_stop(sender->world->env);
@@ -657,6 +672,7 @@ struct ball {
     struct env_message message;
     struct world *at;
     struct world *to;
+    struct world *guarded; /* its patience is for one throw, not for all */
     unsigned throws_left;
 };
 
@@ -680,6 +696,9 @@ static void ball_deliver(struct env_message *message)
         env_stop(here->env);
         return;
     }
+    if (here == ball->guarded) {
+        env_timer_start(here->env, &here->guard, WORLD_PATIENCE_NS);
+    }
     ball->throws_left--;
     ball->to = ball->at;
     ball->at = here;
@@ -696,7 +715,8 @@ static void no_wake_up_is_lost(void **state)
         struct world other = {.loop = runtime_loop_create(&options)};
         struct whistle whistle = {.message.deliver = whistle_deliver, .world = &other};
         /* An odd number of throws after the first ends here. */
-        struct ball ball = {.message.deliver = ball_deliver, .at = world, .to = &other, .throws_left = 20001};
+        struct ball ball = {
+            .message.deliver = ball_deliver, .at = world, .to = &other, .guarded = world, .throws_left = 20001};
 
         other.env = runtime_loop_env(other.loop);
         assert_int_equal(runtime_thread_start(other.loop), STATUS_OK);

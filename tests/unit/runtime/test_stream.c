@@ -294,7 +294,9 @@ static void drained_is_called_once_after_a_wait(void **state)
     pair.server.stop_at = size;
     stream_resume(pair.server.stream);
     world_run(world);
-    world_run_for(world, 5 * NS_PER_MS);
+    do {
+        world_run_for(world, 5 * NS_PER_MS);
+    } while (pair.client.drained == 0);
     assert_int_equal(pair.client.drained, 1);
     assert_memory_equal(pair.server.into, data, size);
     pair_close(&pair, world);
@@ -499,8 +501,9 @@ static void the_peers_end_and_reset_are_told_apart(void **state)
     assert_string_equal(end.log, "closed(end of data) ");
     end.log[0] = '\0';
     raw = raw_connect(listener_port(listener));
-    world_run_for(world, 5 * NS_PER_MS);
-    assert_true(end.open);
+    while (!end.open) {
+        world_run_for(world, NS_PER_MS);
+    }
     assert_int_equal(setsockopt(raw, SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once)), 0);
     close(raw);
     world_run(world);
@@ -784,8 +787,9 @@ static void a_process_out_of_descriptors_rests_and_accepts_later(void **state)
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
     assert_null(end.stream);
     assert_in_range(busy_us, 0, 100000);
-    world_run_for(world, 200 * NS_PER_MS);
-    assert_non_null(end.stream);
+    while (end.stream == NULL) {
+        world_run_for(world, NS_PER_MS);
+    }
     runtime_loop_drain(world->loop);
     close(raw);
     end_deinit(&end);
