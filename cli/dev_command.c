@@ -34,7 +34,7 @@ static bool find_directory(const struct cli *cli, struct dev_cluster *cluster, b
     /* Room for the longest name below it. */
     if (realpath(path, absolute) == NULL || strlen(absolute) > DEV_PATH_MAX - 64) {
         cli_error("no local cluster in %s", path);
-        cli_hint("start one: millrace dev up%s; or name its directory with --dir", cluster->option);
+        cli_hint("start one: millrace dev up%s; or specify its directory with --dir", cluster->option);
         return false;
     }
     memcpy(cluster->directory, absolute, strlen(absolute) + 1);
@@ -51,7 +51,7 @@ static bool open_cluster(const struct cli *cli, struct dev_cluster *cluster)
 
     if (status == STATUS_NOT_FOUND) {
         cli_error("no local cluster in %s", cluster->directory);
-        cli_hint("start one: millrace dev up%s; or name its directory with --dir", cluster->option);
+        cli_hint("start one: millrace dev up%s; or specify its directory with --dir", cluster->option);
     }
     return status == STATUS_OK;
 }
@@ -71,8 +71,8 @@ static bool plan_cluster(const struct cli *cli, struct dev_cluster *cluster)
     const struct dev_layout layout = {(int)controllers, (int)nodes, (uint16_t)port};
 
     if (dev_cluster_plan(cluster, &layout, dev_port_busy, NULL) != STATUS_OK) {
-        cli_error("no free ports from %u on", layout.port);
-        cli_hint("choose others with --port, or start fewer members");
+        cli_error("not enough free ports starting at %u", layout.port);
+        cli_hint("choose other ports with --port, or start fewer nodes or controllers");
         return false;
     }
     dev_tell_ports(cluster, &layout);
@@ -103,7 +103,7 @@ static bool sizes_fit(const struct cli *cli, const struct dev_cluster *cluster)
         }
     }
     if (arguments_has(&cli->arguments, "secure") && !cluster->secure) {
-        cli_error("the cluster in %s was made without --secure", cluster->directory);
+        cli_error("the cluster in %s was created without --secure", cluster->directory);
         cli_hint("choose another directory with --dir; or remove this cluster first: millrace dev down --purge%s",
                  cluster->option);
         return false;
@@ -279,7 +279,7 @@ static const struct dev_member *named_member(const struct cli *cli, const struct
         }
     }
     cli_error("the cluster has no %s %s", role, cli->arguments.values[1]);
-    cli_hint("see its members: millrace dev status%s", cluster->option);
+    cli_hint("list its members: millrace dev status%s", cluster->option);
     return NULL;
 }
 
@@ -299,7 +299,7 @@ int dev_kill_command(struct cli *cli)
     }
     dev_member_name(member, name);
     if (!dev_member_process(&cluster, member, &id)) {
-        cli_error("%s does not run", name);
+        cli_error("%s is not running", name);
         cli_hint("start it: millrace dev restart %s%s", name, cluster.option);
         return EXIT_FAILED;
     }
@@ -313,8 +313,8 @@ int dev_kill_command(struct cli *cli)
         json_member_number(&cli->writer, "pid", id.pid);
         cli_json_end(cli);
     }
-    cli_note("%s (process %d) killed; look: millrace dev status%s; start it again: millrace dev restart %s%s", name,
-             id.pid, cluster.option, name, cluster.option);
+    cli_note("%s (process %d) killed; check the cluster: millrace dev status%s; restart it: millrace dev restart %s%s",
+             name, id.pid, cluster.option, name, cluster.option);
     return EXIT_DONE;
 }
 
@@ -330,7 +330,7 @@ int dev_restart_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (cli->arguments.value_count == 1) {
-        cli_error("dev restart needs ROLE ID, or nothing for all members");
+        cli_error("dev restart needs ROLE ID, or no arguments to restart all members");
         return EXIT_USAGE;
     }
     if (cli->arguments.value_count == 2) {
@@ -431,7 +431,7 @@ int dev_logs_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (cli->arguments.value_count == 1 || !cli_option_integer(cli, "lines", 1, 1000000, LOG_LINES_DEFAULT, &lines)) {
-        cli_hint("millrace dev logs [ROLE ID] [--lines N]");
+        cli_hint("usage: millrace dev logs [ROLE ID] [--lines N]");
         return EXIT_USAGE;
     }
     if (cli->arguments.value_count == 2) {

@@ -36,13 +36,13 @@ void dev_tell_kept(const struct cli *cli, const struct dev_cluster *cluster)
         dev_member_path(cluster, member, ".properties", path);
         for (const char *line; (line = arguments_next(&cli->arguments, options[member->role], &at)) != NULL;) {
             if (!dev_file_has_line(path, line)) {
-                cli_note("%s was made without %s; write it into %s, then: millrace dev restart %s%s", name, line, path,
-                         name, cluster->option);
+                cli_note("%s was created without %s; add the setting to %s, then run: millrace dev restart %s%s", name,
+                         line, path, name, cluster->option);
             }
         }
         if (member->role == DEV_NODE && member->id == 1 && port != NULL && integer_parse(port, &asked) &&
             asked != member->port) {
-            cli_note("the cluster was made with other ports: %s listens on %u", name, member->port);
+            cli_note("the cluster was created with other ports: %s listens on %u", name, member->port);
         }
     }
 }
@@ -80,7 +80,7 @@ static void report_next(struct cli *cli, const struct dev_cluster *cluster, cons
                          (const char *)way.data);
     buffer_deinit(&way);
     if (passing) {
-        buffer_append_format(&text, "Stop and remove all data\n  Ctrl-C, or the end of standard input\n");
+        buffer_append_format(&text, "Stop and remove all data\n  Ctrl-C, or close standard input\n");
     } else {
         buffer_append_format(&text,
                              "Stop\n  millrace dev down%s\n"
@@ -114,7 +114,7 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
                              (double)took_ms / 1000, (int)nodes.size, (const char *)nodes.data, (int)controllers.size,
                              (const char *)controllers.data, cluster->directory);
         if (cluster->secure) {
-            buffer_append_format(&cli->text, "How to get in  %s/client.properties\n", cluster->directory);
+            buffer_append_format(&cli->text, "Credentials  %s/client.properties\n", cluster->directory);
         }
         report_next(cli, cluster, &nodes, &controllers, passing);
         (void)cli_print(buffer_bytes(&cli->text));

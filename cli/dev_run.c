@@ -73,7 +73,7 @@ static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
     if (holder < 0 || setsockopt(holder, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0 ||
         bind(holder, (const struct sockaddr *)&address, size) != 0 ||
         getsockname(holder, (struct sockaddr *)&address, &size) != 0) {
-        cli_error("cannot get a port: %s", strerror(errno));
+        cli_error("cannot allocate a port: %s", strerror(errno));
         if (holder >= 0) {
             close(holder);
         }
@@ -116,7 +116,7 @@ static bool make_directory(const struct cli *cli, struct dev_cluster *cluster)
         }
         snprintf(made, sizeof(made), "%s/millrace-XXXXXX", temporary != NULL ? temporary : "/tmp");
         if (mkdtemp(made) == NULL) {
-            cli_error("cannot make a directory like %s: %s", made, strerror(errno));
+            cli_error("cannot create the temporary directory %s: %s", made, strerror(errno));
             return false;
         }
     } else if (!dev_make_directory(given)) {

@@ -37,8 +37,10 @@ int dev_lock(const struct dev_cluster *cluster)
     if (descriptor < 0 || flock(descriptor, LOCK_EX | LOCK_NB) != 0) {
         const bool busy = descriptor >= 0 && errno == EWOULDBLOCK;
 
-        cli_error("cannot lock %s: %s", path, busy ? "another dev command is at work there" : strerror(errno));
-        cli_hint("%s", busy ? "wait for it" : "check the rights of the directory, or choose another with --dir");
+        cli_error("cannot lock %s: %s", path, busy ? "another dev command is using this directory" : strerror(errno));
+        cli_hint("%s",
+                 busy ? "wait for that command to finish"
+                      : "check the directory's permissions, or choose another with --dir");
         if (descriptor >= 0) {
             close(descriptor);
         }
@@ -67,7 +69,7 @@ enum status dev_cluster_load(struct dev_cluster *cluster)
 
     memory_free(text);
     if (status != STATUS_OK) {
-        cli_error("%s does not describe a local cluster: another program's file, or damaged", path);
+        cli_error("%s does not describe a local cluster: the file is corrupt or belongs to another program", path);
         cli_hint("choose another directory with --dir");
     }
     return status;
@@ -87,8 +89,8 @@ static bool find_program(enum dev_role role, char path[DEV_PATH_MAX])
             return true;
         }
     }
-    cli_error("there is no program millrace-%s beside this one (%s)", dev_role_name(role), path);
-    cli_hint("build or install all three programs, in one folder");
+    cli_error("cannot find the program millrace-%s next to millrace (%s)", dev_role_name(role), path);
+    cli_hint("build or install all three programs into the same directory");
     return false;
 }
 
@@ -157,8 +159,8 @@ bool dev_start(const struct dev_cluster *cluster, const struct dev_member *membe
         return false;
     }
     if (!port_becomes_free(member->port)) {
-        cli_error("cannot start %s: port %u is taken", name, member->port);
-        cli_hint("find who listens there: ss -ltnp 'sport = :%u'", member->port);
+        cli_error("cannot start %s: port %u is in use", name, member->port);
+        cli_hint("find the process that listens on it: ss -ltnp 'sport = :%u'", member->port);
         return false;
     }
     dev_member_path(cluster, member, ".properties", config);
@@ -173,7 +175,7 @@ bool dev_start(const struct dev_cluster *cluster, const struct dev_member *membe
     }
     if (status != STATUS_OK) {
         cli_error("cannot start %s: %s", name, failed != 0 ? strerror(failed) : status_text(status));
-        cli_hint("its log may say more: %s", log);
+        cli_hint("see its log for details: %s", log);
         dev_print_tail(log, "    ", LOG_LINES_DEFAULT, stderr);
     }
     return status == STATUS_OK;
@@ -195,10 +197,10 @@ static bool all_alive(const struct dev_cluster *cluster, const bool *expected)
         }
         alive = false;
         dev_member_path(cluster, member, ".log", log);
-        cli_error("%s has ended; the last lines of %s:", dev_member_name(member, name), log);
+        cli_error("%s has exited; the last lines of %s:", dev_member_name(member, name), log);
         dev_print_tail(log, "    ", LOG_LINES_DEFAULT, stderr);
         dev_member_path(cluster, member, ".properties", log);
-        cli_hint("correct the cause (its settings: %s), then: millrace dev up%s", log, cluster->option);
+        cli_hint("fix the cause (its settings are in %s), then run: millrace dev up%s", log, cluster->option);
     }
     return alive;
 }
@@ -310,7 +312,7 @@ static const struct dev_member *find_unready(struct session *session, const stru
             continue;
         }
         if (member->role == DEV_CONTROLLER) {
-            *why = "does not answer, or knows no active controller";
+            *why = "does not respond or has no quorum leader";
             if (!controller_ready(session, member, majority)) {
                 return member;
             }
@@ -319,12 +321,12 @@ static const struct dev_member *find_unready(struct session *session, const stru
         }
         const int seen = nodes_seen(session, member);
 
-        *why = seen < 0 ? "does not answer" : "does not list all nodes yet";
+        *why = seen < 0 ? "does not respond" : "does not list all nodes yet";
         if (seen < (int)nodes) {
             return member;
         }
     }
-    *why = "takes no changes yet";
+    *why = "does not accept metadata changes yet";
     return controller != NULL && majority && nodes > 0 && !changes_taken(session, controller) ? controller : NULL;
 }
 
@@ -361,7 +363,7 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
         if (dev_now_ms() > deadline) {
             cli_error("the cluster is not ready after %u s: %s %s", cli->timeout_ms / 1000,
                       dev_member_name(unready, name), why);
-            cli_hint("look into the logs: millrace dev logs%s; or wait longer: --timeout", cluster->option);
+            cli_hint("check the logs: millrace dev logs%s; or wait longer with --timeout", cluster->option);
             return false;
         }
         session_sleep(session, pause_ms);
@@ -384,8 +386,8 @@ bool dev_await_end(const struct dev_cluster *cluster, const struct dev_member *m
     if (!dev_member_process(cluster, member, &id) || process_wait(id, STOP_TIMEOUT_MS)) {
         return true;
     }
-    cli_error("%s (process %d) has not ended %d s after SIGTERM", dev_member_name(member, name), id.pid,
+    cli_error("%s (process %d) has not exited %d s after SIGTERM", dev_member_name(member, name), id.pid,
               STOP_TIMEOUT_MS / 1000);
-    cli_hint("millrace dev kill %s%s", name, cluster->option);
+    cli_hint("kill it: millrace dev kill %s%s", name, cluster->option);
     return false;
 }

@@ -22,8 +22,8 @@ bool dev_make_directory(const char *path)
     if (mkdir(path, 0755) == 0 || errno == EEXIST) {
         return true;
     }
-    cli_error("cannot make the directory %s: %s", path, strerror(errno));
-    cli_hint("choose another one with --dir");
+    cli_error("cannot create the directory %s: %s", path, strerror(errno));
+    cli_hint("choose another directory with --dir");
     return false;
 }
 
@@ -54,7 +54,7 @@ bool dev_write_text(const char *path, const struct buffer *text, bool secret)
         file = NULL;
     }
     cli_error("cannot write %s: %s", path, strerror(errno));
-    cli_hint("check free space and rights of the directory");
+    cli_hint("check the free disk space and the directory's permissions");
     if (file != NULL) {
         (void)fclose(file);
     }
@@ -76,8 +76,8 @@ static bool name_free(const char *path)
     if (lstat(path, &info) != 0 && errno == ENOENT) {
         return true;
     }
-    cli_error("%s is there already, and is not of a local cluster", path);
-    cli_hint("choose a directory of its own for the cluster with --dir");
+    cli_error("%s already exists and does not belong to a local cluster", path);
+    cli_hint("choose a separate directory for the cluster with --dir");
     return false;
 }
 
@@ -204,7 +204,7 @@ bool dev_files_remove(const struct dev_cluster *cluster)
         if (nftw(data_path(cluster, &cluster->members[i], path), remove_entry, 16, FTW_DEPTH | FTW_PHYS) != 0 &&
             errno != ENOENT) {
             cli_error("cannot remove %s: %s", path, strerror(errno));
-            cli_hint("check the rights of the directory, then repeat: millrace dev down --purge%s",
+            cli_hint("check the directory's permissions, then retry: millrace dev down --purge%s",
                      cluster->option);
             return false;
         }

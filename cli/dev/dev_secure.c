@@ -42,7 +42,7 @@ static bool issue(const struct dev_cluster *cluster, const struct authority_pair
     authority_pair_init(&pair);
     ok = authority_issue(authority, wish, &pair);
     if (!ok) {
-        cli_error("OpenSSL cannot make a certificate for %s", wish->name);
+        cli_error("OpenSSL cannot create a certificate for %s", wish->name);
     }
     ok = ok && write_file(cluster, name, &pair.key, &pair.certificate);
     authority_pair_deinit(&pair);
