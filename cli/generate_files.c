@@ -24,7 +24,7 @@ static const struct panel panels[] = {
     {"Records in",
      "sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{topic!=\"\"}[$__rate_interval]))",
      "{{topic}}", "short"},
-    {"Produce latency, 99 %",
+    {"Produce latency, 99th percentile",
      "histogram_quantile(0.99, sum by (le, instance) "
      "(rate(millrace_request_seconds_bucket{request=\"Produce\"}[$__rate_interval])))",
      "{{instance}}", "s"},
@@ -34,8 +34,8 @@ static const struct panel panels[] = {
      "{{request}} {{error}}", "reqps"},
     {"Consumer lag, records", "sum by (group) (kafka_consumergroup_group_sum_lag)", "{{group}}", "short"},
     {"Consumer lag, time", "max by (group) (kafka_consumergroup_group_max_lag_seconds)", "{{group}}", "s"},
-    {"Event loops at work", "millrace_loop_busy_ratio", "{{instance}} {{loop}}", "percentunit"},
-    {"Partitions in trouble", "sum(kafka_server_replicamanager_underreplicatedpartitions)", "not fully replicated",
+    {"Event loop utilization", "millrace_loop_busy_ratio", "{{instance}} {{loop}}", "percentunit"},
+    {"Under-replicated partitions", "sum(kafka_server_replicamanager_underreplicatedpartitions)", "under-replicated",
      "short"},
     {"Partitions without a leader", "sum(kafka_controller_kafkacontroller_offlinepartitionscount)", "offline",
      "short"},
@@ -144,31 +144,34 @@ struct rule {
 };
 
 static const struct rule rules[] = {
-    {"MillraceDown", "up{job=\"millrace\"} == 0", "2m", "critical", "{{ $labels.instance }} does not answer",
-     "see whether the process runs, and its log"},
+    {"MillraceDown", "up{job=\"millrace\"} == 0", "2m", "critical", "{{ $labels.instance }} does not respond",
+     "check that the process is running, and read its log"},
     {"MillraceRestarts", "changes(process_start_time_seconds{job=\"millrace\"}[15m]) > 2", "0m", "warning",
-     "{{ $labels.instance }} starts again and again", "its log says why it ended"},
+     "{{ $labels.instance }} restarts repeatedly", "see its log for the cause of the exits"},
     {"MillraceDiskFull", "millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15", "5m", "warning",
-     "{{ $labels.directory }} of {{ $labels.instance }} is nearly full", "shorten retention, or move partitions away"},
+     "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
+     "reduce retention, or reassign partitions to other nodes"},
     {"MillraceDirectoryOffline", "kafka_log_logmanager_offlinelogdirectorycount > 0", "10s", "critical",
-     "a log directory of {{ $labels.instance }} is out of service", "replace the disk, then start the node again"},
+     "a log directory of {{ $labels.instance }} is offline", "replace the disk, then restart the node"},
     {"MillraceActiveController", "sum(kafka_controller_kafkacontroller_activecontrollercount) != 1", "30s", "critical",
-     "{{ $value }} controllers are active, not one", "a majority of the controllers has to run: millrace quorum"},
+     "{{ $value }} controllers are active; expected 1",
+     "a majority of the controllers must be running; check with: millrace quorum"},
     {"MillracePartitionsOffline", "sum(kafka_controller_kafkacontroller_offlinepartitionscount) > 0", "10s",
-     "critical", "{{ $value }} partitions have no leader", "start the nodes that have their replicas: millrace status"},
+     "critical", "{{ $value }} partitions have no leader",
+     "start the nodes that host their replicas; check with: millrace status"},
     {"MillraceUnderMinIsr", "kafka_server_replicamanager_underminisrpartitioncount > 0", "10s", "critical",
-     "{{ $value }} partitions led by {{ $labels.instance }} take no writes with acks=all",
-     "bring back the nodes that are missing"},
+     "{{ $value }} partitions led by {{ $labels.instance }} are below min.insync.replicas and reject acks=all",
+     "restart the nodes that are down"},
     {"MillraceUnderReplicated", "kafka_server_replicamanager_underreplicatedpartitions > 0", "5m", "warning",
-     "{{ $value }} partitions led by {{ $labels.instance }} lack copies",
-     "see which nodes are missing: millrace node ls"},
+     "{{ $value }} partitions led by {{ $labels.instance }} are under-replicated",
+     "check which nodes are down: millrace node ls"},
     {"MillraceCertificateEnds", "millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400", "1h", "warning",
-     "the certificate of {{ $labels.listener }} on {{ $labels.instance }} ends in {{ $value | humanizeDuration }}",
-     "put a new one into its file: it is read again by itself"},
+     "the certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}",
+     "replace the certificate file; the server reloads it automatically"},
     {"MillraceLagGrows",
      "kafka_consumergroup_group_max_lag_seconds > 300 and delta(kafka_consumergroup_group_sum_lag[10m]) > 0", "10m",
-     "warning", "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and falls back",
-     "see its members: millrace group describe {{ $labels.group }}"},
+     "warning", "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing",
+     "check its members: millrace group describe {{ $labels.group }}"},
 };
 
 static void write_rule_json(struct json_writer *json, const struct rule *rule)
@@ -221,7 +224,7 @@ int generate_alerts_command(struct cli *cli)
         return print_alerts_json(cli);
     }
     buffer_init(&text);
-    buffer_append_format(&text, "# Rules for Prometheus, made by millrace generate alerts.\ngroups:\n"
+    buffer_append_format(&text, "# Prometheus alerting rules, generated by millrace generate alerts.\ngroups:\n"
                                 "  - name: millrace\n    rules:\n");
     for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
         buffer_append_format(&text,
