@@ -335,12 +335,12 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
 
     describe_log_dirs_request_init(&request);
     request.topics_count = -1;
-    if (server_call_or_complain(server, "list directories", API_DESCRIBE_LOG_DIRS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "list log directories", API_DESCRIBE_LOG_DIRS, &request, &reply) == STATUS_OK) {
         const struct describe_log_dirs_response *body = reply_body(&reply);
 
         ok = body->error_code == ERROR_NONE;
         if (!ok) {
-            cli_server_error("cannot list directories", server->name, body->error_code, STRING_NULL);
+            cli_server_error("cannot list log directories", server->name, body->error_code, STRING_NULL);
         }
         for (int32_t i = 0; i < body->results_count; i++) {
             disk_row(cli, table, node_id, &body->results[i]);
@@ -388,14 +388,14 @@ static struct server *api_server(struct cli *cli, struct session *session)
         return session_node(session);
     }
     if (address_list_parse(string_of(cli->arguments.values[0]), 9092, &list) != STATUS_OK) {
-        cli_error("\"%s\" is not HOST:PORT", cli->arguments.values[0]);
+        cli_error("invalid address \"%s\": expected HOST:PORT", cli->arguments.values[0]);
         return NULL;
     }
     struct server *server = server_at(session, &list.items[0]);
 
     if (!server_wait(server, cli->timeout_ms)) {
         cli_error("cannot reach %s: %s", server->name, status_text(server->why));
-        cli_hint("check address and port");
+        cli_hint("check the host and the port");
         return NULL;
     }
     return server;

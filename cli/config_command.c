@@ -43,9 +43,9 @@ static bool take_resource(const struct cli *cli, struct resource *resource)
     if (at == ARRAY_COUNT(types)) {
         const char *nearest = nearest_word(kind, kinds);
 
-        cli_error("there are no settings of \"%s\"%s%s%s", kind, nearest != NULL ? "; did you mean " : "",
+        cli_error("unknown resource type \"%s\"%s%s%s", kind, nearest != NULL ? "; did you mean " : "",
                   nearest != NULL ? nearest : "", nearest != NULL ? "?" : "");
-        cli_hint("topic NAME, group NAME, node ID, or cluster");
+        cli_hint("use topic NAME, group NAME, node ID, or cluster");
         return false;
     }
     if (arguments->value_count < 2) {
@@ -88,7 +88,7 @@ static struct server *config_server(struct session *session, const struct resour
     reply_deinit(&reply);
     if (server == NULL) {
         cli_error("the cluster has no node %s", resource->name);
-        cli_hint("see its nodes: millrace node ls");
+        cli_hint("list the nodes: millrace node ls");
     }
     return server;
 }
@@ -125,14 +125,15 @@ static bool check_keys(const struct cli *cli, int first, const struct describe_c
             continue;
         }
         if (of_cluster) {
-            cli_note("%s is not set for the cluster; what a node has: millrace config get node ID %s", key, key);
+            cli_note("%s is not set for the cluster; to see a node's value: millrace config get node ID %s", key, key);
         } else {
             cli_error("%s %s has no setting \"%s\"", cli->arguments.values[0], cli->arguments.values[1], key);
             ok = false;
         }
     }
     if (!ok) {
-        cli_hint("see all: millrace config get %s %s --all", cli->arguments.values[0], cli->arguments.values[1]);
+        cli_hint("list all settings: millrace config get %s %s --all", cli->arguments.values[0],
+                 cli->arguments.values[1]);
     }
     return ok;
 }
@@ -175,7 +176,7 @@ static void print_configs(struct cli *cli, const struct describe_configs_respons
     } else if (table_rows(&table) == 0 && named) {
         table_deinit(&table);
     } else if (table_rows(&table) == 0) {
-        cli_note("all settings have their defaults; see them with --all");
+        cli_note("all settings have their default values; list them with --all");
         table_deinit(&table);
     } else {
         cli_table_end(cli, &table);
@@ -297,7 +298,7 @@ static int alter_arguments(struct cli *cli, const struct resource *resource, int
         const char *equals = strchr(text, '=');
 
         if (set == (equals == NULL) || equals == text) {
-            cli_error("\"%s\" is not %s", text, set ? "KEY=VALUE" : "KEY");
+            cli_error("invalid argument \"%s\": expected %s", text, set ? "KEY=VALUE" : "KEY");
             break;
         }
         configs[taken].name = (struct string){text, set ? (size_t)(equals - text) : strlen(text)};

@@ -27,7 +27,7 @@ bool groups_all_coordinated(struct server *node)
         server_complain(node, "list groups", reply.call.status);
     } else if (leaderless > 0) {
         cli_error("cannot list all groups: no coordinator for %d of the %d partitions of %s", leaderless, count, topic);
-        cli_hint("look at the cluster: millrace status");
+        cli_hint("check the cluster: millrace status");
     }
     reply_deinit(&reply);
     return body != NULL && leaderless == 0;
@@ -81,7 +81,7 @@ bool groups_each(struct cli *cli,
         }
         node = server_at_host(session, cluster->brokers[i].host, cluster->brokers[i].port);
         if (node == NULL || !server_wait(node, cli->timeout_ms)) {
-            cli_error("cannot list the groups of node %d: it does not answer", cluster->brokers[i].broker_id);
+            cli_error("cannot list the groups of node %d: it does not respond", cluster->brokers[i].broker_id);
             done = false;
             continue;
         }
@@ -171,7 +171,7 @@ int group_delete_command(struct cli *cli)
     struct session *session = cli_session(cli);
     int code = EXIT_DONE;
 
-    if (session == NULL || !confirm(cli, "delete %d group%s with all committed offsets", cli->arguments.value_count,
+    if (session == NULL || !confirm(cli, "delete %d group%s and all committed offsets", cli->arguments.value_count,
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }

@@ -142,7 +142,7 @@ static bool group_is_there(struct cli *cli, const char *name)
         return false;
     }
     if (!search.found) {
-        cli_error("there is no group %s", name);
+        cli_error("group %s does not exist", name);
         cli_hint("check the name: millrace group ls");
     }
     return search.found;

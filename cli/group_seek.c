@@ -134,8 +134,8 @@ static bool seek_commit(struct seek *seek)
         topic.partitions[i].partition_index = seek->partitions[i];
         topic.partitions[i].committed_offset = seek->offsets[i];
     }
-    done = group_call(seek->session, request.group_id, "move the group, which must have no members", API_OFFSET_COMMIT,
-                      COMMIT_VERSION, &request, group_commit_error, &reply);
+    done = group_call(seek->session, request.group_id, "reset the offsets (the group must have no members)",
+                      API_OFFSET_COMMIT, COMMIT_VERSION, &request, group_commit_error, &reply);
     reply_deinit(&reply);
     memory_free(topic.partitions);
     return done;
@@ -169,10 +169,10 @@ static int seek_run(struct seek *seek)
     if (arguments_has(&seek->cli->arguments, "dry-run")) {
         return EXIT_DONE;
     }
-    if (!confirm(seek->cli, "have %s go on there", seek->group) || !seek_commit(seek)) {
+    if (!confirm(seek->cli, "reset the offsets of group %s as shown", seek->group) || !seek_commit(seek)) {
         return EXIT_FAILED;
     }
-    cli_note("%s goes on there", seek->group);
+    cli_note("the offsets of group %s were reset", seek->group);
     return EXIT_DONE;
 }
 
@@ -186,8 +186,8 @@ int group_seek_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (to == NULL || position_parse(to, env_wall_ms(seek.session->env), &seek.to) != STATUS_OK || seek.to.stop) {
-        cli_error(to == NULL ? "group seek needs --to" : "--to is no position");
-        cli_hint("beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
+        cli_error(to == NULL ? "group seek needs --to" : "--to is not a valid position");
+        cli_hint("use beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
         return EXIT_USAGE;
     }
     routes_init(&seek.routes, string_of(cli->arguments.values[1]));

@@ -25,7 +25,7 @@ static void tell_partition(const struct server *server, struct string topic,
     } else if (row->error_code == ERROR_ELECTION_NOT_NEEDED) {
         outcome->unneeded++;
     } else {
-        snprintf(what, sizeof(what), "no election for %.*s-%d", STRING_ARGS(topic), row->partition_id);
+        snprintf(what, sizeof(what), "cannot elect a leader for %.*s-%d", STRING_ARGS(topic), row->partition_id);
         cli_server_error(what, server->name, row->error_code, row->error_message);
         outcome->failed++;
     }
@@ -52,8 +52,9 @@ static int tell_outcome(struct cli *cli, const struct server *server, const stru
         json_member_number(json, "failed", outcome.failed);
         cli_json_end(cli);
     } else {
-        cli_note("%" PRId64 " partition%s went to the preferred leader%s", outcome.elected,
-                 outcome.elected == 1 ? "" : "s", outcome.elected == 0 && outcome.failed == 0 ? ": all had it" : "");
+        cli_note("elected the preferred leader for %" PRId64 " partition%s%s", outcome.elected,
+                 outcome.elected == 1 ? "" : "s",
+                 outcome.elected == 0 && outcome.failed == 0 ? ": no election was needed" : "");
     }
     return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
 }

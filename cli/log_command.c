@@ -162,7 +162,7 @@ static bool walk_failed(const struct walk *walk, const char *path, enum status s
         return false;
     }
     cli_error("cannot read %s: %s", path, status_text(status));
-    cli_hint("name .log files of a partition's directory that this user may read");
+    cli_hint("specify readable .log files from a partition's directory");
     return true;
 }
 

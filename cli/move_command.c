@@ -49,7 +49,7 @@ static bool fill_plan(struct cli *cli, struct move_plan *plan, int64_t from, int
 
     if (from >= 0 && !move_plan_knows(plan, (int32_t)from)) {
         cli_error("the cluster has no node %" PRId64, from);
-        cli_hint("millrace node ls lists the nodes");
+        cli_hint("list the nodes: millrace node ls");
         return false;
     }
     if (from >= 0) {
@@ -62,12 +62,12 @@ static bool fill_plan(struct cli *cli, struct move_plan *plan, int64_t from, int
         move_plan_balance(plan);
     }
     if (!complete) {
-        cli_error("there are too few nodes for as many replicas");
-        cli_hint("add nodes, or plan fewer with --replicas");
+        cli_error("not enough available nodes for the replication factor");
+        cli_hint("add nodes, or lower the replication factor with --replicas");
         return false;
     }
     cli_note("%zu of %zu partitions would change%s", move_plan_changes(plan), plan->row_count,
-             move_plan_changes(plan) > 0 ? "; millrace move apply FILE begins it" : "");
+             move_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
     (void)cli;
     return true;
 }
@@ -91,9 +91,10 @@ int move_plan_command(struct cli *cli)
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "plan moves", &cluster_reply);
+    const struct describe_cluster_response *cluster =
+        cluster_nodes_or_complain(server, "plan reassignments", &cluster_reply);
     const struct metadata_response *topics =
-        cluster != NULL ? cluster_argument_topics(cli, server, "plan moves", &topics_reply) : NULL;
+        cluster != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
 
     if (topics != NULL) {
         move_plan_init(&plan, cluster, topics);
@@ -167,15 +168,15 @@ static struct move_row *read_plan(const char *name, struct string text, struct a
     size_t error_at;
 
     if (json_read(text, arena, &plan, &error_at) != STATUS_OK) {
-        cli_error("%s: no JSON at byte %zu", name, error_at);
+        cli_error("%s: invalid JSON at byte %zu", name, error_at);
         return NULL;
     }
     if (plan->kind == JSON_OBJECT) {
         partitions = json_find(plan, "partitions");
     }
     if (partitions == NULL || partitions->kind != JSON_ARRAY) {
-        cli_error("%s: no plan: it has no list \"partitions\"", name);
-        cli_hint("millrace move plan > FILE makes one");
+        cli_error("%s: not a reassignment plan: the \"partitions\" array is missing", name);
+        cli_hint("create a plan: millrace move plan > FILE");
         return NULL;
     }
     *count = 0;
@@ -232,13 +233,13 @@ static int apply_plan(struct cli *cli, struct server *server, const struct move_
     if (accepted < 0) {
         return EXIT_FAILED;
     }
-    cli_note("%" PRId64 " of %zu partitions are on their way; millrace move status tells how far they are", accepted,
+    cli_note("%" PRId64 " of %zu reassignments started; check their progress: millrace move status", accepted,
              count);
     if (dir_count > 0 && accepted < (int64_t)count) {
-        cli_error("the plan's log_dirs were not applied, because a part of the plan was refused");
+        cli_error("the plan's log_dirs were not applied, because part of the plan was rejected");
     } else if (dir_count > 0) {
         dirs_accepted = moves_apply_log_dirs(cli, server, (struct log_dir_move *)(void *)log_dirs->data, dir_count);
-        cli_note("%zu of %zu replicas go to the log directories that the plan names", dirs_accepted, dir_count);
+        cli_note("%zu of %zu replicas assigned to the log directories in the plan", dirs_accepted, dir_count);
     }
     if (cli->json) {
         json_member_number(cli_json_begin(cli), "accepted", accepted);
@@ -331,12 +332,12 @@ static void tell_time_left(struct cli *cli, const struct describe_cluster_respon
     now = sum_up(rows, count);
     memory_free(rows);
     if (now.copied >= now.total) {
-        cli_note("all is copied; the last replicas are joining");
+        cli_note("all data is copied; the last replicas are joining the ISR");
     } else if (now.copied > before.copied) {
-        cli_note("%.1f of %.1f MB copied, %" PRId64 " s left at this pace", (double)now.copied / 1e6,
+        cli_note("%.1f of %.1f MB copied, %" PRId64 " s left at the current rate", (double)now.copied / 1e6,
                  (double)now.total / 1e6, (now.total - now.copied) / (now.copied - before.copied) * RATE_MS / 1000 + 1);
     } else {
-        cli_note("%.1f of %.1f MB copied, nothing in the last second", (double)now.copied / 1e6,
+        cli_note("%.1f of %.1f MB copied, no progress in the last second", (double)now.copied / 1e6,
                  (double)now.total / 1e6);
     }
 }
@@ -359,7 +360,7 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
         cli_json_end(cli);
         table_deinit(&table);
     } else if (count == 0) {
-        cli_note("no partition is being moved");
+        cli_note("no reassignment is in progress");
         table_deinit(&table);
     } else {
         cli_table_end(cli, &table);
@@ -378,7 +379,8 @@ int move_status_command(struct cli *cli)
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "list moves", &cluster_reply);
+    const struct describe_cluster_response *cluster =
+        cluster_nodes_or_complain(server, "list reassignments", &cluster_reply);
     const struct list_partition_reassignments_response *body =
         cluster != NULL ? moves_list(cli, server, &reply) : NULL;
 
@@ -405,7 +407,7 @@ static bool named_topics_exist(struct cli *cli)
 {
     struct server *server = session_metadata(cli->session);
     struct reply reply = {.done = false};
-    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel moves", &reply) != NULL;
+    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel reassignments", &reply) != NULL;
 
     reply_deinit(&reply);
     return exist;
@@ -445,7 +447,7 @@ int move_cancel_command(struct cli *cli)
         json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
         cli_json_end(cli);
     } else if (accepted >= 0) {
-        cli_note("%" PRId64 " move%s taken back", accepted, accepted == 1 ? "" : "s");
+        cli_note("%" PRId64 " reassignment%s cancelled", accepted, accepted == 1 ? "" : "s");
     }
     memory_free(rows);
     reply_deinit(&reply);

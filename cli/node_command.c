@@ -24,8 +24,8 @@ static int32_t node_id(const struct cli *cli)
     const long id = strtol(text, &end, 10);
 
     if (end == text || *end != 0 || id < 0 || id > INT32_MAX) {
-        cli_error("\"%s\" is not a node's id", text);
-        cli_hint("millrace node ls lists them");
+        cli_error("\"%s\" is not a valid node id", text);
+        cli_hint("list the nodes: millrace node ls");
         return -1;
     }
     return (int32_t)id;
@@ -104,10 +104,10 @@ static int64_t count_replicas(struct server *server, int32_t id)
 static bool move_replicas_off(struct cli *cli, struct server *server, struct move_plan *plan, int32_t id)
 {
     if (!move_plan_empty(plan, id)) {
-        cli_error("the other nodes are too few for as many replicas as some topics have");
-        cli_hint("add or undrain a node, or give these topics fewer: millrace move plan --replicas N");
+        cli_error("not enough other nodes for the replication factor of some topics");
+        cli_hint("add or undrain a node, or lower their replication factor: millrace move plan --replicas N");
         cli_note("  internal topics grow back to offsets.topic.replication.factor and "
-                 "transaction.state.log.replication.factor: lower these in the nodes' files first");
+                 "transaction.state.log.replication.factor: lower these in the nodes' configuration files first");
         return false;
     }
     return moves_apply(cli, server, plan->rows, plan->row_count) == (int64_t)move_plan_changes(plan);
@@ -128,7 +128,7 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
         move_plan_init(&plan, cluster, topics);
         if (!move_plan_knows(&plan, id)) {
             cli_error("the cluster has no node %d", id);
-            cli_hint("millrace node ls lists the nodes");
+            cli_hint("list the nodes: millrace node ls");
         } else {
             begun = moves_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
         }
@@ -151,7 +151,8 @@ static bool wait_until_empty(struct session *session, struct server *teller, int
             return true;
         }
         if (left < 0) {
-            cli_error("%s does not tell its topics any more; the moves go on by themselves", teller->name);
+            cli_error("%s no longer returns topic metadata; the reassignments continue in the background",
+                      teller->name);
             return false;
         }
         if (left != told) {
@@ -181,7 +182,7 @@ int node_drain_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (arguments_has(&cli->arguments, "no-wait")) {
-        cli_note("node %d is being emptied; millrace move status tells how far that is", id);
+        cli_note("node %d is draining; check the progress: millrace move status", id);
         return node_done(cli, id, "draining");
     }
     if (!wait_until_empty(session, teller, id)) {
@@ -242,7 +243,7 @@ int node_undrain_command(struct cli *cli)
     if (server == NULL || !cordon(cli, server, id, false) || !keep_replicas(cli, server, id)) {
         return EXIT_FAILED;
     }
-    cli_note("node %d gets new replicas again; millrace move plan spreads the present ones", id);
+    cli_note("node %d accepts new replicas again; to rebalance the existing ones: millrace move plan", id);
     return node_done(cli, id, "undrained");
 }
 
@@ -256,14 +257,14 @@ static bool may_be_removed(struct server *teller, int32_t id, bool forced)
 
     for (int32_t i = 0; may && i < cluster->brokers_count; i++) {
         if (cluster->brokers[i].broker_id == id && !cluster->brokers[i].is_fenced) {
-            cli_error("node %d runs: it would come back at once", id);
+            cli_error("node %d is running and would register again immediately", id);
             cli_hint("stop it first");
             may = false;
         }
     }
     if (may && replicas != 0 && !forced) {
         cli_error("node %d still has %" PRId64 " replicas", id, replicas);
-        cli_hint("millrace node drain %d moves them; --force gives them up", id);
+        cli_hint("reassign them: millrace node drain %d; or abandon them with --force", id);
         may = false;
     }
     reply_deinit(&reply);

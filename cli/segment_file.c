@@ -66,11 +66,11 @@ static void check_order(const struct segment_visitor *visitor, const struct segm
     const int64_t offset = batch->header.base_offset;
 
     if (base_offset >= 0 && offset < base_offset) {
-        problem(visitor, batch->position, "offset %" PRId64 " lies before the file's name, %" PRId64, offset,
-                base_offset);
+        problem(visitor, batch->position, "offset %" PRId64 " is below the base offset in the file name, %" PRId64,
+                offset, base_offset);
     } else if (offset < next_offset) {
-        problem(visitor, batch->position, "offset %" PRId64 " does not ascend: %" PRId64 " was there before", offset,
-                next_offset - 1);
+        problem(visitor, batch->position, "offset %" PRId64 " is out of order: the previous batch ends at %" PRId64,
+                offset, next_offset - 1);
     }
 }
 
@@ -180,8 +180,8 @@ static enum status walk_open(FILE *file, int64_t base_offset, const struct segme
         const bool zeros = fseeko(file, (off_t)batch.position, SEEK_SET) == 0 && all_zero(file);
 
         if (!zeros) {
-            problem(visitor, batch.position, "no whole batch here: %s; %" PRIu64 " bytes follow", status_text(status),
-                    file_size - batch.position);
+            problem(visitor, batch.position, "incomplete or invalid batch: %s; %" PRIu64 " bytes follow",
+                    status_text(status), file_size - batch.position);
         }
     }
     return STATUS_OK;
@@ -245,7 +245,7 @@ enum status segment_check_index(const char *path, const char *log_path, int64_t 
             break;
         }
         if (offset <= last_offset && at > 0) {
-            problem(visitor, at, "entry for offset %" PRId64 " does not ascend", offset);
+            problem(visitor, at, "entry for offset %" PRId64 " is out of order", offset);
         }
         if (load_u64(entry) != 0) {
             check_entry(visitor, log, at, offset, position);
@@ -254,7 +254,7 @@ enum status segment_check_index(const char *path, const char *log_path, int64_t 
         at += sizeof(entry);
     }
     if (got != 0) {
-        problem(visitor, at, "%zu bytes are no whole entry", got);
+        problem(visitor, at, "incomplete entry of %zu bytes", got);
     }
     (void)fclose(log);
     (void)fclose(file);
@@ -282,14 +282,14 @@ enum status segment_check_time_index(const char *path, int64_t base_offset, cons
             break;
         }
         if (time < last_time || (offset < last_offset && at > 0)) {
-            problem(visitor, at, "entry (time %" PRId64 ", offset %" PRId64 ") does not ascend", time, offset);
+            problem(visitor, at, "entry (time %" PRId64 ", offset %" PRId64 ") is out of order", time, offset);
         }
         last_time = time;
         last_offset = offset;
         at += sizeof(entry);
     }
     if (got != 0) {
-        problem(visitor, at, "%zu bytes are no whole entry", got);
+        problem(visitor, at, "incomplete entry of %zu bytes", got);
     }
     (void)fclose(file);
     return STATUS_OK;

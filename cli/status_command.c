@@ -92,7 +92,7 @@ static void look_at_controllers(struct session *session, struct health *health)
 
         health->controllers++;
         if (!answers(session, server)) {
-            reason(health, "controller %s does not answer (%s)", server->name, status_text(server->why));
+            reason(health, "controller %s does not respond (%s)", server->name, status_text(server->why));
             continue;
         }
         health->reached = true;
@@ -138,7 +138,8 @@ static void look_at_directories(struct server *server, int32_t node_id, struct h
             if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
                 reason(health, "the disk of %.*s on node %d is full", STRING_ARGS(dir->log_dir), node_id);
             } else if (dir->error_code != ERROR_NONE) {
-                reason(health, "node %d cannot write to %.*s, its log says why", node_id, STRING_ARGS(dir->log_dir));
+                reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
+                       STRING_ARGS(dir->log_dir));
             }
         }
     }
@@ -154,7 +155,7 @@ static void look_at_node(struct session *session, struct health *health,
     if (node->is_fenced) {
         reason(health, "node %d is fenced", node->broker_id);
     } else if (!answers(session, server)) {
-        reason(health, "node %d at %s does not answer (%s)", node->broker_id, server->name, status_text(server->why));
+        reason(health, "node %d at %s does not respond (%s)", node->broker_id, server->name, status_text(server->why));
     } else {
         char name[sizeof("node -2147483648")];
 
@@ -172,7 +173,7 @@ static void look_at_topics(struct server *server, struct health *health)
 
     if (body == NULL) {
         reason(health, "%s %s", server->name,
-               server_is_controller(server) ? "is a controller, not a storage node" : "does not tell of topics");
+               server_is_controller(server) ? "is a controller, not a storage node" : "did not return topic metadata");
     }
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
         partition_totals_add(&health->totals, &body->topics[i]);
@@ -182,7 +183,7 @@ static void look_at_topics(struct server *server, struct health *health)
                health->totals.leaderless == 1 ? " has" : "s have");
     }
     if (health->totals.under_replicated > 0) {
-        reason(health, "%" PRId64 " partition%s copies that are not in sync", health->totals.under_replicated,
+        reason(health, "%" PRId64 " partition%s out-of-sync replicas", health->totals.under_replicated,
                health->totals.under_replicated == 1 ? " has" : "s have");
     }
     reply_deinit(&reply);
@@ -204,7 +205,7 @@ static void look_at_quorum(struct server *server, struct health *health)
     if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
         quorum_reasons(reply_body(&reply), &health->reasons);
     } else {
-        reason(health, "%s does not describe the controllers (%s)", server->name, status_text(reply.call.status));
+        reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply.call.status));
     }
     reply_deinit(&reply);
 }
@@ -220,7 +221,7 @@ static void look_at_nodes(struct session *session, struct health *health)
         buffer_init(&why);
         session_tell_why(session, &session->cli->nodes, &why);
         health->nodes = (int64_t)session->cli->nodes.count;
-        reason(health, "no storage node answers (%.*s)", (int)why.size, why.size > 0 ? (const char *)why.data : "");
+        reason(health, "no storage node responds (%.*s)", (int)why.size, why.size > 0 ? (const char *)why.data : "");
         buffer_deinit(&why);
         return;
     }
@@ -230,7 +231,7 @@ static void look_at_nodes(struct session *session, struct health *health)
     if (body == NULL || body->error_code != ERROR_NONE) {
         const bool anonymous = reply.call.status == STATUS_CLOSED && session->identity == NULL;
 
-        reason(health, "%s does not tell who is in the cluster%s", server->name,
+        reason(health, "%s did not list the cluster's nodes%s", server->name,
                anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
     } else {
         snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
@@ -282,7 +283,7 @@ static void print_health(struct cli *cli, const struct health *health)
     text_append_shown(&cli->text, string_of(health->cluster_id));
     buffer_append_format(&cli->text, "\n");
     if (health->controllers > 0) {
-        buffer_append_format(&cli->text, "Controllers   %" PRId64 " of %" PRId64 " answer, leader ",
+        buffer_append_format(&cli->text, "Controllers   %" PRId64 " of %" PRId64 " respond, leader ",
                              health->controllers_up,
                              health->controllers);
         buffer_append_format(&cli->text, health->leader >= 0 ? "%d\n" : "unknown\n", health->leader);
@@ -294,8 +295,8 @@ static void print_health(struct cli *cli, const struct health *health)
                          " under-replicated\n",
                          health->totals.topics, health->totals.partitions, health->totals.leaderless,
                          health->totals.under_replicated);
-    buffer_append_format(&cli->text, "Access        %s may do everything\n",
-                         cli->session->identity != NULL ? "whoever has signed in" : "everybody who connects");
+    buffer_append_format(&cli->text, "Access        %s has full access\n",
+                         cli->session->identity != NULL ? "every authenticated client" : "every client that connects");
     problem_list_notices(&health->problems, &cli->text);
     (void)cli_print(buffer_bytes(&cli->text));
     buffer_clear(&cli->text);
@@ -312,7 +313,8 @@ static bool look(struct cli *cli, struct session *session, bool print)
     look_at_nodes(session, &health);
     problem_list_reasons(&health.problems, &health.reasons);
     if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
-        reason(&health, "these are servers of another cluster than %s of %s", cli->cluster_id, cli->servers_from);
+        reason(&health, "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id,
+               cli->servers_from);
     }
     const bool healthy = health.reasons.size == 0;
 

@@ -69,12 +69,12 @@ static int print_created(struct cli *cli, const struct server *server, const str
             json_member_number(json, "replicas", topic->replication_factor);
             json_end_object(json);
         } else if (exists) {
-            cli_note("%.*s exists already", STRING_ARGS(topic->name));
+            cli_note("%.*s already exists", STRING_ARGS(topic->name));
         } else if (topic->error_code == ERROR_NONE) {
-            cli_note("%.*s %s: %d partition%s, %d cop%s each", STRING_ARGS(topic->name),
+            cli_note("%.*s %s: %d partition%s, %d replica%s each", STRING_ARGS(topic->name),
                      dry ? "can be created" : "created",
                      topic->num_partitions, topic->num_partitions == 1 ? "" : "s", topic->replication_factor,
-                     topic->replication_factor == 1 ? "y" : "ies");
+                     topic->replication_factor == 1 ? "" : "s");
         }
     }
     if (json != NULL) {
@@ -212,7 +212,7 @@ static bool confirm_delete(const struct cli *cli)
     for (int i = 0; i < count; i++) {
         buffer_append_format(&names, "%s%s", i > 0 ? ", " : "", cli->arguments.values[i]);
     }
-    agreed = confirm(cli, "delete %d topic%s (%.*s) with all records", count, count == 1 ? "" : "s", (int)names.size,
+    agreed = confirm(cli, "delete %d topic%s (%.*s) and all records", count, count == 1 ? "" : "s", (int)names.size,
                      (const char *)names.data);
     buffer_deinit(&names);
     return agreed;
@@ -307,8 +307,8 @@ int topic_grow_command(struct cli *cli)
             lists.codes[i] = body->results[i].error_code;
             lists.messages[i] = body->results[i].error_message;
         }
-        code = finish_items(cli, server, "grow", request.validate_only ? "can be grown" : "grown", &lists,
-                            body->results_count);
+        code = finish_items(cli, server, "add partitions to", request.validate_only ? "can be expanded" : "expanded",
+                            &lists, body->results_count);
     }
     reply_deinit(&reply);
     return code;

@@ -39,7 +39,7 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
         json_member_number(json, "start_offset", answer->low_watermark);
         json_end_object(json);
     } else if (answer->error_code == ERROR_NONE) {
-        cli_note("%.*s-%d begins at offset %" PRId64, STRING_ARGS(trim->routes.topic), answer->partition_index,
+        cli_note("%.*s-%d starts at offset %" PRId64, STRING_ARGS(trim->routes.topic), answer->partition_index,
                  answer->low_watermark);
     }
 }

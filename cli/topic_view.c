@@ -217,8 +217,8 @@ static void tell_under_minimum(const struct metadata_response_topics *topic, con
         under += topic_health_is_under(health, &topic->partitions[i]);
     }
     if (under > 0) {
-        cli_note("%d partition%s of %.*s ha%s fewer replicas in sync than min.insync.replicas, %d: writes with "
-                 "acks=all are refused",
+        cli_note("%d partition%s of %.*s ha%s fewer in-sync replicas than min.insync.replicas (%d): writes with "
+                 "acks=all are rejected",
                  under, under == 1 ? "" : "s", STRING_ARGS(topic->name), under == 1 ? "s" : "ve", health->minimum);
     }
 }

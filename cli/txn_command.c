@@ -137,7 +137,7 @@ static bool list_all(struct listing *listing, struct session *session)
         }
         node = server_at_host(session, broker->host, broker->port);
         if (node == NULL || !server_wait(node, listing->cli->timeout_ms)) {
-            cli_error("cannot list the transactions of node %d: it does not answer", broker->broker_id);
+            cli_error("cannot list the transactions of node %d: it does not respond", broker->broker_id);
             done = false;
         } else {
             done = list_node(listing, node, broker->broker_id);
@@ -202,7 +202,7 @@ static bool abort_one(struct session *session, struct string id)
         reply_deinit(&reply);
         if (error == ERROR_CONCURRENT_TRANSACTIONS) {
             if (env_now_ns(session->env) >= deadline) {
-                cli_error("%.*s is being aborted, but some of its partitions have not heard of it yet",
+                cli_error("%.*s is being aborted, but some of its partitions have no abort marker yet",
                           STRING_ARGS(id));
                 return false;
             }
@@ -245,7 +245,7 @@ int txn_abort_command(struct cli *cli)
     struct session *session = cli_session(cli);
     int code = EXIT_DONE;
 
-    if (session == NULL || !confirm(cli, "abort %d transaction%s and shut out the producer%s",
+    if (session == NULL || !confirm(cli, "abort %d transaction%s and fence the producer%s",
                                     cli->arguments.value_count, cli->arguments.value_count == 1 ? "" : "s",
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;

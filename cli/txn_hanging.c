@@ -130,7 +130,8 @@ void open_partitions_find(struct session *session, int64_t producer_id, struct o
         partition_totals_add(&totals, &cluster->topics[i]);
     }
     if (totals.leaderless > 0) {
-        cli_error("cannot list the producers of partitions that have no leader: %lld", (long long)totals.leaderless);
+        cli_error("cannot list the producers of %lld partition%s without a leader", (long long)totals.leaderless,
+                  totals.leaderless == 1 ? "" : "s");
         found->incomplete = true;
     }
     reply_deinit(&reply);

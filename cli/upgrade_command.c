@@ -71,9 +71,9 @@ static bool ask_server(struct cli *cli, const char *role, const struct describe_
         server_wait(server, cli->timeout_ms) ? ask_versions(server, &reply) : NULL;
 
     if (body == NULL) {
-        cli_error("%s %d at %s does not answer: nobody knows whether it could follow", role, broker->broker_id,
+        cli_error("%s %d at %s does not respond, so its supported feature levels are unknown", role, broker->broker_id,
                   server->name);
-        cli_hint("start it, or if it is a node that will not come back: millrace node remove %d", broker->broker_id);
+        cli_hint("start it; or, if it is a node that is gone permanently: millrace node remove %d", broker->broker_id);
         reply_deinit(&reply);
         return false;
     }
@@ -81,8 +81,8 @@ static bool ask_server(struct cli *cli, const char *role, const struct describe_
         const int16_t max = supported_max(body, features->list[i].name);
 
         if (max < features->list[i].level_max) {
-            cli_note("%s %d knows %.*s up to %d only", role, broker->broker_id, STRING_ARGS(features->list[i].name),
-                     max);
+            cli_note("%s %d supports %.*s only up to level %d", role, broker->broker_id,
+                     STRING_ARGS(features->list[i].name), max);
             features->list[i].level_max = max;
         }
     }
@@ -98,7 +98,7 @@ static bool ask_all(struct cli *cli, struct server *server, int8_t type, const c
     bool known = body != NULL && body->error_code == ERROR_NONE;
 
     if (!known) {
-        cli_error("cannot upgrade: %s does not tell who is in the cluster", server->name);
+        cli_error("cannot upgrade: %s did not list the cluster's %ss", server->name, role);
     }
     for (int32_t i = 0; known && i < body->brokers_count; i++) {
         known = ask_server(cli, role, &body->brokers[i], features);

@@ -64,7 +64,7 @@ static bool take_mechanisms(const struct cli *cli, enum sasl_mechanism mechanism
     }
     if (!sasl_mechanism_find(string_of(name), &mechanisms[0]) || mechanisms[0] == SASL_PLAIN) {
         cli_error("--mechanism: \"%s\" is not SCRAM-SHA-256 or SCRAM-SHA-512", name);
-        cli_hint("without it the user can sign in by both, and by PLAIN");
+        cli_hint("without --mechanism, the user can authenticate with both and with PLAIN");
         return false;
     }
     mechanisms[1] = SASL_PLAIN;
@@ -100,7 +100,7 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
         json_member_text(cli_json_begin(cli), "user", name);
         cli_json_end(cli);
     } else if (code == EXIT_DONE) {
-        cli_note("%s can sign in now, with this password", name);
+        cli_note("user %s can now authenticate with this password", name);
     }
     return code;
 }
@@ -215,7 +215,7 @@ int user_ls_command(struct cli *cli)
     if (body != NULL && cli->json) {
         print_json(cli, body);
     } else if (body != NULL && body->results_count == 0) {
-        cli_note("there are no users yet: millrace user create NAME");
+        cli_note("no users exist; create one: millrace user create NAME");
     } else if (body != NULL) {
         print_table(cli, body);
     }
@@ -272,7 +272,7 @@ int user_delete_command(struct cli *cli)
         json_member_number(cli_json_begin(cli), "deleted", count);
         cli_json_end(cli);
     } else if (code == EXIT_DONE) {
-        cli_note("%d user%s deleted; connections that have signed in stay", count, count == 1 ? "" : "s");
+        cli_note("%d user%s deleted; authenticated connections stay open", count, count == 1 ? "" : "s");
     }
     reply_deinit(&reply);
     memory_free(request.deletions);

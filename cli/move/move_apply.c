@@ -45,7 +45,7 @@ static int64_t tell_refused(const struct server *server, const struct alter_part
     int64_t accepted = 0;
 
     if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot move partitions", server->name, body->error_code, body->error_message);
+        cli_server_error("cannot reassign partitions", server->name, body->error_code, body->error_message);
         return -1;
     }
     for (int32_t i = 0; i < body->responses_count; i++) {
@@ -58,7 +58,7 @@ static int64_t tell_refused(const struct server *server, const struct alter_part
                 accepted++;
                 continue;
             }
-            snprintf(what, sizeof(what), "cannot move %.*s-%d", STRING_ARGS(topic->name),
+            snprintf(what, sizeof(what), "cannot reassign %.*s-%d", STRING_ARGS(topic->name),
                      topic->partitions[j].partition_index);
             cli_server_error(what, server->name, topic->partitions[j].error_code, topic->partitions[j].error_message);
         }
@@ -76,7 +76,7 @@ static int64_t send_rows(const struct cli *cli, struct server *server, struct re
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topics_count = all->topic_count;
     request.topics = all->topics;
-    if (server_call_or_complain(server, "move partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply) ==
+    if (server_call_or_complain(server, "reassign partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply) ==
         STATUS_OK) {
         accepted = tell_refused(server, reply_body(&reply));
     }
@@ -113,13 +113,13 @@ const struct list_partition_reassignments_response *moves_list(const struct cli 
     list_partition_reassignments_request_init(&request);
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topics_count = -1;
-    if (server_call_or_complain(server, "list moves", API_LIST_PARTITION_REASSIGNMENTS, &request, reply) !=
+    if (server_call_or_complain(server, "list reassignments", API_LIST_PARTITION_REASSIGNMENTS, &request, reply) !=
         STATUS_OK) {
         return NULL;
     }
     body = reply_body(reply);
     if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot list moves", server->name, body->error_code, body->error_message);
+        cli_server_error("cannot list reassignments", server->name, body->error_code, body->error_message);
         return NULL;
     }
     return body;

@@ -101,8 +101,8 @@ class Commands:
             wait_until('a balancing plan without moves', SECONDS, lambda a=address: not planned(a))
         wait_until('node 2 is listed as drained', SECONDS, lambda: states() == ['serves', 'drained'])
         expect('cordoned', [False, True], [node['cordoned'] for node in self.result('node', 'ls')['nodes']])
-        self.refused('too few', 'move', 'plan', '--replicas', '2')
-        self.refused('too few', 'node', 'drain', '1')
+        self.refused('not enough available nodes', 'move', 'plan', '--replicas', '2')
+        self.refused('not enough other nodes', 'node', 'drain', '1')
         self.result('node', 'undrain', '2')
         wait_until('a plan that uses the node again', SECONDS, lambda: self.result('move', 'plan')['partitions'])
 

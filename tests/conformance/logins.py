@@ -89,7 +89,7 @@ def users_of_the_file_get_in(cluster):
 
 def commands_sign_in(cluster):
     cluster.run('alice', '-b', cluster.bootstrap, 'topic', 'create', 'mine')
-    expect_in('status', 'whoever has signed in may do everything',
+    expect_in('status', 'every authenticated client has full access',
               cluster.run('alice', '-b', cluster.bootstrap, 'status'))
     done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, '-X', '@' + os.path.join(cluster.files, 'alice.conf'),
                            '-X', 'sasl.password=wrong', 'topic', 'ls'], check=False, capture_output=True, text=True,
