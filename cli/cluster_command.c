@@ -379,15 +379,20 @@ int disk_command(struct cli *cli)
     return ok ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* The server that `api` is about: the argument, or any. */
+/* The server that `api` describes: the argument, else any node. If only controllers are given, it is the one controller
+ * given, or the active one of several. NULL after an error line. */
 static struct server *api_server(struct cli *cli, struct session *session)
 {
-    struct address_list list;
+    const bool named = cli->arguments.value_count > 0;
+    struct address_list list = cli->controllers;
 
-    if (cli->arguments.value_count == 0) {
+    if (!named && cli->nodes.count > 0) {
         return session_node(session);
     }
-    if (address_list_parse(string_of(cli->arguments.values[0]), 9092, &list) != STATUS_OK) {
+    if (!named && list.count != 1) {
+        return session_admin(session);
+    }
+    if (named && address_list_parse(string_of(cli->arguments.values[0]), 9092, &list) != STATUS_OK) {
         cli_error("invalid address \"%s\": expected HOST:PORT", cli->arguments.values[0]);
         return NULL;
     }

@@ -4,8 +4,10 @@
 #include "cli/client/cluster.h"
 #include "cli/commands.h"
 #include "common/base/version.h"
+#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
+#include "wire/describe_quorum.h"
 #include "wire/update_features.h"
 
 #include <stdio.h>
@@ -107,6 +109,46 @@ static bool ask_all(struct cli *cli, struct server *server, int8_t type, const c
     return known;
 }
 
+/* Queries every controller; false after an error line. A storage node does not list the controllers in DescribeCluster,
+ * but it forwards DescribeQuorum, whose response has their addresses. */
+static bool ask_controllers(struct cli *cli, struct server *server, struct features *features)
+{
+    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
+    struct describe_quorum_request_topics topic = {
+        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
+    const struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
+    struct reply reply;
+
+    if (server_is_controller(server)) {
+        return ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
+    }
+    if (server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &request, &reply) != STATUS_OK) {
+        reply_deinit(&reply);
+        return false;
+    }
+    const struct describe_quorum_response *body = reply_body(&reply);
+    bool known = body->error_code == ERROR_NONE && body->nodes_count > 0;
+
+    for (int32_t i = 0; i < body->nodes_count; i++) {
+        known = known && body->nodes[i].listeners_count > 0;
+    }
+    if (body->error_code != ERROR_NONE) {
+        cli_server_error("cannot list the controllers", server->name, body->error_code, body->error_message);
+    } else if (!known) {
+        cli_error("cannot upgrade: %s did not list the controllers' addresses", server->name);
+        cli_hint("specify them with --controllers HOST:PORT");
+    }
+    for (int32_t i = 0; known && i < body->nodes_count; i++) {
+        const struct describe_quorum_response_nodes *voter = &body->nodes[i];
+        const struct describe_cluster_response_brokers controller = {
+            .broker_id = voter->node_id, .host = voter->listeners[0].host, .port = voter->listeners[0].port};
+
+        known = ask_server(cli, "controller", &controller, features);
+    }
+    reply_deinit(&reply);
+    return known;
+}
+
 static void print_features(struct cli *cli, const struct features *features)
 {
     struct table table;
@@ -195,8 +237,7 @@ int upgrade_command(struct cli *cli)
     if (body != NULL) {
         learn_features(body, &features);
     }
-    if (ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", &features) &&
-        ask_all(cli, server, CLUSTER_NODES, "node", &features)) {
+    if (ask_controllers(cli, server, &features) && ask_all(cli, server, CLUSTER_NODES, "node", &features)) {
         code = raise_levels(cli, server, &features);
         print_features(cli, &features);
     }

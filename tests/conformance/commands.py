@@ -111,6 +111,16 @@ class Commands:
         expect('members of the configuration', ['global', 'scrape_configs'], list(config))
         return [[member['targets'][0] for member in job['static_configs']] for job in config['scrape_configs']]
 
+    def one_kind_of_address(self):
+        """Either the nodes' or the controllers' addresses are enough."""
+        def result(*words):
+            return json.loads(command([MILLRACE, *words, '--output', 'json'], SECONDS))
+
+        expect('features through a node', self.result('upgrade', '--dry-run')['features'],
+               result('upgrade', '--bootstrap', self.cluster.bootstrap)['features'])
+        expect('server that api describes', self.cluster.controllers,
+               result('api', '--controllers', self.cluster.controllers)['server'])
+
     def node_commands(self):
         targets = self.scrape_targets()
         expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
@@ -130,7 +140,7 @@ def run(suite):
         commands = Commands(folder)
         try:
             commands.start()
-            for test in (commands.unknown_names_fail, commands.plan_with_log_dirs,
+            for test in (commands.unknown_names_fail, commands.one_kind_of_address, commands.plan_with_log_dirs,
                          commands.drained_node_gets_no_replicas, commands.aborted_transaction, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:

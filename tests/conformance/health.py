@@ -95,7 +95,7 @@ class Health:
         expect('error of the downgrade', 0, response['error_code'])
         wait_until('a notice of the upgrade', SECONDS, lambda: 'millrace upgrade' in self.status().stdout)
         self.wait_until_well()
-        command([MILLRACE, 'upgrade', '--controllers', self.cluster.controllers], SECONDS)
+        command([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], SECONDS)
         wait_until('no notice', SECONDS, lambda: 'millrace upgrade' not in self.status().stdout)
 
     def status_is_unhealthy_without_controllers(self):
