@@ -112,9 +112,10 @@ def wait_until(what, seconds, test):
     """Asks every 100 ms until `test` returns something true, which is returned."""
     end = time.monotonic() + seconds
     while True:
+        last = time.monotonic() > end  # before the test: the last attempt begins after the end
         found = test()
         if found:
             return found
-        if time.monotonic() > end:
+        if last:
             raise Failure(f'{what}: not within {seconds} s')
         time.sleep(0.1)

@@ -9,9 +9,9 @@ import tempfile
 
 import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
-from suite import BUILD, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
-SECONDS = 30
+SECONDS = HANG_SECONDS
 
 
 class Commands:

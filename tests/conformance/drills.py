@@ -14,14 +14,14 @@ import clients
 import topics
 import wire
 from cluster import wait_until
-from suite import BUILD, HERE, Failure, Skip, command, expect
+from suite import BUILD, HANG_SECONDS, HERE, Failure, Skip, command, expect
 
 PARTITIONS = 6
 RATE = 1000  # records per second and producer
 FLUSH_SECONDS = 240
 READ_SECONDS = 600
-ELECTION_SECONDS = 20
-SETTLE_SECONDS = 30
+ELECTION_SECONDS = HANG_SECONDS
+SETTLE_SECONDS = HANG_SECONDS
 FENCED_SECONDS = 11  # more than broker.session.timeout.ms
 ROUNDS_SMALL, ROUNDS_FULL = 3, 30
 LIMIT = 2000  # partitions in one answer of DescribeTopicPartitions

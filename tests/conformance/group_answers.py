@@ -2,7 +2,7 @@
 import topics
 import wire
 from cluster import wait_until
-from suite import expect
+from suite import HANG_SECONDS, expect
 from trap_support import Topic
 
 NO_MEMBER = {'generation_id_or_member_epoch': -1, 'member_id': ''}
@@ -36,7 +36,7 @@ class Group:
             with wire.Connection(f"{found['host']}:{found['port']}") as connection:
                 answer = connection.ask(name, version, **values)
             return None if errors(answer) & UNAVAILABLE else answer
-        return wait_until(f'an answer to {name}', 20, answered)
+        return wait_until(f'an answer to {name}', HANG_SECONDS, answered)
 
     def codes(self, what, expected, name, version, **values):
         expect(what, set(expected), errors(self.ask(name, version, **values)))

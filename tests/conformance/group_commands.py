@@ -11,9 +11,9 @@ import urllib.request
 
 import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
-from suite import BUILD, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
-SECONDS = 30
+SECONDS = HANG_SECONDS
 GROUPS = 600
 RECORDS = GROUPS // 2
 # The groups whose names come first have no lag; each of the others stands at another record.

@@ -12,13 +12,13 @@ import clients
 import topics
 from cluster import wait_until
 from groups import RECORDS, Member, produce
-from suite import BUILD, Failure, expect, expect_in
+from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
 from tools import Tools
 
 GROUPS = 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand'
 LIST = 'org.apache.kafka.tools.GroupsCommand'
 DUMP = 'org.apache.kafka.tools.DumpLogSegments'
-READ_SECONDS = 40
+READ_SECONDS = HANG_SECONDS
 
 
 def batches(data):

@@ -23,12 +23,12 @@ import group_answers
 import topics
 import wire
 from cluster import MILLRACE, wait_until
-from suite import BUILD, Failure, command, expect
+from suite import BUILD, HANG_SECONDS, Failure, command, expect
 from trap_support import Topic
 
 PARTITIONS = 4
 RECORDS = 100
-ANSWER_SECONDS = 40
+ANSWER_SECONDS = HANG_SECONDS
 LEAVE_SECONDS = 5  # less than the members' session timeout: who leaves says so
 CLIENTS = ('kcat', 'librdkafka', 'java', 'go', 'sarama', 'kafka_python', 'aiokafka', 'kafkajs')
 ASSIGNORS = {'kcat': ('range',), 'sarama': ('range', 'sticky'), 'kafka_python': ('range',), 'aiokafka': ('roundrobin',),
@@ -158,15 +158,24 @@ def parts(topic, count):
     return sorted(f'{topic}/{number}' for number in range(count))
 
 
-def wait_shared(what, members, expected, seconds=ANSWER_SECONDS):
+def wait_shared(what, members, expected):
     """Each partition has one owner, and each member has some."""
     def shared():
         owned = [member.has() for member in members]
         return all(owned) and sorted(sum(owned, [])) == expected
     try:
-        wait_until(what, seconds, shared)
+        wait_until(what, ANSWER_SECONDS, shared)
     except Failure as failure:
         raise Failure(f'{failure}; they have {[member.has() for member in members]}') from None
+
+
+def member_count(suite, group, assignor):
+    request = 'ConsumerGroupDescribe' if assignor == 'consumer' else 'DescribeGroups'
+    names = {'group_ids' if assignor == 'consumer' else 'groups': [group]}
+    with wire.Connection(topics.first(suite.cluster.bootstrap)) as connection:
+        found = connection.ask('FindCoordinator', 3, key=group, key_type=0)
+    with wire.Connection(f"{found['host']}:{found['port']}") as connection:
+        return len(connection.ask(request, **names)['groups'][0]['members'])
 
 
 def come_and_go(suite, client, assignor):
@@ -183,7 +192,8 @@ def come_and_go(suite, client, assignor):
     produce(cluster, name, range(RECORDS))
     wait_until('all is read', ANSWER_SECONDS, lambda: len(first.values() + second.values()) >= RECORDS)
     second.end()
-    wait_shared('one has all again', [first], all_parts, LEAVE_SECONDS)
+    wait_until('the coordinator to have one member', LEAVE_SECONDS, lambda: member_count(suite, name, assignor) == 1)
+    wait_shared('one has all again', [first], all_parts)
     third = Member(suite, client, name, name, assignor)
     wait_shared('two share again', [first, third], all_parts)
     third.end(signal.SIGKILL)

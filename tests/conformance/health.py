@@ -12,7 +12,7 @@ import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
 from suite import BUILD, command, expect, expect_in
 
-SECONDS = 30
+SECONDS = 120
 SAFE_DOWNGRADE = 2
 
 

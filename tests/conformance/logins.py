@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import urllib.request
 
 import clients
@@ -128,13 +129,26 @@ def nobody_shows_a_secret(cluster):
                 raise Failure(f'{where} shows {secret}')
 
 
+def side_by_side(suite, tests):
+    """Each of `tests` is the arguments of suite.test."""
+    threads = [threading.Thread(target=suite.test, args=test) for test in tests]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+
+
 def run(suite):
     directory = tempfile.mkdtemp(prefix='logins-', dir=BUILD)
     cluster = Secured(directory)
     try:
         for name, find in programs():
-            for mechanism in MECHANISMS:
-                suite.test(f'{name} by {mechanism}', gets_in, cluster, name, find, mechanism)
+            tests = [(f'{name} by {mechanism}', gets_in, cluster, name, find, mechanism) for mechanism in MECHANISMS]
+            if name == 'kafka_python':  # it retries a wrong password for half a minute
+                side_by_side(suite, tests)
+            else:
+                for test in tests:
+                    suite.test(*test)
         suite.test('users of the configuration', users_of_the_file_get_in, cluster)
         suite.test('commands', commands_sign_in, cluster)
         suite.test('no secret is shown', nobody_shows_a_secret, cluster)

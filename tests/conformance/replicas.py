@@ -11,13 +11,13 @@ import topics
 import wire
 from cluster import wait_until
 from drills import check_stored, start_producers
-from suite import Failure, Skip, expect
+from suite import HANG_SECONDS, Failure, Skip, expect
 from trap_support import NOT_ENOUGH_REPLICAS, Topic
 
 PARTITIONS = 6
 REPLICAS = 3
 ROUNDS_SMALL, ROUNDS_FULL = 3, 20
-SYNC_SECONDS = 15
+SYNC_SECONDS = HANG_SECONDS
 
 
 def partition_rows(cluster, topic):

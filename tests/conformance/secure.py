@@ -4,12 +4,11 @@ import os
 import random
 import shutil
 import tempfile
-import threading
 import time
 
 import clients
 from cluster import MILLRACE, PORTS, UP_SECONDS
-from logins import programs
+from logins import programs, side_by_side
 from suite import BUILD, command, expect, expect_in
 
 SECONDS = 90
@@ -71,12 +70,7 @@ def is_refused(cluster, find, authority):
 
 def all_at_once(suite, what, test, *arguments):
     """Clients that do not get in try for long: each has a thread."""
-    threads = [threading.Thread(target=suite.test, args=(name + what, test, arguments[0], find, *arguments[1:]))
-               for name, find in programs()]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
+    side_by_side(suite, [(name + what, test, arguments[0], find, *arguments[1:]) for name, find in programs()])
 
 
 def run(suite):

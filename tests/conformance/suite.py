@@ -18,6 +18,8 @@ PARTS = ('schemas', 'roundtrip', 'tools', 'traps', 'changes', 'groups', 'group_t
          'drills', 'replicas', 'replica_tools', 'commands', 'group_commands', 'health', 'apps', 'mirrors', 'logins',
          'secure', 'dump')
 OUTPUT_SHOWN = 2000
+# The limit of a wait for something that must happen. Only a hang reaches it, however busy the machine is.
+HANG_SECONDS = 120
 
 
 class Failure(Exception):

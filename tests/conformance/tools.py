@@ -9,7 +9,7 @@ import clients
 import topics
 import wire
 from cluster import wait_until
-from suite import BUILD, Failure, expect, expect_in
+from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
 
 TOPIC = 'org.apache.kafka.tools.TopicCommand'
 CONFIG = 'kafka.admin.ConfigCommand'
@@ -19,7 +19,7 @@ LOG_DIRS = 'org.apache.kafka.tools.LogDirsCommand'
 CLUSTER = 'org.apache.kafka.tools.ClusterTool'
 QUORUM = 'org.apache.kafka.tools.MetadataQuorumCommand'
 API_VERSIONS = 'org.apache.kafka.tools.BrokerApiVersionsCommand'
-SHOWS_SECONDS = 15
+SHOWS_SECONDS = HANG_SECONDS
 BASE_TIME_MS = 1_760_000_000_000
 
 

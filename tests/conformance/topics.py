@@ -1,9 +1,9 @@
 """Topics and their partitions by the protocol itself, for all parts."""
 import wire
 from cluster import wait_until
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 
-READY_SECONDS = 20
+READY_SECONDS = HANG_SECONDS
 
 
 def first(addresses):

@@ -6,14 +6,14 @@ import time
 import batch
 import clients
 import wire
-from suite import Failure, command, expect
+from suite import HANG_SECONDS, Failure, command, expect
 from trap_support import (EARLIEST, EARLIEST_LOCAL, FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, LATEST,
                           LATEST_TIERED, MAX_TIMESTAMP, NONE, NOT_LEADER_OR_FOLLOWER, OFFSET_OUT_OF_RANGE,
                           UNKNOWN_LEADER_EPOCH, UNKNOWN_TOPIC_ID, UNKNOWN_TOPIC_OR_PARTITION, Topic, offered, versions)
 
 BATCH = batch.build([b'v' * 900])
-# What a machine that is busy with other things may be late.
-SLACK_SECONDS = 3.0
+# Longer than the client waits for a response: a fetch that waits all of this time fails its test.
+LONG_WAIT_MS = 2 * HANG_SECONDS * 1000
 
 
 def empty_partition_has_zero_length_records(suite):
@@ -75,11 +75,9 @@ def append_wakes_a_waiting_fetch(suite):
         for turn in range(5):
             timer = threading.Timer(0.3, topic.append, (BATCH, 0, writer))
             timer.start()
-            got, seconds = timed(lambda at=turn: topic.fetch(at, max_wait_ms=15000, min_bytes=1))
+            got = topic.fetch(turn, max_wait_ms=LONG_WAIT_MS, min_bytes=1)
             timer.join()
             expect('bytes', len(BATCH), len(got['records']))
-            if not 0.25 < seconds < 0.3 + SLACK_SECONDS:
-                raise Failure(f'the append came after 0.3 s, the answer after {seconds:.2f} s')
 
 
 def min_bytes_waits_until_that_much_is_readable(suite):
@@ -95,11 +93,9 @@ def min_bytes_waits_until_that_much_is_readable(suite):
 
         thread = threading.Thread(target=append_slowly)
         thread.start()
-        got, seconds = timed(lambda: topic.fetch(0, max_wait_ms=15000, min_bytes=wanted))
+        got = topic.fetch(0, max_wait_ms=LONG_WAIT_MS, min_bytes=wanted)
         thread.join()
         expect('bytes', wanted, len(got['records']))
-        if not 1.0 < seconds < 1.2 + SLACK_SECONDS:
-            raise Failure(f'the last append came after 1.2 s, the answer after {seconds:.2f} s')
 
 
 def append_between_look_up_and_wait_is_not_missed(suite):
@@ -108,11 +104,10 @@ def append_between_look_up_and_wait_is_not_missed(suite):
         writer = topic.connect()
         for turn in range(200):
             writer.send('Produce', offered_produce(topic), **topic.produce_request({0: BATCH}))
-            got, seconds = timed(lambda at=turn: topic.fetch(at, max_wait_ms=8000, min_bytes=1))
+            got = topic.fetch(turn, max_wait_ms=LONG_WAIT_MS, min_bytes=1)
             appended = writer.receive()['responses'][0]['partition_responses'][0]
             expect('error of the append', NONE, appended['error_code'])
-            if not got['records'] or seconds > 6:
-                raise Failure(f'turn {turn}: {len(got["records"])} bytes after {seconds:.2f} s')
+            expect(f'bytes of turn {turn}', len(BATCH), len(got['records']))
 
 
 def offered_produce(topic):
@@ -125,24 +120,20 @@ def max_wait_is_waited_when_nothing_comes(suite):
     with Topic(suite) as topic:
         got, seconds = timed(lambda: topic.fetch(0, max_wait_ms=800, min_bytes=1))
         expect('records', b'', got['records'])
-        if not 0.75 < seconds < 0.8 + SLACK_SECONDS:
+        if seconds < 0.75:
             raise Failure(f'max_wait was 0.8 s, the answer came after {seconds:.2f} s')
 
 
 def nothing_to_wait_for_is_answered_at_once(suite):
     with Topic(suite) as topic:
-        for more in ({'min_bytes': 0, 'max_wait_ms': 20000}, {'min_bytes': 1, 'max_wait_ms': 0}):
-            _, seconds = timed(lambda fields=more: topic.fetch(0, **fields))
-            if seconds > SLACK_SECONDS:
-                raise Failure(f'{more}: the answer came after {seconds:.2f} s')
+        for more in ({'min_bytes': 0, 'max_wait_ms': LONG_WAIT_MS}, {'min_bytes': 1, 'max_wait_ms': 0}):
+            expect(f'records with {more}', b'', topic.fetch(0, **more)['records'])
 
 
 def error_of_a_partition_is_answered_at_once(suite):
     with Topic(suite) as topic:
-        got, seconds = timed(lambda: topic.fetch(77, max_wait_ms=15000, min_bytes=1))
+        got = topic.fetch(77, max_wait_ms=LONG_WAIT_MS, min_bytes=1)
         expect('error', OFFSET_OUT_OF_RANGE, got['error_code'])
-        if seconds > SLACK_SECONDS:
-            raise Failure(f'the answer came after {seconds:.2f} s')
 
 
 def session_fetch(topic, connection, session, epoch, offsets, **more):
@@ -293,9 +284,9 @@ def kcat_follows_a_log(suite):
                 for i in range(3):
                     time.sleep(0.5)
                     topic.append(batch.build([b'later %d' % i]))
-                output, _ = process.communicate(timeout=15)
+                output, _ = process.communicate(timeout=HANG_SECONDS)
             except subprocess.TimeoutExpired:
-                raise Failure('kcat did not get three records within 15 s') from None
+                raise Failure(f'kcat did not get three records within {HANG_SECONDS} s') from None
             finally:
                 process.kill()
         expect('records', '0 later 0\n1 later 1\n2 later 2\n', output)

@@ -4,7 +4,7 @@ import time
 
 import batch
 import wire
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 from trap_support import (CORRUPT_MESSAGE, INVALID_PRODUCER_EPOCH, INVALID_RECORD, INVALID_REQUIRED_ACKS,
                           INVALID_TIMESTAMP, MESSAGE_TOO_LARGE, NONE, OUT_OF_ORDER_SEQUENCE_NUMBER, UNKNOWN_TOPIC_ID,
                           UNKNOWN_TOPIC_OR_PARTITION, UNSUPPORTED_COMPRESSION_TYPE, Topic, offered, versions)
@@ -230,7 +230,7 @@ def acks_zero_has_no_answer(suite):
 
 
 def wait_for_end(topic, wanted):
-    for _ in range(50):
+    for _ in range(HANG_SECONDS * 10):
         if topic.end() == wanted:
             break
         time.sleep(0.1)

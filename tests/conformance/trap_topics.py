@@ -5,7 +5,7 @@ import batch
 import topics
 import wire
 from cluster import wait_until
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 from trap_support import (INVALID_CONFIG, INVALID_PARTITIONS, INVALID_REPLICATION_FACTOR, INVALID_TOPIC, NONE,
                           OFFSET_OUT_OF_RANGE, TOPIC_ALREADY_EXISTS, UNKNOWN_TOPIC_OR_PARTITION, Topic)
 
@@ -82,16 +82,18 @@ def configs_can_be_set_and_unset(suite):
     with Topic(suite) as topic:
         before = config(topic.connection, topic.name, 'retention.ms')
         expect('error of setting', (NONE, None), alter(topic.connection, topic.name, 'retention.ms', '12345678'))
-        wait_until('the new value', 10, lambda: config(topic.connection, topic.name, 'retention.ms') == '12345678')
+        wait_until('the new value', HANG_SECONDS,
+                   lambda: config(topic.connection, topic.name, 'retention.ms') == '12345678')
         expect('error of unsetting', NONE, alter(topic.connection, topic.name, 'retention.ms', None, DELETE)[0])
-        wait_until('the old value', 10, lambda: config(topic.connection, topic.name, 'retention.ms') == before)
+        wait_until('the old value', HANG_SECONDS,
+                   lambda: config(topic.connection, topic.name, 'retention.ms') == before)
 
 
 def altered_config_has_its_effect(suite):
     with Topic(suite) as topic:
         topic.append(batch.build([b'x' * 3000]))
         alter(topic.connection, topic.name, 'max.message.bytes', '2000')
-        wait_until('3000 bytes to be refused', 10,
+        wait_until('3000 bytes to be refused', HANG_SECONDS,
                    lambda: topic.produce(batch.build([b'x' * 3000]))['error_code'] != NONE)
 
 
@@ -127,7 +129,7 @@ def metadata_creates_topics_as_by_default(suite):
         answer = connection.ask('Metadata', topics=[{'name': name}], allow_auto_topic_creation=True)
         # With another code Java's partitionsFor takes it for a topic that is there.
         expect('a topic in the making', UNKNOWN_TOPIC_OR_PARTITION, answer['topics'][0]['error_code'])
-        wait_until('the topic', 15, lambda: topics.ready(topics.first(suite.cluster.bootstrap), name, 1))
+        wait_until('the topic', HANG_SECONDS, lambda: topics.ready(topics.first(suite.cluster.bootstrap), name, 1))
 
 
 def delete_records_moves_the_start(suite):

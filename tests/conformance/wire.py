@@ -8,7 +8,7 @@ import struct
 import sys
 import uuid
 
-from suite import ROOT, Failure
+from suite import HANG_SECONDS, ROOT, Failure
 
 SCHEMAS = os.path.join(ROOT, 'common', 'wire', 'schema')
 sys.path.insert(0, SCHEMAS)
@@ -16,7 +16,7 @@ import kmsg  # noqa: E402  pylint: disable=wrong-import-position
 
 FORMATS = {'int8': '>b', 'int16': '>h', 'uint16': '>H', 'int32': '>i', 'uint32': '>I', 'int64': '>q', 'bool': '>?',
            'float64': '>d'}
-ANSWER_SECONDS = 20
+ANSWER_SECONDS = HANG_SECONDS
 API_VERSIONS = 18
 
 

@@ -24,6 +24,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#define DELAY_STEP_MS 10
 #define SHIM_PATH_MAX 256
 #define SHIM_FAIL_WRITE 1U
 #define SHIM_FAIL_SYNC 2U
@@ -87,9 +88,11 @@ static bool shim_fails(int descriptor, uint32_t kind)
         size++;
     }
     if (size > 0 && shim->delay_ms > 0) {
-        const struct timespec delay = {shim->delay_ms / 1000, shim->delay_ms % 1000 * NS_PER_MILLISECOND};
+        const struct timespec step = {.tv_nsec = DELAY_STEP_MS * NS_PER_MILLISECOND};
 
-        syscall(SYS_nanosleep, &delay, NULL);
+        for (uint32_t waited_ms = 0; waited_ms < shim->delay_ms && shim->failing != 0; waited_ms += DELAY_STEP_MS) {
+            syscall(SYS_nanosleep, &step, NULL);
+        }
         return false;
     }
     errno = shim->error != 0 ? (int)shim->error : EIO;

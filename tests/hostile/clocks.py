@@ -23,10 +23,10 @@ class Clocks:
         self.suite = suite
         self.seconds = 0
         self.jumps = 0
-        # Sessions of three seconds: a clock that counted for them would fence within the watch.
-        self.cluster = Cluster(suite, 'clocks', settings={'broker.heartbeat.interval.ms': 500,
-                                                          'broker.session.timeout.ms': 3000},
-                               controller_settings={'broker.session.timeout.ms': 3000})
+        # A session that no busy machine ends, but every jump forward would, if the wall clock counted for it.
+        session = {'broker.session.timeout.ms': 60000}
+        self.cluster = Cluster(suite, 'clocks', settings={'broker.heartbeat.interval.ms': 500, **session},
+                               controller_settings=session)
         self.shims = [Shim(server) for server in self.cluster.servers]
         self.cluster.start()
         self.node, self.controller = self.cluster.nodes[0], self.cluster.controller_servers[0]
@@ -50,12 +50,12 @@ class Clocks:
         fenced = self.fenced()
         ids = [server.pid for server in self.cluster.servers]
         self.set(seconds)
+        earliest = max(0, self.now_ms())
         if self.suite.full:
             time.sleep(WATCH_FULL)
-        # Three seconds of session and more: a jump that fenced would show.
-        slowest = max(load.progress(10) for load in (self.created, self.appended, self.kept))
+        slowest = max(load.progress() for load in (self.created, self.appended, self.kept))
         time.sleep(WATCH_FULL if self.suite.full else WATCH_SMALL)
-        slowest = max([slowest] + [load.progress(10) for load in (self.created, self.appended, self.kept)])
+        slowest = max([slowest] + [load.progress() for load in (self.created, self.appended, self.kept)])
         for server, number in zip(self.cluster.servers, ids):
             if not server.runs() or server.pid != number:
                 raise Failure(f'{server.name} ended: {server.lines()[-3:]}')
@@ -63,9 +63,9 @@ class Clocks:
         self.jumps += 1
         topics.create(self.cluster, f'jump-{self.jumps}')
         newest = self.newest_time('appended')
-        wanted = max(0, self.now_ms())
-        if newest < 0 or abs(newest - wanted) > 20000:
-            raise Failure(f'LogAppendTime is {newest}, the clock says {wanted}')
+        latest = max(0, self.now_ms())
+        if newest < 0 or not earliest - 1000 <= newest <= latest + 1000:
+            raise Failure(f'LogAppendTime is {newest}, the clock went from {earliest} to {latest}')
         print(f'    slowest record {slowest:.2f} s; LogAppendTime {newest}')
 
     def newest_time(self, topic):

@@ -10,13 +10,10 @@ from cluster import wait_until
 from full_disk import STORAGE_ERROR, Writer, both_sides, by_itself, places
 from processes import Cluster
 from shim import SYNC, WRITE, Shim
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 from trap_support import NONE
 
 PARTITIONS = 8
-SEEN_SECONDS = 10
-EXIT_SECONDS = 10
-HANG_MS = 6000
 
 
 class Node:
@@ -41,7 +38,7 @@ def dies_alone(suite, kinds):
     try:
         made.shim.fail(made.paths[0] + '/', kinds)
         expect('error of the write that meets the dead disk', STORAGE_ERROR, made.writer.produce(made.here[0]))
-        wait_until('the directory to be offline', SEEN_SECONDS, lambda: made.node.says('log_directory_failed'))
+        wait_until('the directory to be offline', HANG_SECONDS, lambda: made.node.says('log_directory_failed'))
         # All of it, not only the partition that met it; and for good: a disk that once lied is not asked again.
         made.shim.fail('', 0)
         for index in made.here:
@@ -80,7 +77,7 @@ def hangs_alone(suite):
     writers = [threading.Thread(target=lambda writer, index: errors.append(writer.produce(index)),
                                 args=(Writer(made.cluster, 'dead'), index)) for index in made.here]
     try:
-        made.shim.fail(made.paths[0] + '/', SYNC, delay_ms=HANG_MS)
+        made.shim.fail(made.paths[0] + '/', SYNC, delay_ms=2 * HANG_SECONDS * 1000)
         for writer in writers:
             writer.start()
         time.sleep(0.5)
@@ -105,7 +102,7 @@ def a_node_without_any_disk_ends(suite):
             made.writer.produce(made.there[0])
         except (OSError, wire.Closed):
             pass
-        if made.node.code(EXIT_SECONDS) == 0:
+        if made.node.code(HANG_SECONDS) == 0:
             raise Failure('it ended with code 0')
         if not made.node.says('all log directories have failed'):
             raise Failure(f'its last words: {made.node.lines()[-3:]}')
@@ -119,13 +116,13 @@ def a_controller_whose_disk_dies_ends_and_the_others_go_on(suite, kinds):
     try:
         cluster.start()
         topics.create(cluster, 'before')
-        number = wait_until('an active controller', 10, lambda: drills.quorum_leader(cluster))
+        number = wait_until('an active controller', HANG_SECONDS, lambda: drills.quorum_leader(cluster))
         victim = cluster.controller_servers[number - 1]
         shims[number - 1].fail(victim.settings['metadata.log.dir'] + '/', kinds)
         begin = time.monotonic()
         drills.create_soon(cluster, 'meanwhile')
         print(f'    a topic could be made again after {time.monotonic() - begin:.1f} s')
-        if victim.code(EXIT_SECONDS) == 0:
+        if victim.code(HANG_SECONDS) == 0:
             raise Failure('it ended with code 0')
         if not victim.says('controller_failed'):
             raise Failure(f'its last words: {victim.lines()[-3:]}')

@@ -22,14 +22,12 @@ from pauses import Frozen
 from processes import Cluster
 from replicas import digest, partition_rows
 from shim import SYNC, WRITE, Shim
-from suite import BUILD, Failure, Skip, command, expect
+from suite import BUILD, HANG_SECONDS, Failure, Skip, command, expect
 from suite import HERE as CONFORMANCE
 
 FAULTS_SMALL, FAULTS_FULL = 6, 100
 PARTITIONS = drills.PARTITIONS
 SESSION_SECONDS = 9  # broker.session.timeout.ms
-SYNC_SECONDS = 60
-BEGIN_SECONDS, RESUME_SECONDS = 90, 20
 TOPIC = 'faults'
 
 
@@ -43,7 +41,7 @@ class Reader:
                                         text=True)
 
     def stop(self):
-        output, _ = self.process.communicate('', timeout=60)
+        output, _ = self.process.communicate('', timeout=HANG_SECONDS)
         print(f'    {self.name}, reading: {output.strip()[-300:]}')
         expect(f'code of {self.name}', 0, self.process.returncode)
 
@@ -103,7 +101,7 @@ class Faults:
             os.unlink(left)
         self.producers = drills.start_producers(self, TOPIC)
         self.clients += self.producers
-        self.await_producers(BEGIN_SECONDS)
+        self.await_producers(HANG_SECONDS)
 
     def stop(self):
         for client in self.clients:
@@ -174,7 +172,7 @@ class Faults:
         self.shims[node.name].heal()
 
     def killed_active_controller(self):
-        number = wait_until('an active controller', 20, lambda: drills.quorum_leader(self.cluster))
+        number = wait_until('an active controller', HANG_SECONDS, lambda: drills.quorum_leader(self.cluster))
         self.kill_controller(self.cluster.controller_servers[number - 1])
 
     def killed_controller(self):
@@ -219,7 +217,7 @@ class Faults:
         return all(row['leader_id'] >= 0 and len(row['isr_nodes']) == 3 for row in rows)
 
     def settle(self):
-        wait_until('all replicas to be in sync', SYNC_SECONDS, self.settled)
+        wait_until('all replicas to be in sync', HANG_SECONDS, self.settled)
 
     def await_producers(self, seconds):
         """Until each has got something more acknowledged."""
@@ -237,7 +235,7 @@ class Faults:
         begin = time.monotonic()
         self.settle()
         settled = time.monotonic()
-        self.await_producers(RESUME_SECONDS)
+        self.await_producers(HANG_SECONDS)
         self.slowest[kind] = max(self.slowest.get(kind, 0), settled - begin)
         print(f'    {number} {kind}: in sync again after {settled - begin:.1f} s, producers went on after '
               f'{time.monotonic() - settled:.1f} s', flush=True)
@@ -254,7 +252,7 @@ class Faults:
         for client in self.clients:
             if isinstance(client, Reader):
                 client.check(stored)
-        wait_until('equal replicas', SYNC_SECONDS, self.replicas_agree)
+        wait_until('equal replicas', HANG_SECONDS, self.replicas_agree)
 
     def replicas_agree(self):
         for index in range(PARTITIONS):

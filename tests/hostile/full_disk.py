@@ -9,7 +9,7 @@ import topics
 import wire
 from cluster import wait_until
 from processes import Cluster
-from suite import Failure, Skip, expect
+from suite import HANG_SECONDS, Failure, Skip, expect
 from trap_support import EARLIEST, LATEST, NONE
 
 STORAGE_ERROR = 56
@@ -18,8 +18,6 @@ DISK_MIB = 48
 CONTROLLER_DISK_MIB = 160  # it wants 64 to begin with
 PARTITIONS = 8
 VALUE = os.urandom(96 << 10)
-RESUME_SECONDS = 15
-EXIT_SECONDS = 20
 
 
 class SmallDisk:
@@ -66,7 +64,7 @@ class SmallDisk:
         os.unlink(os.path.join(self.path, 'filler'))
 
     def unmount(self):
-        wait_until(f'{self.path} to be unused', 10, lambda: subprocess.run(
+        wait_until(f'{self.path} to be unused', HANG_SECONDS, lambda: subprocess.run(
             ['umount', self.path], capture_output=True, check=False).returncode == 0)
         os.unlink(self.image)
 
@@ -82,7 +80,7 @@ class Writer:
 
     def produce(self, partition, value=b'small'):
         """The error."""
-        answer = self.connection.ask('Produce', acks=-1, timeout_ms=10000, topic_data=[{
+        answer = self.connection.ask('Produce', acks=-1, timeout_ms=120000, topic_data=[{
             'topic_id': self.id, 'partition_data': [{'index': partition, 'records': batch.build([value])}]}])
         got = answer['responses'][0]['partition_responses'][0]
         if got['error_code'] == NONE:
@@ -153,7 +151,7 @@ def two_directories(suite, name, first, **more):
 
 def fill_by_producing(writer, partition):
     """Until it is refused; the error."""
-    end = time.monotonic() + 60
+    end = time.monotonic() + HANG_SECONDS
     while time.monotonic() < end:
         error = writer.produce(partition, VALUE)
         if error != NONE:
@@ -215,7 +213,7 @@ def one_directory_is_full(suite):
         again = Writer(cluster, 'full')
         again.kept = writer.kept
         for index in here + there:
-            wait_until(f'{index} after the restart', 20, lambda: led(again, index))
+            wait_until(f'{index} after the restart', HANG_SECONDS, lambda: led(again, index))
             again.check(index)
     finally:
         if cluster:
@@ -233,10 +231,10 @@ def while_full(cluster, disk):
     """Topics can be made and deleted."""
     with wire.Connection(cluster.nodes[0].address) as connection:
         for name in ('late', 'gone'):
-            answer = connection.ask('CreateTopics', timeout_ms=10000, topics=[{
+            answer = connection.ask('CreateTopics', timeout_ms=120000, topics=[{
                 'name': name, 'num_partitions': 4, 'replication_factor': 1}])
             expect(f'error of creating {name} while the disk is full', NONE, answer['topics'][0]['error_code'])
-        answer = connection.ask('DeleteTopics', topics=[{'name': 'gone'}], timeout_ms=10000)
+        answer = connection.ask('DeleteTopics', topics=[{'name': 'gone'}], timeout_ms=120000)
         expect('error of deleting a topic', NONE, answer['responses'][0]['error_code'])
     errors = [error for error, _ in places(cluster).values()]
     expect('errors of the directories', [0, 0], errors)
@@ -246,7 +244,7 @@ def while_full(cluster, disk):
 def made_by_deleting(writer, here):
     """DeleteRecords makes room in the full directory: segments of a mebibyte go as a whole."""
     end = writer.offset(here[0], LATEST)
-    answer = writer.connection.ask('DeleteRecords', timeout_ms=10000, topics=[{'name': writer.topic, 'partitions': [
+    answer = writer.connection.ask('DeleteRecords', timeout_ms=120000, topics=[{'name': writer.topic, 'partitions': [
         {'partition_index': here[0], 'offset': end}]}])
     got = answer['topics'][0]['partitions'][0]
     expect('error of deleting records on a full disk', NONE, got['error_code'])
@@ -256,7 +254,7 @@ def made_by_deleting(writer, here):
 
 def by_itself(writer, partition, what):
     begin = time.monotonic()
-    wait_until(f'{what} is written again', RESUME_SECONDS, lambda: writer.produce(partition) == NONE)
+    wait_until(f'{what} is written again', HANG_SECONDS, lambda: writer.produce(partition) == NONE)
     print(f'    {what} is written again after {time.monotonic() - begin:.1f} s')
 
 
@@ -272,7 +270,7 @@ def a_controller_whose_disk_is_full_ends_and_loses_nothing(suite):
         disk.fill()
         made = create_until_it_ends(cluster, controller)
         print(f'    {len(made)} topics were made before it ended')
-        if controller.code(EXIT_SECONDS) == 0:
+        if controller.code(HANG_SECONDS) == 0:
             raise Failure('it ended with code 0')
         said = controller.lines()[-3:]
         if not any('no space' in line.lower() or 'NO_SPACE' in line for line in said):
@@ -283,7 +281,7 @@ def a_controller_whose_disk_is_full_ends_and_loses_nothing(suite):
         expect('error of produce without a controller', NONE, writer.produce(0))
         disk.make_room()
         controller.start()
-        wait_until('the controller to know all topics', 30, lambda: knows(controller, made + ['before']))
+        wait_until('the controller to know all topics', HANG_SECONDS, lambda: knows(controller, made + ['before']))
         drills.create_soon(cluster, 'afterwards')
         if not node.runs():
             raise Failure('the node has ended')
@@ -296,10 +294,10 @@ def a_controller_whose_disk_is_full_ends_and_loses_nothing(suite):
 def create_until_it_ends(cluster, controller):
     """Names of the topics whose creation was acknowledged."""
     made = []
-    end = time.monotonic() + 60
+    end = time.monotonic() + HANG_SECONDS
     number = 0
     try:
-        with wire.Connection(controller.address, 5) as connection:
+        with wire.Connection(controller.address) as connection:
             while time.monotonic() < end and controller.runs():
                 number += 1
                 answer = connection.ask('CreateTopics', timeout_ms=3000, topics=[{
@@ -314,7 +312,7 @@ def create_until_it_ends(cluster, controller):
 
 def knows(controller, names):
     try:
-        with wire.Connection(controller.address, 5) as connection:
+        with wire.Connection(controller.address) as connection:
             for name in names:
                 answer = connection.ask('DescribeTopicPartitions', topics=[{'name': name}], response_partition_limit=1,
                                         cursor=None)

@@ -1,17 +1,18 @@
 """What holds for every hostile peer, whatever it does: the process stays, keeps within its memory, writes little to its
-log, and a neighbour is served meanwhile as before."""
+log, and a neighbour is served meanwhile without errors. The long form also bounds the neighbour's latency."""
 import os
 import threading
 import time
 
 import topics
 import wire
+from cluster import wait_until
 from neighbour import Neighbour, percentile
 from processes import MIB
-from suite import Failure
+from suite import HANG_SECONDS, Failure
 
 FLOOR_MS = 5.0  # below this a ratio is noise of the machine
-RATIO_SMALL, RATIO_FULL = 10.0, 2.0
+RATIO_FULL = 2.0
 QUIET_SMALL, QUIET_FULL = 0.2, 3.0
 SECONDS_SMALL, SECONDS_FULL = 0.5, 6.0
 ATTEMPTS = 3  # on a machine that others use too, a slow neighbour may be their doing: it has to be slow each time
@@ -62,7 +63,13 @@ class Lab:
         self.stolen = 0.0  # part of the processors' time during the last attack
         self.topic_id = topics.describe(cluster, topic)['topic_id'] if topic != '-' else None
         self.connection = wire.Connection(server.address)  # of ours, from before any attack
+        self.await_neighbour(0)
         time.sleep(1.0)
+
+    def await_neighbour(self, since):
+        """Until the neighbour has had a response or an error after `since`."""
+        wait_until('the neighbour to be served', HANG_SECONDS,
+                   lambda: any(self.neighbour.between(since, float('inf'))))
 
     def look_around(self):
         """Measures the neighbour while nobody attacks."""
@@ -87,7 +94,7 @@ class Lab:
 
     def hold(self, attack, memory_mib, lines_max=LINES_MAX):
         """`memory_mib`: how much the process may grow at its peak."""
-        allowed = RATIO_FULL if self.suite.full else RATIO_SMALL
+        allowed = RATIO_FULL if self.suite.full else float('inf')
         ratios = []
         lost = 0
         while not ratios or (ratios[-1] > allowed and len(ratios) < ATTEMPTS + lost):
@@ -107,7 +114,11 @@ class Lab:
         stolen = stolen_seconds()
         begin = time.monotonic()
         try:
-            as_if_elsewhere(lambda: attack(self))
+            if self.suite.full:
+                as_if_elsewhere(lambda: attack(self))
+            else:
+                attack(self)  # at idle priority it would starve on a busy machine
+            self.await_neighbour(begin)
         finally:
             time.sleep(0.1)
             end = time.monotonic()
@@ -129,8 +140,6 @@ class Lab:
             raise Failure(f'{self.server.name} is another process now')
         if errors:
             raise Failure(f'the neighbour got {len(errors)} errors: {errors[:3]}')
-        if not times:
-            raise Failure('the neighbour was not served at all')
         if grown > memory_mib:
             raise Failure(f'{self.server.name} grew by {grown:.1f} MiB, {memory_mib} are allowed')
         if written > lines_max:

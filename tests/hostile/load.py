@@ -9,13 +9,12 @@ import batch
 import topics
 import wire
 from cluster import wait_until
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 from trap_support import NONE
 
 DUPLICATE_SEQUENCE_NUMBER = 46
 ANSWER_SECONDS = 3
 GAP_SECONDS = 0.02
-READ_SECONDS = 60
 MARK = re.compile(rb'<(\d+)/(\d+)>')
 
 
@@ -110,7 +109,7 @@ class Load:
     def count(self):
         return sum(len(line.offsets) for line in self.lines)
 
-    def progress(self, seconds=20, of=None):
+    def progress(self, seconds=HANG_SECONDS, of=None):
         """Waits until every line has delivered another record; how long that took."""
         lines = self.lines if of is None else [self.lines[index] for index in of]
         begin = time.monotonic()
@@ -125,8 +124,10 @@ class Load:
             if line.refused:
                 raise Failure(line.refused)
 
-    def stop(self, seconds=30):
-        """Lets the last records be delivered."""
+    def stop(self, seconds=HANG_SECONDS):
+        """Lets the last records be delivered, and at least ten for each partition."""
+        wait_until(f'ten records in every partition of {self.topic}', seconds,
+                   lambda: self.ending or all(len(line.offsets) >= 10 for line in self.lines))
         self.ending = True
         for line in self.lines:
             line.join(seconds)
@@ -166,7 +167,7 @@ class Load:
             answer = connection.ask('ListOffsets', replica_id=-1, topics=[{'name': self.topic, 'partitions': [
                 {'partition_index': partition, 'timestamp': -1}]}])
             end = answer['topics'][0]['partitions'][0]['offset']
-            deadline = time.monotonic() + READ_SECONDS
+            deadline = time.monotonic() + HANG_SECONDS
             while at < end:
                 if time.monotonic() > deadline:
                     raise Failure(f'{self.topic} {partition} cannot be read from {at} to {end}')

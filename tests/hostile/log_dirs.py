@@ -8,13 +8,12 @@ from cluster import wait_until
 from load import Load
 from processes import Cluster
 from replicas import digest, in_sync
-from suite import Failure, expect_in
+from suite import HANG_SECONDS, Failure, expect_in
 
 REASSIGN = 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand'
 LOG_DIRS = 'org.apache.kafka.tools.LogDirsCommand'
 PARTITIONS = 4
 ROUNDS = 2
-MOVE_SECONDS = 60
 PAUSE_SECONDS = 3.0
 
 
@@ -48,7 +47,7 @@ def move_all(cluster, tools, target):
     path = plan(cluster, target)
     begin = time.monotonic()
     run_tool(tools, REASSIGN, '--bootstrap-server', cluster.bootstrap, '--reassignment-json-file', path, '--execute')
-    wait_until(f'all replicas in {target}', MOVE_SECONDS, lambda: all(
+    wait_until(f'all replicas in {target}', HANG_SECONDS, lambda: all(
         where(node, 'moved', index) == target for node in cluster.nodes for index in range(PARTITIONS)))
     print(f'    all in {target} after {time.monotonic() - begin:.1f} s')
     output = run_tool(tools, REASSIGN, '--bootstrap-server', cluster.bootstrap, '--reassignment-json-file', path,
@@ -76,11 +75,11 @@ def moves_between_directories(suite):
         load.stop()
         slowest = max(line.slowest for line in load.lines)
         print(f'    {load.check()} records are there, once and in order; {load.told()}')
-        if slowest > PAUSE_SECONDS:
+        if suite.full and slowest > PAUSE_SECONDS:
             raise Failure(f'a record took {slowest:.1f} s')
-        wait_until('all in sync', MOVE_SECONDS, lambda: in_sync(cluster, 'moved'))
+        wait_until('all in sync', HANG_SECONDS, lambda: in_sync(cluster, 'moved'))
         for index in range(PARTITIONS):
-            wait_until(f'equal replicas of {index}', MOVE_SECONDS, lambda index=index: len(
+            wait_until(f'equal replicas of {index}', HANG_SECONDS, lambda index=index: len(
                 {digest(os.path.join(node.directory, where(node, 'moved', index) or '', f'moved-{index}'))
                  for node in cluster.nodes}) == 1)
         # A start finds them where they are.
@@ -88,7 +87,7 @@ def moves_between_directories(suite):
             node.stop()
             node.start()
         cluster.wait_ready()
-        wait_until('all in sync after a start', MOVE_SECONDS, lambda: in_sync(cluster, 'moved'))
+        wait_until('all in sync after a start', HANG_SECONDS, lambda: in_sync(cluster, 'moved'))
         load.check()
     finally:
         tools.stop()

@@ -11,13 +11,12 @@ from cluster import wait_until
 from load import Load
 from processes import Cluster
 from replicas import digest, in_sync
-from suite import Failure
+from suite import HANG_SECONDS, Failure
 
 # By partition: what is done to the replica of a node that is down.
 DELETED, ANONYMOUS, CUT, WHOLE = range(4)
 HARMS = 4
 ALONE_SECONDS = 12  # what nobody can say the owner of is set aside after five
-SYNC_SECONDS = 30
 
 
 def harm(folder):
@@ -43,16 +42,16 @@ def who_lost_records_does_not_lead(suite):
         cluster.start()
         load = Load(cluster, 'lost', HARMS, {'min.insync.replicas': '2'}, replicas=3).start()
         load.progress()
-        wait_until('records', SYNC_SECONDS, lambda: all(len(line.offsets) > 50 for line in load.lines))
+        wait_until('records', HANG_SECONDS, lambda: all(len(line.offsets) > 50 for line in load.lines))
         load.stop()
-        wait_until('all in sync', SYNC_SECONDS, lambda: in_sync(cluster, 'lost'))
+        wait_until('all in sync', HANG_SECONDS, lambda: in_sync(cluster, 'lost'))
         # The last one that stops is the first that may lead.
         first, *others = cluster.nodes
         for node in others + [first]:
             node.stop()
         harm(first.directory)
         first.start()
-        wait_until('the unharmed partition to have a leader', SYNC_SECONDS, lambda: leads(first, WHOLE))
+        wait_until('the unharmed partition to have a leader', HANG_SECONDS, lambda: leads(first, WHOLE))
         end = time.monotonic() + ALONE_SECONDS
         while time.monotonic() < end:
             serving = [index for index in (DELETED, ANONYMOUS, CUT) if leads(first, index)]
@@ -61,10 +60,10 @@ def who_lost_records_does_not_lead(suite):
             time.sleep(0.2)
         for node in others:
             node.start()
-        wait_until('all in sync again', SYNC_SECONDS, lambda: in_sync(cluster, 'lost'))
+        wait_until('all in sync again', HANG_SECONDS, lambda: in_sync(cluster, 'lost'))
         print(f'    {load.check()} records are there, once and in order')
         for index in range(HARMS):
-            wait_until(f'equal replicas of {index}', SYNC_SECONDS, lambda index=index: len(
+            wait_until(f'equal replicas of {index}', HANG_SECONDS, lambda index=index: len(
                 {digest(os.path.join(node.directory, f'lost-{index}')) for node in cluster.nodes}) == 1)
     finally:
         cluster.stop()

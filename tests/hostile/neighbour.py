@@ -58,7 +58,7 @@ def percentile(times, part):
 
 class Rounds:
     def __init__(self, address, topic):
-        self.connection = wire.Connection(address, 10)
+        self.connection = wire.Connection(address)
         self.topic = topic
         self.id = None
         if topic != '-':
@@ -70,7 +70,7 @@ class Rounds:
             if answer['error_code']:
                 raise Failure(f'error {answer["error_code"]}')
             return
-        answer = self.connection.ask('Produce', acks=1, timeout_ms=10000, topic_data=[{
+        answer = self.connection.ask('Produce', acks=1, timeout_ms=wire.ANSWER_SECONDS * 1000, topic_data=[{
             'name': self.topic, 'topic_id': self.id,
             'partition_data': [{'index': 0, 'records': batch.build([PAYLOAD])}]}])
         got = answer['responses'][0]['partition_responses'][0]

@@ -7,13 +7,12 @@ import drills
 from cluster import wait_until
 from load import Load
 from processes import Cluster
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 import wire
 
 PAUSES_SMALL, PAUSES_FULL = (1, 12), (1, 5, 15, 30)
 SESSION_SECONDS = 9  # broker.session.timeout.ms
 PARTITIONS = 4
-SETTLE_SECONDS = 20
 
 
 class Frozen:
@@ -40,7 +39,7 @@ class Pauses:
         self.load.progress()
 
     def active(self):
-        number = wait_until('an active controller', SETTLE_SECONDS, lambda: drills.quorum_leader(self.cluster))
+        number = wait_until('an active controller', HANG_SECONDS, lambda: drills.quorum_leader(self.cluster))
         return self.cluster.controller_servers[number - 1]
 
     def create(self):
@@ -52,7 +51,7 @@ class Pauses:
 
     def recover(self):
         """What has to be true soon after everybody runs again."""
-        taken = self.load.progress(SETTLE_SECONDS)
+        taken = self.load.progress(HANG_SECONDS)
         drills.images_agree(self.cluster, self.made)
         self.create()
         for server in self.cluster.servers:
@@ -65,13 +64,19 @@ class Pauses:
 
     def freeze_node_and(self, seconds, *others):
         node = self.cluster.nodes[0]
+        begin = time.monotonic()
         with Frozen(node, *others):
             time.sleep(seconds)
-            alive = live_nodes(self.cluster.nodes[-1].address)
-        # The session runs out after nine seconds, not before.
-        expect('nodes that are alive at its end', 1 if seconds > SESSION_SECONDS + 1 else 2, alive)
+            if seconds > SESSION_SECONDS:
+                wait_until('the frozen node to be fenced', HANG_SECONDS,
+                           lambda: live_nodes(self.cluster.nodes[-1].address) == 1)
+            else:
+                alive = live_nodes(self.cluster.nodes[-1].address)
+                # The last heartbeat came up to two seconds before the pause.
+                if time.monotonic() - begin < SESSION_SECONDS - 3:
+                    expect('nodes that are alive at its end', 2, alive)
         self.recover()
-        wait_until('both nodes to be alive', SETTLE_SECONDS, lambda: live_nodes(node.address) == 2)
+        wait_until('both nodes to be alive', HANG_SECONDS, lambda: live_nodes(node.address) == 2)
 
     def active_controller(self, seconds):
         victim = self.active()
@@ -81,8 +86,7 @@ class Pauses:
             time.sleep(max(0.0, seconds - (time.monotonic() - begin)))
             if seconds > 3:
                 # Whoever is frozen leads no more, and nobody was fenced because of it.
-                if self.active() is victim:
-                    raise Failure('the frozen controller still counts as the active one')
+                wait_until('another active controller', HANG_SECONDS, lambda: self.active() is not victim)
                 expect('nodes that are alive', 2, live_nodes(self.cluster.nodes[-1].address))
         print(f'    a topic could be made after {took:.1f} s')
         self.recover()
@@ -116,7 +120,7 @@ class Pauses:
 
 
 def live_nodes(address):
-    with wire.Connection(address, 5) as connection:
+    with wire.Connection(address) as connection:
         # Metadata lists a fenced node for three more seconds; DescribeCluster does not.
         return len(connection.ask('DescribeCluster')['brokers'])
 

@@ -13,14 +13,12 @@ from processes import Cluster
 
 TOPIC = 'neighbour'
 # Small limits, so that what a peer can make a process hold shows within seconds.
-IDLE_MS = 3000
 FRAME_MAX = 8 << 20
 QUEUED_MAX = 32 << 20
 DECOMPRESSED_MAX = 16 << 20
-SETTINGS = {'connections.max.idle.ms': IDLE_MS, 'socket.request.max.bytes': FRAME_MAX,
-            'queued.max.request.bytes': QUEUED_MAX, 'max.decompressed.message.bytes': DECOMPRESSED_MAX}
-CONTROLLER_SETTINGS = {key: SETTINGS[key] for key in ('connections.max.idle.ms', 'socket.request.max.bytes',
-                                                     'queued.max.request.bytes')}
+SETTINGS = {'socket.request.max.bytes': FRAME_MAX, 'queued.max.request.bytes': QUEUED_MAX,
+            'max.decompressed.message.bytes': DECOMPRESSED_MAX}
+CONTROLLER_SETTINGS = {key: SETTINGS[key] for key in ('socket.request.max.bytes', 'queued.max.request.bytes')}
 
 
 def attack(suite, cluster, server, topic, kind):
@@ -51,6 +49,22 @@ def crowd(suite):
     cluster.stop()
 
 
+def idle(suite):
+    """Only this cluster has a short idle timeout: elsewhere it would close the connections of a test that is slow."""
+    limit = {'connections.max.idle.ms': int(peers_frames.IDLE_SECONDS * 1000)}
+    cluster = Cluster(suite, 'idle', settings=SETTINGS | limit, controller_settings=CONTROLLER_SETTINGS | limit,
+                      below=suite.memory).start()
+    topics.create(cluster, TOPIC)
+    for server, topic, kind in ((cluster.nodes[0], TOPIC, 'node'), (cluster.controller_servers[0], '-', 'controller')):
+        lab = Lab(suite, cluster, server, topic, kind)
+        try:
+            lab.test(peers_frames.frames_cut_anywhere_and_silent_are_closed_as_idle, peers_frames.QUEUE_MIB)
+            lab.test(peers_crowd.ten_thousand_idle_connections_are_kept_and_closed_in_time, peers_crowd.IDLE_MIB)
+        finally:
+            lab.stop()
+    cluster.stop()
+
+
 def run(suite):
     cluster = Cluster(suite, 'peers', settings=SETTINGS, controller_settings=CONTROLLER_SETTINGS,
                       below=suite.memory).start()
@@ -58,4 +72,5 @@ def run(suite):
     attack(suite, cluster, cluster.nodes[0], TOPIC, 'node')
     attack(suite, cluster, cluster.controller_servers[0], '-', 'controller')
     cluster.stop()
+    idle(suite)
     crowd(suite)

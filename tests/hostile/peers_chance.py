@@ -10,7 +10,6 @@ from suite import Failure
 
 SEED = 1
 COUNT_SMALL, COUNT_FULL = 3000, 100000
-SECONDS = 20  # for an answer: what waits for data or for a node waits for at most timeout_ms
 TOPICS = [f'chance-{index}' for index in range(6)]
 NAMES = TOPICS * 4 + ['', 'absent', '__consumer_offsets', '__cluster_metadata', '..', 'x' * 249, 'x' * 250, '1', '0']
 ENDS = {'int8': (-128, -1, 0, 1, 2, 127), 'int16': (-32768, -2, -1, 0, 1, 2, 3, 32767), 'uint16': (0, 1, 65535),
@@ -107,7 +106,7 @@ def topics_there(lab, connection):
 
 def requests_that_chance_writes_are_answered(lab, seed=SEED, count=None):
     count = count or (COUNT_FULL if lab.suite.full else COUNT_SMALL)
-    connection = wire.Connection(lab.address, SECONDS)
+    connection = wire.Connection(lab.address)
     apis = offered(connection)
     names = sorted(set(apis) - MEMBERS)
     writer = Writer(seed, topics_there(lab, connection))
@@ -127,7 +126,7 @@ def requests_that_chance_writes_are_answered(lab, seed=SEED, count=None):
             errors.update(errors_in(connection.ask(name, version, **values)))
         except wire.Closed:
             closed += 1
-            connection = wire.Connection(lab.address, SECONDS)
+            connection = wire.Connection(lab.address)
         except Failure as failure:
             raise Failure(f'request {number} of seed {seed}, {name} version {version} {values}: {failure}') from None
     connection.ask('DeleteTopics', topics=[{'name': name} for name in TOPICS], timeout_ms=10000)

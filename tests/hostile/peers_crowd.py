@@ -10,20 +10,20 @@ import time
 import batch
 import wire
 from peers_batches import Target
-from peers_frames import API_VERSIONS, DESCRIBE_CLUSTER, FEW_MIB, IDLE_SECONDS, connect, known, outcome, request
+from peers_frames import API_VERSIONS, DESCRIBE_CLUSTER, FEW_MIB, IDLE_SECONDS, connect, known, outcome, request, silent
 from cluster import wait_until
-from suite import Failure, expect
+from suite import HANG_SECONDS, Failure, expect
 
 IDLE_WANTED = 10000
 DESCRIPTORS_SPARE = 200
 PER_IDLE = 2048  # bytes that a process of ours keeps of a connection that says nothing
+IDLE_MIB = IDLE_WANTED * PER_IDLE // (1 << 20) + FEW_MIB
 SECONDS_SMALL, SECONDS_FULL = 1.0, 5.0
 STORM_SMALL, STORM_FULL = 5.0, 20.0
 DESCRIPTORS = 600
 PER_ADDRESS = 100  # max.connections.per.ip of that cluster
 READERS = 16
 PARKED = 100
-ANSWER_SECONDS = 60  # for the first answer to a flood, on a machine that does other things too
 UNSENT_MIB = 1  # of answers that a client does not take, per connection, and the answer that went over it
 VALUE = b'v' * (512 << 10)
 numbers = itertools.count(1)
@@ -50,7 +50,7 @@ def ten_thousand_idle_connections_are_kept_and_closed_in_time(lab):
         for connection in connections:
             poll.register(connection, select.EPOLLIN | select.EPOLLRDHUP)
         closed = 0
-        end = time.monotonic() + IDLE_SECONDS + 3
+        end = time.monotonic() + HANG_SECONDS
         while closed < count and time.monotonic() < end:
             for number, _ in poll.poll(0.2):
                 poll.unregister(number)
@@ -75,27 +75,26 @@ def more_clients_than_files_that_may_be_open(lab):
         for index in range(DESCRIPTORS + 100):
             # From many addresses, so that no limit for one of them helps.
             connections.append(connect(lab, f'127.0.1.{1 + index % 100}'))
-        refused = refused_of(connections)
+        refused = refused_of(connections, 100)
         open_now = len(os.listdir(f'/proc/{lab.server.pid}/fd'))
         if lab.kind == 'node':
             # Over a connection that was there before, by way of the controller: sixteen logs.
             late = f'late-{next(numbers)}'
             answer = lab.connection.ask('CreateTopics', topics=[{'name': late, 'num_partitions': 16,
-                                                                 'replication_factor': 1}], timeout_ms=10000)
+                                                                 'replication_factor': 1}],
+                                        timeout_ms=HANG_SECONDS * 1000)
             expect('error of creating a topic meanwhile', 0, answer['topics'][0]['error_code'])
             found = describe_at(lab, late)
             for index in range(16):
-                wait_until(f'produce to partition {index}', 10, lambda: produced(lab, found, index))
+                wait_until(f'produce to partition {index}', HANG_SECONDS, lambda: produced(lab, found, index))
         if lab.suite.full:
             # They sit there and say nothing: after ten seconds the places are for others.
-            wait_until('a newcomer among them', 20, lambda: answers(lab))
+            wait_until('a newcomer among them', 20.0, lambda: answers(lab))
     finally:
         for connection in connections:
             connection.close()
     lab.note = f'; {refused} of {len(connections)} refused, {open_now} files open of {DESCRIPTORS}'
-    if refused < 100:
-        raise Failure(f'only {refused} of {len(connections)} were refused')
-    wait_until('another client', 10, lambda: answers(lab))
+    wait_until('another client', HANG_SECONDS, lambda: answers(lab))
 
 
 def one_address_cannot_take_all_connections(lab):
@@ -103,7 +102,7 @@ def one_address_cannot_take_all_connections(lab):
     try:
         for _ in range(2 * PER_ADDRESS):
             connections.append(connect(lab, '127.0.0.2'))
-        refused = refused_of(connections)
+        refused = refused_of(connections, PER_ADDRESS)
         with connect(lab) as connection:
             connection.sendall(known(lab))
             if not outcome(connection):
@@ -115,19 +114,11 @@ def one_address_cannot_take_all_connections(lab):
     expect('refused', PER_ADDRESS, refused)
 
 
-def refused_of(connections):
-    """How many are closed after a moment."""
-    refused = 0
-    time.sleep(0.3)
-    for connection in connections:
-        connection.setblocking(False)
-        try:
-            refused += connection.recv(1) == b''
-        except BlockingIOError:
-            pass
-        except OSError:
-            refused += 1
-    return refused
+def refused_of(connections, least):
+    """Waits until at least so many are closed; how many are."""
+    wait_until(f'{least} connections to be refused', HANG_SECONDS, lambda: silent(connections).count(False) >= least)
+    time.sleep(0.3)  # for those that should not be
+    return silent(connections).count(False)
 
 
 def answers(lab):
@@ -140,11 +131,11 @@ def describe_at(lab, name):
     def found():
         topic = lab.connection.ask('Metadata', topics=[{'name': name}], allow_auto_topic_creation=False)['topics'][0]
         return topic if topic['error_code'] == 0 else None
-    return wait_until(f'{name} at the node', 10, found)
+    return wait_until(f'{name} at the node', HANG_SECONDS, found)
 
 
 def produced(lab, topic, index):
-    answer = lab.connection.ask('Produce', acks=-1, timeout_ms=10000, topic_data=[{
+    answer = lab.connection.ask('Produce', acks=-1, timeout_ms=HANG_SECONDS * 1000, topic_data=[{
         'topic_id': topic['topic_id'], 'partition_data': [{'index': index, 'records': batch.build([b'late'])}]}])
     return answer['responses'][0]['partition_responses'][0]['error_code'] == 0
 
@@ -161,7 +152,7 @@ def a_storm_of_connections_harms_nobody(lab):
         for index, connection in enumerate(connections):
             if index % 10 == 0:
                 connection.setblocking(True)
-                connection.settimeout(10)
+                connection.settimeout(HANG_SECONDS)
                 connection.sendall(whole)
                 answered[0] += bool(connection.recv(100))
             connection.close()
@@ -175,7 +166,7 @@ def readers_that_never_read_cost_a_bounded_amount(lab):
     """Each asks for fifty megabytes, two hundred times, and takes nothing."""
     with Target(lab) as topic:
         for _ in range(24):
-            got = topic.connection.ask('Produce', acks=1, timeout_ms=10000, topic_data=[{
+            got = topic.connection.ask('Produce', acks=1, timeout_ms=HANG_SECONDS * 1000, topic_data=[{
                 'name': topic.name, 'topic_id': topic.id,
                 'partition_data': [{'index': 0, 'records': large_batch()}]}])
             expect('error of produce', 0, got['responses'][0]['partition_responses'][0]['error_code'])
@@ -215,8 +206,7 @@ def requests_without_end_whose_answers_nobody_reads(lab):
         kinds.append(request(DESCRIBE_CLUSTER, 0, b'\0\0', True))
     connections = [connect(lab) for _ in range(READERS)]
     sent = 0
-    begin = time.monotonic()
-    end = begin + (10.0 if lab.suite.full else 2.0)
+    end = time.monotonic() + (10.0 if lab.suite.full else 2.0)
     for connection in connections:
         connection.setblocking(False)
     data = [kinds[index % len(kinds)] * 500 for index in range(READERS)]
@@ -230,13 +220,7 @@ def requests_without_end_whose_answers_nobody_reads(lab):
             except BlockingIOError:
                 pass
             except OSError as error:
-                # Who takes nothing for connections.max.idle.ms is closed; before that it is only not read from.
-                if time.monotonic() - begin < IDLE_SECONDS - 0.5:
-                    raise Failure(f'{error}: such a client is stopped, not closed') from None
-                connection.close()
-                connections[index] = connect(lab)
-                connections[index].setblocking(False)
-                at[index] = 0
+                raise Failure(f'{error}: such a client is stopped, not closed') from None
         time.sleep(0.001)
     lab.note = f'; {sent >> 20} MiB of requests were taken'
     for connection in connections:
@@ -281,7 +265,7 @@ def flood(lab, data, seconds):
         poll.register(connection, select.EPOLLIN | select.EPOLLOUT)
     end = time.monotonic() + seconds
     try:
-        while time.monotonic() < (end if taken else end + ANSWER_SECONDS):
+        while time.monotonic() < (end if taken else end + HANG_SECONDS):
             for number, events in poll.poll(0.1):
                 connection, at = connections[number]
                 try:
@@ -357,7 +341,7 @@ def frames_that_never_end_leave_room_for_others(lab):
         time.sleep(0.5)
         with connect(lab) as connection:
             connection.sendall(known(lab))
-            if not outcome(connection, 15):
+            if not outcome(connection):
                 raise Failure('nobody else is answered')
     finally:
         for connection in connections:
@@ -366,8 +350,7 @@ def frames_that_never_end_leave_room_for_others(lab):
 
 def tests(kind):
     found = [(a_storm_of_connections_harms_nobody, FEW_MIB),
-             (requests_without_end_whose_answers_nobody_reads, READERS * 4 + FEW_MIB),
-             (ten_thousand_idle_connections_are_kept_and_closed_in_time, IDLE_WANTED * PER_IDLE // (1 << 20) + FEW_MIB)]
+             (requests_without_end_whose_answers_nobody_reads, READERS * 4 + FEW_MIB)]
     if kind == 'node':
         found.insert(1, (floods_of_fetches_are_answered_side_by_side, READERS * 4 + FEW_MIB))
         found.insert(1, (floods_of_small_batches_are_stored_side_by_side, READERS * 4 + FEW_MIB))

@@ -1,20 +1,21 @@
 """Bytes that are no requests: wrong sizes, wrong lengths inside, cut, dripping, other protocols, noise."""
 import os
 import random
+import select
 import socket
 import struct
 import time
 
 import wire
-from suite import Failure, expect
+from cluster import wait_until
+from suite import HANG_SECONDS, Failure, expect
 from trap_support import UNSUPPORTED_VERSION
 
 ILLEGAL_SASL_STATE = 34
 
-IDLE_SECONDS = 3.0  # connections.max.idle.ms of the cluster under attack, see peers.py
+IDLE_SECONDS = 3.0  # connections.max.idle.ms of the cluster `idle`, see peers.py
 FRAME_MAX = 8 << 20
 PRODUCE, METADATA, SASL_HANDSHAKE, API_VERSIONS, SASL_AUTHENTICATE, DESCRIBE_CLUSTER = 0, 3, 17, 18, 36, 60
-WAIT_SECONDS = 3.0
 RAFT_PREFACE = b'MLRAFT\0\1'
 STRANGERS_MAX = 16  # quorum.c
 # Receive blocks, decoding arenas and the allocator's slack: what a handful of connections takes whatever they send.
@@ -25,12 +26,12 @@ QUEUE_MIB = 32 + FEW_MIB
 
 def connect(lab, source=None):
     # Without an address of its own the system chooses the port when it connects: many more are free then.
-    connection = socket.create_connection(('127.0.0.1', lab.port), WAIT_SECONDS, (source, 0) if source else None)
+    connection = socket.create_connection(('127.0.0.1', lab.port), HANG_SECONDS, (source, 0) if source else None)
     connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
     return connection
 
 
-def outcome(connection, seconds=WAIT_SECONDS):
+def outcome(connection, seconds=HANG_SECONDS):
     """What comes back: bytes of an answer, b'' for a closed connection, None for silence."""
     connection.settimeout(seconds)
     try:
@@ -41,6 +42,15 @@ def outcome(connection, seconds=WAIT_SECONDS):
         return b''
 
 
+def silent(connections):
+    """For each connection, whether it is open and has nothing to read."""
+    poll = select.poll()
+    for connection in connections:
+        poll.register(connection, select.POLLIN)
+    ready = dict(poll.poll(0))
+    return [connection.fileno() not in ready for connection in connections]
+
+
 def send(connection, data):
     try:
         connection.sendall(data)
@@ -48,7 +58,7 @@ def send(connection, data):
         pass  # closed on us already: outcome() says so
 
 
-def expect_closed(what, lab, data, seconds=WAIT_SECONDS):
+def expect_closed(what, lab, data, seconds=HANG_SECONDS):
     with connect(lab) as connection:
         send(connection, data)
         got = outcome(connection, seconds)
@@ -103,17 +113,21 @@ def every_api_refuses_bodies_of_rubbish(lab):
     with wire.Connection(lab.address) as connection:
         apis = connection.ask('ApiVersions', 0)['api_keys']
     bodies = (b'\xff' * 64, b'\x7f\xff\xff\xff' * 16, b'\xff\xff\xff\xff\x0f' * 12, b'\x02' * 64, b'')
-    silent = 0
+    waiting = []
     for api in apis:
         for version in {api['min_version'], api['max_version']}:
             for body in bodies:
-                with connect(lab) as connection:
-                    send(connection, request(api['api_key'], version, body, True))
-                    # A request that is right by chance may wait long, as a fetch does: half a second is enough to see.
-                    silent += outcome(connection, 0.5) is None
+                waiting.append(connect(lab))
+                send(waiting[-1], request(api['api_key'], version, body, True))
+                if outcome(waiting[-1], 0.5) is not None:
+                    waiting.pop().close()
     lab.note = f'; {len(apis)} APIs'
-    if silent > 4:
-        raise Failure(f'{silent} requests were neither answered nor refused')
+    try:
+        # A few requests are valid by chance and may wait long, as a fetch does.
+        wait_until('all but four requests to be answered or refused', HANG_SECONDS, lambda: sum(silent(waiting)) <= 4)
+    finally:
+        for connection in waiting:
+            connection.close()
 
 
 def unknown_apis_and_versions_close_the_connection(lab):
@@ -165,8 +179,12 @@ def frames_cut_anywhere_and_silent_are_closed_as_idle(lab):
         connections.append(connect(lab))
         send(connections[-1], struct.pack('>i', FRAME_MAX) + b'\0' * 100)
     time.sleep(max(0.0, IDLE_SECONDS - 1 - (time.monotonic() - begin)))
-    early = sum(outcome(connection, 0.001) == b'' for connection in connections)
-    left = [index for index, connection in enumerate(connections) if outcome(connection, 2.5) != b'']
+    # The clock is read after the connection, so that a late look does not count.
+    early = sum(outcome(connection, 0.001) == b'' and time.monotonic() - begin < IDLE_SECONDS - 0.5
+                for connection in connections)
+    end = time.monotonic() + HANG_SECONDS
+    left = [index for index, connection in enumerate(connections)
+            if outcome(connection, max(0.001, end - time.monotonic())) != b'']
     for connection in connections:
         connection.close()
     lab.note = f'; {len(connections)} closed after {time.monotonic() - begin:.1f} s'
@@ -230,8 +248,8 @@ def silent_peers_of_the_quorum_make_room(lab):
     connections = [connect(lab) for _ in range(200)]
     for connection in connections:
         send(connection, RAFT_PREFACE)
-    time.sleep(0.5)
-    open_still = [outcome(connection, 0.001) is None for connection in connections]
+    wait_until('older ones to be closed', HANG_SECONDS, lambda: sum(silent(connections)) <= STRANGERS_MAX)
+    open_still = silent(connections)
     for connection in connections:
         connection.close()
     expect('older ones that are open', 0, sum(open_still[:-STRANGERS_MAX]))
@@ -244,7 +262,7 @@ def tests(kind):
              (unknown_apis_and_versions_close_the_connection, FEW_MIB),
              (authentication_that_is_not_wanted_is_refused, FEW_MIB),
              (frames_cut_anywhere_and_closed_do_nothing, FEW_MIB),
-             (frames_cut_anywhere_and_silent_are_closed_as_idle, QUEUE_MIB), (one_byte_at_a_time_is_answered, FEW_MIB),
+             (one_byte_at_a_time_is_answered, FEW_MIB),
              (noise_is_closed, QUEUE_MIB), (other_protocols_are_closed, FEW_MIB)]
     if kind == 'controller':
         found += [(forged_peers_of_the_quorum_are_closed, FEW_MIB), (silent_peers_of_the_quorum_make_room, FEW_MIB)]

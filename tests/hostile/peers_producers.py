@@ -73,7 +73,6 @@ def make_up(lab, topic, count):
     make = frames(topic)
     ids = ids_that_meet()
     with connect(lab) as connection:
-        connection.settimeout(30)
         for _ in range(0, count, TOGETHER):
             connection.sendall(b''.join(make(next(ids)) for _ in range(TOGETHER)))
             for error, times in take(connection, TOGETHER).items():
@@ -97,8 +96,7 @@ def producers_that_somebody_makes_up_cost_a_bounded_amount(lab):
     with Target(lab) as topic:
         errors = make_up(lab, topic, count)
         # Who is remembered is not forgotten for them.
-        again = topic.produce(batch.build([b'x'], producer_id=next(ids_that_meet()), epoch=0, sequence=0),
-                              connection=topic.connect())  # the one before was idle for too long
+        again = topic.produce(batch.build([b'x'], producer_id=next(ids_that_meet()), epoch=0, sequence=0))
         expect('offset of the first one, sent again', 0, again['base_offset'])
     lab.note = f'; {count} producers, {errors.get(STORAGE_ERROR, 0)} refused'
     if set(errors) - {NONE, STORAGE_ERROR} or errors.get(NONE, 0) > REMEMBERED:

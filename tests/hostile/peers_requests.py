@@ -73,7 +73,7 @@ def answer_size(lab, name, fields):
     message, version = wire.MESSAGES[name + 'Request'], wire.newest(name)
     codec = wire.Codec(message, version)
     body = codec.put_fields(message.fields, fields)
-    with wire.Connection(lab.address, 30) as connection:
+    with wire.Connection(lab.address) as connection:
         connection.send_raw(message.key, version, body, codec.flexible)
         try:
             return len(connection.receive_raw())
@@ -85,13 +85,13 @@ def very_many_of_the_same_give_a_bounded_answer(lab):
     """What is listed twice is answered once, or refused: an answer must not be larger than its request by the number of
     partitions or settings that a name stands for."""
     wide = f'wide-{next(numbers)}'
-    with wire.Connection(lab.address, 30) as connection:
+    with wire.Connection(lab.address) as connection:
         answer = connection.ask('CreateTopics', topics=[{'name': wide, 'num_partitions': 200, 'replication_factor': 1}],
-                                timeout_ms=10000)
+                                timeout_ms=120000)
         expect('error of creating a wide topic', NONE, answer['topics'][0]['error_code'])
     sizes = {name: answer_size(lab, name, fields) or 0 for name, fields in same_again(lab, wide)}
-    with wire.Connection(lab.address, 30) as connection:
-        connection.ask('DeleteTopics', topics=[{'name': wide}], timeout_ms=10000)
+    with wire.Connection(lab.address) as connection:
+        connection.ask('DeleteTopics', topics=[{'name': wide}], timeout_ms=120000)
     lab.note = '; answers ' + ', '.join(f'{name} {size >> 10} KiB' for name, size in sizes.items())
     for name, size in sizes.items():
         if size > 32 << 20:
@@ -139,7 +139,7 @@ def requests_that_name_too_much_are_refused(lab):
 
 def too_many_partitions_and_topics_are_refused(lab):
     """Whoever may create topics can fill a cluster; one request cannot: it gets an error for what is out of range."""
-    with wire.Connection(lab.address, 30) as connection:
+    with wire.Connection(lab.address) as connection:
         for count in (2147483647, 100000000, 0, -2):
             answer = connection.ask('CreateTopics', topics=[{'name': 'huge', 'num_partitions': count,
                                                              'replication_factor': 1}], timeout_ms=5000)
@@ -168,7 +168,7 @@ def too_many_partitions_and_topics_are_refused(lab):
 
 
 def requests_for_absent_things_get_errors(lab):
-    with wire.Connection(lab.address, 30) as connection:
+    with wire.Connection(lab.address) as connection:
         names = [f'absent-{index}' for index in range(ABSENT)]
         connection.ask('DescribeTopicPartitions', topics=[{'name': name} for name in names],
                        response_partition_limit=2000, cursor=None)
@@ -189,7 +189,7 @@ def requests_for_absent_things_get_errors(lab):
 def sessions_without_end_are_bounded(lab):
     """Fetch sessions (KIP-227): max.incremental.fetch.session.cache.slots of them, whoever asks for more."""
     def make():
-        with wire.Connection(lab.address, 30) as connection:
+        with wire.Connection(lab.address) as connection:
             for _ in range(100):
                 connection.ask('Fetch', max_wait_ms=0, session_id=0, session_epoch=0, topics=[{
                     'topic_id': lab.topic_id, 'partitions': [{'partition': index, 'fetch_offset': 0,

@@ -14,7 +14,7 @@ from peers import CONTROLLER_SETTINGS, SETTINGS, TOPIC
 from peers_crowd import READERS, flood
 from peers_frames import request
 from processes import Cluster
-from suite import expect
+from suite import HANG_SECONDS, expect
 
 TOPICS_SMALL, TOPICS_FULL = 1000, 20000
 TOPICS_PER_REQUEST = 1000
@@ -30,13 +30,13 @@ class Wide:
     def __init__(self, suite, cluster):
         count = TOPICS_FULL if suite.full else TOPICS_SMALL
         self.names = [f'wide-{index:05d}' for index in range(count)]
-        with wire.Connection(cluster.nodes[0].address, 60) as connection:
+        with wire.Connection(cluster.nodes[0].address) as connection:
             for first in range(0, count, TOPICS_PER_REQUEST):
-                answer = connection.ask('CreateTopics', timeout_ms=30000, topics=[
+                answer = connection.ask('CreateTopics', timeout_ms=120000, topics=[
                     {'name': name, 'num_partitions': 1, 'replication_factor': 1}
                     for name in self.names[first:first + TOPICS_PER_REQUEST]])
                 expect('errors of creating topics', {0}, {topic['error_code'] for topic in answer['topics']})
-            wait_until('all topics', 60, lambda: self.lacking(connection) == 0)
+            wait_until('all topics', HANG_SECONDS, lambda: self.lacking(connection) == 0)
         self.ids = {topic['name']: topic['topic_id'] for topic in self.found}
 
     def lacking(self, connection):
@@ -64,11 +64,11 @@ def a_topic_of_many_partitions_that_comes_and_goes(lab):
     count = PARTITIONS_FULL if lab.suite.full else PARTITIONS_SMALL
 
     def come_and_go():
-        with wire.Connection(lab.address, 60) as connection:
-            answer = connection.ask('CreateTopics', timeout_ms=30000, topics=[
+        with wire.Connection(lab.address) as connection:
+            answer = connection.ask('CreateTopics', timeout_ms=120000, topics=[
                 {'name': 'broad', 'num_partitions': count, 'replication_factor': 1}])
             expect('error of creating it', 0, answer['topics'][0]['error_code'])
-            answer = connection.ask('DeleteTopics', timeout_ms=30000, topics=[{'name': 'broad'}])
+            answer = connection.ask('DeleteTopics', timeout_ms=120000, topics=[{'name': 'broad'}])
             expect('error of deleting it', 0, answer['responses'][0]['error_code'])
 
     lab.note = f'; {lab.repeat(come_and_go, SECONDS_FULL if lab.suite.full else SECONDS_SMALL)} times {count}'
@@ -76,13 +76,12 @@ def a_topic_of_many_partitions_that_comes_and_goes(lab):
 
 def sessions_of_every_partition(wide):
     """A few bytes, again and again, that mean all partitions: nothing is new, so the server waits for each of them."""
-    # Made once: who connects and then says nothing for some seconds is sent away.
     opening = frame('Fetch', session_epoch=0, max_wait_ms=0, max_bytes=1, topics=[
         {'topic_id': topic, 'partitions': [{'partition': 0, 'fetch_offset': 0, 'partition_max_bytes': 1}]}
         for topic in wide.ids.values()])
 
     def again(lab, seconds):
-        with wire.Connection(lab.address, 60) as connection:
+        with wire.Connection(lab.address) as connection:
             connection.socket.sendall(opening)
             # Behind the correlation id, no tagged fields and the time to wait.
             error, session = struct.unpack_from('>hi', connection.receive_raw(), 4 + 1 + 4)
@@ -131,7 +130,7 @@ def used(wide):
     data = batch.build([b'wide'])
     yield 'metadata_of_all_topics', frame('Metadata', topics=None)
     yield 'metadata_of_named_topics', frame('Metadata', topics=[{'name': name} for name, _ in ids])
-    yield 'a_record_for_every_partition', frame('Produce', acks=1, timeout_ms=30000, topic_data=[
+    yield 'a_record_for_every_partition', frame('Produce', acks=1, timeout_ms=120000, topic_data=[
         {'topic_id': topic, 'partition_data': [{'index': 0, 'records': data}]} for _, topic in ids])
     yield 'a_fetch_of_every_partition', frame('Fetch', max_wait_ms=0, max_bytes=1 << 20, topics=[
         {'topic_id': topic, 'partitions': [{'partition': 0, 'fetch_offset': 0, 'partition_max_bytes': 1 << 20}]}

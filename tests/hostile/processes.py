@@ -9,11 +9,9 @@ import subprocess
 
 import wire
 from cluster import wait_until
-from suite import ROOT, Failure
+from suite import HANG_SECONDS, ROOT, Failure
 
 BIN = os.environ.get('MILLRACE_BIN', os.path.join(ROOT, 'build', 'release', 'bin'))
-READY_SECONDS = 60
-STOP_SECONDS = 20
 CLUSTER_ID = 'hosTiLehosTiLehosTiLeA'
 MIB = 1 << 20
 numbers = iter(range(int(os.environ.get('HOSTILE_PORT') or random.randrange(10000, 28000, 100)), 65000))
@@ -66,7 +64,7 @@ class Server:
     def runs(self):
         return self.process.poll() is None
 
-    def code(self, seconds=STOP_SECONDS):
+    def code(self, seconds=HANG_SECONDS):
         """The exit code, once it has ended."""
         try:
             return self.process.wait(seconds)
@@ -82,7 +80,7 @@ class Server:
         self.process.send_signal(signal.SIGCONT)
         self.process.terminate()
         try:
-            self.process.wait(STOP_SECONDS)
+            self.process.wait(HANG_SECONDS)
         except subprocess.TimeoutExpired:
             self.process.kill()
             self.process.wait()
@@ -151,7 +149,7 @@ class Cluster:
             server.start()
         self.wait_ready()
         if len(self.controller_servers) > 1:  # the quorum cannot do without its leader before all have joined
-            wait_until('all controllers to catch up', READY_SECONDS,
+            wait_until('all controllers to catch up', HANG_SECONDS,
                        lambda: all(server.says('voter_caught_up') for server in self.controller_servers))
         return self
 
@@ -167,7 +165,7 @@ class Cluster:
             except (OSError, wire.Closed, Failure):
                 return False
         for node in self.nodes:
-            wait_until(f'{node.name} to be ready', READY_SECONDS, lambda: ready(node))
+            wait_until(f'{node.name} to be ready', HANG_SECONDS, lambda: ready(node))
 
     def stop(self):
         for server in reversed(self.servers):

@@ -29,7 +29,7 @@ class Shim:
 
     def fail(self, path, kinds=WRITE | SYNC, error=0, delay_ms=0):
         """From now on calls on files below the path end with this errno (0: EIO),
-        or, with a delay, take so long."""
+        or, with a delay, take so long or until `heal`."""
         struct.pack_into('<I', self.memory, 8, 0)
         self.memory[16:16 + 256] = path.encode().ljust(256, b'\0')
         struct.pack_into('<I', self.memory, 272, delay_ms)
