@@ -11,15 +11,15 @@
 #define WORD_SIZE_MAX 40
 
 const struct option global_options[] = {
-    {"bootstrap", 'b', "HOST:PORT,...", "storage nodes to start from (MILLRACE_BOOTSTRAP)"},
-    {"controllers", 'C', "HOST:PORT,...", "controllers to start from (MILLRACE_CONTROLLERS)"},
-    {"output", 'o', "table|json", "how results are printed; JSON stands alone on standard output"},
-    {"timeout", 0, "SECONDS", "how long to wait for an answer (default 30); 5m and the like too"},
+    {"bootstrap", 'b', "HOST:PORT,...", "storage nodes to connect to first (MILLRACE_BOOTSTRAP)"},
+    {"controllers", 'C', "HOST:PORT,...", "controllers to connect to first (MILLRACE_CONTROLLERS)"},
+    {"output", 'o', "table|json", "output format; with json, standard output contains only JSON"},
+    {"timeout", 0, "SECONDS", "how long to wait for a response (default 30); also accepts durations such as 5m"},
     {"property", 'X', "KEY=VALUE|@FILE", "a client property by its Kafka name, or a file of them; may be repeated"},
-    {"trace", 'v', NULL, "show every request with its time on standard error"},
-    {"help", 'h', NULL, "this help"},
-    {"version", 'V', NULL, "the version of this program"},
-    {"help-json", 0, NULL, "this help for programs"},
+    {"trace", 'v', NULL, "print every request and its duration to standard error"},
+    {"help", 'h', NULL, "print this help"},
+    {"version", 'V', NULL, "print the version of this program"},
+    {"help-json", 0, NULL, "print this help as JSON"},
     {NULL, 0, NULL, NULL},
 };
 
@@ -345,7 +345,7 @@ static enum status check_counts(const struct arguments *arguments, struct buffer
         return STATUS_OK;
     }
     if (command == NULL) {
-        buffer_append_format(error, arguments->group != NULL ? "\"%s\" needs another word: what to do"
+        buffer_append_format(error, arguments->group != NULL ? "\"%s\" needs a subcommand"
                                                              : "no command given%s",
                              arguments->group != NULL ? arguments->group : "");
         return STATUS_INVALID;

@@ -72,7 +72,7 @@ static void command_text(const struct command *command, struct buffer *out)
             buffer_append_format(out, "  millrace %s\n      %s\n", example->line, example->meaning);
         }
     }
-    buffer_append_format(out, "\nOptions of every command: millrace --help\n");
+    buffer_append_format(out, "\nGlobal options: millrace --help\n");
 }
 
 static void list_text(const struct command *table, const char *group, struct buffer *out)
@@ -104,27 +104,27 @@ void help_text(const struct command *table, const struct arguments *arguments, s
         return;
     }
     buffer_append_format(out,
-                         "millrace looks after a Millrace (or any Kafka) cluster, writes to it and reads from it.\n\n"
-                              "Usage: millrace COMMAND [OPTIONS] [ARGUMENTS]\n\nCommands:\n");
+                         "millrace administers a Millrace or Kafka cluster, and produces and consumes records.\n\n"
+                         "Usage: millrace COMMAND [OPTIONS] [ARGUMENTS]\n\nCommands:\n");
     list_text(table, NULL, out);
-    buffer_append_format(out, "\nOptions of every command:\n");
+    buffer_append_format(out, "\nGlobal options:\n");
     options_text(global_options, out);
     buffer_append_format(
         out, "\nFirst steps:\n"
              "  millrace dev up\n"
-             "      three controllers and three nodes on this machine\n"
+             "      start three controllers and three nodes on this machine\n"
              "  millrace topic create hello --partitions 3\n"
-             "      a topic\n"
+             "      create a topic\n"
              "  echo 'Hello, stream!' | millrace produce hello\n"
              "  millrace consume hello --from beginning --exit\n"
-             "      a record there and back\n"
+             "      write a record and read it back\n"
              "  millrace status\n"
-             "      is everything well?\n"
+             "      check the health of the cluster\n"
              "  millrace dev down --purge\n"
-             "      stop and remove it\n"
-             "\nServers are found in this order: options, environment, the profile of a local cluster (%s\n"
+             "      stop the cluster and remove its data\n"
+             "\nServers are looked up in this order: options, environment, the profile of a local cluster (%s\n"
              "or ~/.config/millrace/profile), localhost:9092 and localhost:9093.\n"
-             "Exit code: 0 done, 1 failed or any item failed, 2 usage, 130 interrupted.\n"
+             "Exit code: 0 success, 1 the command or any item failed, 2 usage error, 130 interrupted.\n"
              "More: millrace COMMAND --help\n",
         "./.local/profile");
 }

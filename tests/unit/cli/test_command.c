@@ -165,7 +165,7 @@ static void missing_and_superfluous_parts_are_named(void **state)
     parse(parsed, NULL);
     assert_refused(parsed, "no command given");
     parse(parsed, "topic", NULL);
-    assert_refused(parsed, "\"topic\" needs another word: what to do");
+    assert_refused(parsed, "\"topic\" needs a subcommand");
     parse(parsed, "topic", "create", NULL);
     assert_refused(parsed, "topic create needs NAME...");
     parse(parsed, "version", "now", NULL);
