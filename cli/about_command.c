@@ -74,8 +74,8 @@ int explain_command(struct cli *cli)
         return EXIT_DONE;
     }
     if (!error_parse(cli->arguments.values[0], &code)) {
-        cli_error("Kafka has no error \"%s\"", cli->arguments.values[0]);
-        cli_hint("see all: millrace explain");
+        cli_error("unknown Kafka error \"%s\"", cli->arguments.values[0]);
+        cli_hint("list all errors: millrace explain");
         return EXIT_USAGE;
     }
     const struct advice *advice = advice_find(code);
@@ -86,7 +86,7 @@ int explain_command(struct cli *cli)
         return EXIT_DONE;
     }
     buffer_append_format(&cli->text, "%s (%d), %s\n  meaning     %s\n  what to do  %s\n", kafka_error_name(code), code,
-                         kafka_error_retriable(code) ? "clients may try again" : "trying again does not help",
+                         kafka_error_retriable(code) ? "retriable" : "not retriable",
                          advice->meaning, advice->advice);
     return cli_print(buffer_bytes(&cli->text)) ? EXIT_DONE : EXIT_FAILED;
 }

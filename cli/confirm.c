@@ -27,11 +27,11 @@ static bool ask(const char *question)
 {
     char line[16] = "";
 
-    cli_question("%s Go on? [y/N] ", question);
+    cli_question("%s Continue? [y/N] ", question);
     if (fgets(line, sizeof(line), stdin) != NULL && (line[0] == 'y' || line[0] == 'Y')) {
         return true;
     }
-    cli_note("nothing done");
+    cli_note("cancelled; nothing was changed");
     return false;
 }
 
@@ -50,7 +50,7 @@ bool confirm(const struct cli *cli, const char *what, ...)
     }
     name_cluster(cli, cluster);
     if (!can_ask()) {
-        cli_error("this would %s, in %s; nobody is there to ask", text, cluster);
+        cli_error("this would %s, in %s; cannot ask for confirmation without a terminal", text, cluster);
         cli_hint("add --yes");
         return false;
     }

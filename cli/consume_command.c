@@ -35,13 +35,13 @@ static bool take_positions(const struct cli *cli, struct positions *positions)
         struct position position;
 
         if (strcmp(text, "json") == 0) {
-            cli_error("--from: \"json\" is no position; here -o is kcat's, and JSON is --json");
+            cli_error("--from: \"json\" is not a position; in consume, -o means --from, so use --json for JSON output");
             return false;
         }
         if (position_parse(text, wall_ms(), &position) != STATUS_OK) {
-            cli_error("--from: \"%s\" is no position", text);
-            cli_hint("beginning, end, 123 (offset), -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC), s@MS, "
-                     "e@TIME (up to then)");
+            cli_error("--from: \"%s\" is not a valid position", text);
+            cli_hint("use beginning, end, 123 (offset), -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC), s@MS "
+                     "or e@TIME (stop time)");
             return false;
         }
         if (position.stop) {
@@ -70,9 +70,9 @@ static bool take_format(const struct cli *cli, struct consume *consume)
         text = made;
     }
     if (format_compile(&consume->format, text, &error_at) != STATUS_OK) {
-        cli_error("--format: \"%s\" is not understood from \"%s\" on", text, text + error_at);
-        cli_hint("%%s value, %%S its size, %%k key, %%K its size, %%t topic, %%p partition, %%o offset, %%T time, "
-                 "%%h headers, %%%%, \\n \\t \\xNN");
+        cli_error("--format: \"%s\" is invalid at \"%s\"", text, text + error_at);
+        cli_hint("use %%s value, %%S value size, %%k key, %%K key size, %%t topic, %%p partition, %%o offset, "
+                 "%%T timestamp, %%h headers, %%%%, \\n \\t \\xNN");
         return false;
     }
     consume->format.null_word = arguments_has(&cli->arguments, "null");
@@ -93,7 +93,7 @@ static bool take_partitions(struct consume *consume)
 
         if (!integer_parse(text, &index) || index < 0 || index >= count) {
             cli_error("topic %.*s has no partition %s", STRING_ARGS(consume->routes.topic), text);
-            cli_hint("it has partitions 0 to %d", count - 1);
+            cli_hint("the topic has partitions 0 to %d", count - 1);
             return false;
         }
         for (size_t i = 0; i < consume->partition_count; i++) {
@@ -143,11 +143,11 @@ static void complain_stuck(struct consume *consume)
         const struct consume_partition *partition = &consume->partitions[i];
 
         if (!partition->done && !consume->failed) {
-            cli_error("cannot read %.*s-%d: no answer for %u s, last error %s", STRING_ARGS(consume->routes.topic),
+            cli_error("cannot read %.*s-%d: no response for %u s, last error %s", STRING_ARGS(consume->routes.topic),
                       partition->index, consume->cli->timeout_ms / 1000,
                       consume->routes.leaders[partition->index] < 0 ? "LEADER_NOT_AVAILABLE"
                                                                     : kafka_error_name(partition->code));
-            cli_hint("look at the cluster: millrace status");
+            cli_hint("check the cluster: millrace status");
             consume->failed = true;
         }
     }
@@ -214,12 +214,12 @@ static bool consume_as_member(struct consume *consume)
     } SIGNALS[] = {{SIGINT, consume_interrupted_by_hand}, {SIGTERM, consume_interrupted}};
 
     if (arguments_has(&consume->cli->arguments, "partition")) {
-        cli_error("--partition does not go with --group: the group deals out the partitions");
+        cli_error("--partition cannot be used with --group: the group assigns the partitions");
         return false;
     }
     for (size_t i = 0; i < ARRAY_COUNT(SIGNALS); i++) {
         if (runtime_on_signal(consume->session->loop, SIGNALS[i].number, SIGNALS[i].callback, consume) != STATUS_OK) {
-            cli_error("cannot watch for signals");
+            cli_error("cannot install signal handlers");
             return false;
         }
     }

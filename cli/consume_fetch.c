@@ -114,7 +114,7 @@ static void find_partition_again(struct consume *consume, struct consume_partiti
     } else {
         cli_error("cannot read %.*s-%d from offset %" PRId64 ": its log begins at %" PRId64 " and ends before %" PRId64,
                   STRING_ARGS(consume->routes.topic), partition->index, partition->offset, start, end);
-        cli_hint("start elsewhere: --from beginning, end, or -10");
+        cli_hint("choose another position: --from beginning, end, or -10");
         consume->failed = true;
     }
 }
@@ -152,7 +152,7 @@ static void complain_damage(struct fetch_call *fetch, const struct consume_parti
 
     cli_error("the batch at offset %" PRId64 " of %.*s-%d is damaged: %s, sent by %s", partition->offset,
               STRING_ARGS(consume->routes.topic), partition->index, status_text(status), fetch->server->name);
-    cli_hint("check the files of the partition on that node: millrace log verify; read on behind it: --from %" PRId64,
+    cli_hint("check the segment files on that node: millrace log verify; or skip the offset: --from %" PRId64,
              partition->offset + 1);
     consume->failed = true;
 }

@@ -56,7 +56,7 @@ static void forget_member(struct consume_group *group, struct string id)
 static void ask(struct consume *consume, int16_t key, int16_t version, const void *request,
                 int16_t (*error_of)(const void *response), struct reply *reply, int16_t *code)
 {
-    struct server *server = group_server(consume->session, consume->group->name, "read as a member of the group");
+    struct server *server = group_server(consume->session, consume->group->name, "consume as a member of the group");
 
     memset(reply, 0, sizeof(*reply));
     *code = ERROR_NETWORK_EXCEPTION;
@@ -168,7 +168,7 @@ static bool take_partitions(struct consume *consume, struct bytes assignment)
     arena_init(&arena, SIZE_MAX / 2);
     count = assignor_partitions(assignment, consume->routes.topic, &arena, &partitions);
     if (count < 0) {
-        cli_error("group %.*s has given us an assignment that is not understood", STRING_ARGS(group->name));
+        cli_error("cannot parse the assignment received from group %.*s", STRING_ARGS(group->name));
         consume->failed = true;
         count = 0;
     }
@@ -210,7 +210,7 @@ static bool join_once(struct consume *consume)
         reply_deinit(&synced);
     }
     if (code != ERROR_NONE && !meets_again(code) && !kafka_error_retriable(code) && !consume->failed) {
-        cli_server_error("cannot join the group", "the group's node", code, STRING_NULL);
+        cli_server_error("cannot join the group", "the group coordinator", code, STRING_NULL);
         consume->failed = true;
     }
     reply_deinit(&joined);
@@ -345,7 +345,7 @@ void consume_group_leave(struct consume *consume)
     int16_t code;
 
     if (group->committed != NULL && commit(consume) != ERROR_NONE) {
-        cli_note("the group may read the last records once more: they could not be committed");
+        cli_note("the final offset commit failed: the group may read the last records again");
     }
     ask(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, leave_error, &reply, &code);
     reply_deinit(&reply);

@@ -100,7 +100,7 @@ static void tell_unled(struct consume *consume, size_t unled)
     consume->stale = consume->stale || unled > 0;
     if (unled > 0 && !consume->told_unled) {
         consume->told_unled = true;
-        cli_note("%.*s: %zu partition%s no leader at the moment, and will be read when there is one",
+        cli_note("%.*s: %zu partition%s no leader and will be read once a leader is elected",
                  STRING_ARGS(consume->routes.topic), unled, unled == 1 ? " has" : "s have");
     }
 }

@@ -69,8 +69,8 @@ static bool read_file(const char *path, char password[PASSWORD_MAX])
     }
     done = password_from_file(file, password);
     if (!done) {
-        cli_error("%s: the first line is no password: at most %d bytes", from_input ? "standard input" : path,
-                  PASSWORD_MAX - 2);
+        cli_error("%s: cannot read a password of at most %d bytes from the first line",
+                  from_input ? "standard input" : path, PASSWORD_MAX - 2);
     }
     if (!from_input) {
         fclose(file);
@@ -102,14 +102,14 @@ static bool type_twice(const char *whose, char password[PASSWORD_MAX])
     char again[PASSWORD_MAX];
     bool same;
 
-    if (!type_once("Password for %s: ", whose, password) || !type_once("Again: ", whose, again)) {
+    if (!type_once("Password for %s: ", whose, password) || !type_once("Repeat the password for %s: ", whose, again)) {
         cli_error("no password was read");
         return false;
     }
     same = strcmp(password, again) == 0;
     explicit_bzero(again, sizeof(again));
     if (!same) {
-        cli_error("the two are different; nothing done");
+        cli_error("the passwords do not match; nothing was changed");
     }
     return same;
 }

@@ -90,9 +90,10 @@ void produce_tell_age(const struct produce *produce)
     if (produce->old > 0) {
         char limit[DURATION_TEXT_MAX];
 
-        cli_note("%" PRId64 " of the records %s older than %.*s keeps any (retention.ms: %s), and will be deleted soon",
+        cli_note("%" PRId64 " of the records %s older than the retention of %.*s (retention.ms: %s) "
+                 "and will be deleted soon",
                  produce->old, produce->old == 1 ? "is" : "are", STRING_ARGS(produce->routes.topic),
                  duration_format(produce->retention_ms, limit));
-        cli_hint("keep them: millrace topic set %.*s retention.ms=-1", STRING_ARGS(produce->routes.topic));
+        cli_hint("to retain them: millrace topic set %.*s retention.ms=-1", STRING_ARGS(produce->routes.topic));
     }
 }

@@ -44,7 +44,7 @@ static void interrupted(void *context)
         _exit(EXIT_INTERRUPTED);
     }
     if (run->produce->producer.pending > 0) {
-        cli_note("interrupted: waiting for what has been read; once more ends at once");
+        cli_note("interrupted: waiting for pending records; interrupt again to exit immediately");
     }
     run->interrupted = true;
     if (!run->source.ended) {
@@ -86,9 +86,10 @@ static void add_record(struct run *run, const struct produce_record *record)
     }
     if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
         if (produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
-            cli_error("a record of %zu bytes is larger than max.request.size allows: %zu", draft.value.size,
-                      produce->producer.options.request_size_max);
-            cli_hint("raise it with -X max.request.size=..., and max.message.bytes of the topic if need be");
+            cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
+                      "max.request.size (%zu)",
+                      RECORD_BATCH_HEADER_SIZE + record_size(&draft, 0, 0), produce->producer.options.request_size_max);
+            cli_hint("raise the limit with -X max.request.size=BYTES and, if needed, the topic's max.message.bytes");
         }
     }
 }
@@ -145,11 +146,11 @@ static void complain_expired(struct produce *produce)
                   produce->last_code != ERROR_NONE ? kafka_error_name(produce->last_code) : "");
     }
     if (unled > 0) {
-        cli_error("%" PRId64 " records were not written: no leader of their partitions took any for %u s%s%s", unled,
+        cli_error("%" PRId64 " records were not written: no partition leader accepted them within %u s%s%s", unled,
                   produce->cli->timeout_ms / 1000, produce->last_code != ERROR_NONE ? "; last error " : "",
                   produce->last_code != ERROR_NONE ? kafka_error_name(produce->last_code) : "");
     }
-    cli_hint("look at the cluster: millrace status");
+    cli_hint("check the cluster: millrace status");
 }
 
 static uint32_t sleep_ms(const struct produce *produce)
@@ -281,7 +282,7 @@ static bool take_headers(const struct cli *cli, struct produce_setup *setup)
         const char *equals = strchr(pair, '=');
 
         if (setup->input.header_count == HEADERS_MAX) {
-            cli_error("more than %d headers", HEADERS_MAX);
+            cli_error("too many headers: the limit is %d", HEADERS_MAX);
             return false;
         }
         struct record_header *header = &setup->headers[setup->input.header_count++];
@@ -319,7 +320,7 @@ static bool take_options(const struct cli *cli, struct produce_setup *setup, str
     if ((delimiter != NULL && delimiter_parse(delimiter, &setup->arena, &setup->input.delimiter) != STATUS_OK) ||
         (key_delimiter != NULL &&
          delimiter_parse(key_delimiter, &setup->arena, &setup->input.key_delimiter) != STATUS_OK)) {
-        cli_error("a delimiter is text that is not empty, with \\n \\t \\r \\0 \\\\ and \\xNN");
+        cli_error("a delimiter must not be empty and may use only the escapes \\n \\t \\r \\0 \\\\ and \\xNN");
         return false;
     }
     setup->input.key = key != NULL ? bytes_of(key, strlen(key)) : BYTES_NULL;
@@ -339,13 +340,13 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
 
     produce_source_init(&run.source, produce, &setup->input, arguments->values + 1, arguments->value_count - 1);
     if (runtime_on_signal(produce->session->loop, SIGINT, interrupted, &run) != STATUS_OK) {
-        cli_note("interrupting will lose what is not sent yet");
+        cli_note("cannot handle SIGINT: an interrupt will lose unsent records");
     }
     if (routes_learn(produce->session, &produce->routes, TOPIC_PATIENCE_MS)) {
         produce_take_routes(produce);
         if (setup->partition >= produce->routes.partition_count) {
             cli_error("topic %.*s has no partition %d", STRING_ARGS(produce->routes.topic), (int)setup->partition);
-            cli_hint("it has partitions 0 to %d", produce->routes.partition_count - 1);
+            cli_hint("the topic has partitions 0 to %d", produce->routes.partition_count - 1);
         } else {
             produce->session->changed = server_changed;
             produce->session->context = produce;

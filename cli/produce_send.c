@@ -63,9 +63,9 @@ static void settle(struct produce *produce, const char *where, struct producer_b
         produce->stale = true;
         if (!produce->waiting_told && now_ns - batch->created_ns >= WAITING_TOLD_NS) {
             produce->waiting_told = true;
-            cli_note("%.*s-%d takes no records now: %s from %s; trying on", STRING_ARGS(produce->routes.topic),
+            cli_note("%.*s-%d is not accepting records: %s from %s; retrying", STRING_ARGS(produce->routes.topic),
                      partition, kafka_error_name(code), where);
-            cli_hint("look at the cluster: millrace status");
+            cli_hint("check the cluster: millrace status");
         }
     } else if (produce->producer.failed > failed) {
         produce_complain(produce, partition, where, code, answer->error_message);
@@ -262,7 +262,7 @@ bool produce_identify(struct produce *produce)
                 cli_server_error("cannot get a producer id", where, code, STRING_NULL);
             } else {
                 cli_error("cannot get a producer id: %s: %s", where, status_text(status));
-                cli_hint("look at the cluster: millrace status; or write without: -X enable.idempotence=false");
+                cli_hint("check the cluster: millrace status; or disable idempotence: -X enable.idempotence=false");
             }
             return false;
         }

@@ -29,7 +29,7 @@ static const char *source_name(const struct produce_source *source)
 static void begin_file(struct produce_source *source)
 {
     if (is_standard_input(source) && isatty(STDIN_FILENO)) {
-        cli_note("write records, a line each; Ctrl-D ends");
+        cli_note("enter one record per line; press Ctrl-D to finish");
     }
     produce_input_init(&source->input, source->options);
     source->begun = false;
@@ -133,7 +133,7 @@ static void recognize(struct produce_source *source)
     input->options.whole = text.size > 0 && memchr(text.data, '\0', text.size) != NULL;
     buffer_deinit(&text);
     if (input->options.whole) {
-        cli_note("%s is no text: all of it is one record (-D '\\n' cuts it into lines)", *source->files);
+        cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)", *source->files);
     }
 }
 
@@ -220,8 +220,8 @@ void produce_source_finish(struct produce_source *source)
         return;
     }
     if (!is_standard_input(source)) {
-        complain(source, "interrupted: %s was not read to its end%s", *source->files,
-                 source->file_count > 1 ? ", nor what follows it" : "");
+        complain(source, "interrupted: %s was not read completely%s", *source->files,
+                 source->file_count > 1 ? ", and the remaining files were skipped" : "");
     } else if (produce_input_unfinished(&source->input)) {
         complain(source, "interrupted: record %" PRId64 " of the input was not complete", source->input.number + 1);
     }

@@ -49,7 +49,7 @@ bool cli_output_failed(int why)
 {
     if (why != EPIPE) {
         cli_error("cannot write the results: %s", strerror(why));
-        cli_hint("see where standard output goes: a full disk, or a closed file");
+        cli_hint("check standard output: the disk may be full or the file closed");
     }
     return false;
 }
@@ -137,7 +137,7 @@ static bool take_globals(struct cli *cli)
 
     if (output != NULL && strcmp(output, "json") != 0 && strcmp(output, "table") != 0) {
         cli_error("unknown output format \"%s\"", output);
-        cli_hint("table and json exist");
+        cli_hint("use table or json");
         return false;
     }
     cli->json = output != NULL && strcmp(output, "json") == 0;

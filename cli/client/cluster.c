@@ -34,8 +34,8 @@ const struct describe_cluster_response *cluster_nodes_or_complain(struct server 
     char text[128];
 
     if (body == NULL && server_version(server, API_DESCRIBE_CLUSTER) < 0 && server->state == SERVER_OPEN) {
-        cli_error("cannot %s: %s does not offer DescribeCluster", what, server->name);
-        cli_hint("see what it offers: millrace api %s", server->name);
+        cli_error("cannot %s: %s does not support DescribeCluster", what, server->name);
+        cli_hint("list the APIs it supports: millrace api %s", server->name);
     } else if (body == NULL) {
         server_complain(server, what, reply->call.status);
     } else if (body->error_code != ERROR_NONE) {

@@ -72,7 +72,7 @@ static struct server *coordinator_server(struct session *session, int8_t key_typ
 
         found = server_at_host(session, body->host, body->port);
         if (found == NULL || !server_wait(found, session->cli->timeout_ms)) {
-            cli_error("cannot %s: the node of the %s, %.*s:%d, does not answer", what,
+            cli_error("cannot %s: the %s coordinator at %.*s:%d does not respond", what,
                       key_type == KEY_GROUP ? "group" : "transaction", STRING_ARGS(body->host), body->port);
             found = NULL;
         }
@@ -209,7 +209,7 @@ static bool ask_committed(struct session *session, struct string group, struct g
     offset_fetch_request_init(&request);
     request.group_id = group;
     request.topics_count = -1;
-    done = group_call(session, group, "ask for committed offsets", API_OFFSET_FETCH, OFFSETS_VERSION, &request,
+    done = group_call(session, group, "fetch committed offsets", API_OFFSET_FETCH, OFFSETS_VERSION, &request,
                       fetched_error, &reply);
     if (done) {
         take_positions(reply_body(&reply), positions);

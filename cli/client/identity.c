@@ -57,9 +57,9 @@ static bool take_user(const struct given_properties *given, struct identity *ide
     if (identity->sasl.name.size > 0 && identity->sasl.password.size > 0) {
         return true;
     }
-    cli_error("the servers want to know who calls: sasl.%s is not given",
+    cli_error("SASL authentication needs credentials: sasl.%s is not set",
               identity->sasl.name.size > 0 ? "password" : "username");
-    cli_hint("write sasl.username=NAME and sasl.password=PASSWORD into a file that only you can read, then: -X @FILE");
+    cli_hint("put sasl.username=NAME and sasl.password=PASSWORD in a file that only you can read; pass -X @FILE");
     return false;
 }
 
@@ -103,7 +103,7 @@ void identity_check_file(const char *path, struct string text)
     for (size_t i = 0; i < ARRAY_COUNT(secrets); i++) {
         if (text.size > 0 && memmem(text.data, text.size, secrets[i], strlen(secrets[i])) != NULL) {
             if (stat(path, &about) == 0 && (about.st_mode & 077) != 0) {
-                cli_note("%s has a password, and others can read it: chmod 600 %s", path, path);
+                cli_note("%s contains a password and is accessible to other users: chmod 600 %s", path, path);
             }
             return;
         }

@@ -154,5 +154,5 @@ void cli_server_error(const char *what, const char *where, int16_t code, struct 
     }
     cli_error("%s: %s (%d) from %s%s%.*s", what, kafka_error_name(code), code, where, message.size > 0 ? ": " : "",
               STRING_ARGS(message));
-    cli_hint("%s", advice != NULL ? advice->advice : "update this program: it does not know the error");
+    cli_hint("%s", advice != NULL ? advice->advice : "upgrade this program, which does not know this error code");
 }

@@ -145,7 +145,7 @@ static enum status level_set(struct client_properties *properties, const char *v
 
     if (!integer_parse(value, &level) || level < INT32_MIN || level > INT32_MAX ||
         !compression_level_valid(properties->producer.compression, (int)level)) {
-        *why = "a level of the codec; compression.type comes first";
+        *why = "a valid level for the codec (set compression.type first)";
         return STATUS_INVALID;
     }
     properties->producer.compression_level = (int)level;
@@ -234,7 +234,7 @@ enum status client_property_set(struct client_properties *properties, const char
             continue;
         }
         if (!number_parse(name, value, &number) || number < numbers[i].min || number > numbers[i].max) {
-            *why = "a number that this command can use";
+            *why = "a number in the allowed range";
             return STATUS_INVALID;
         }
         number_store(properties, &numbers[i], number);
@@ -289,7 +289,7 @@ bool client_properties_read(const struct cli *cli, struct client_properties *pro
         ok = take_property(properties, &cli->given.items[i], &unused);
     }
     if (ok && unused.size > 0) {
-        cli_note("without effect here: %.*s", (int)unused.size, (const char *)unused.data);
+        cli_note("properties ignored by this command: %.*s", (int)unused.size, (const char *)unused.data);
     }
     buffer_deinit(&unused);
     return ok;

@@ -161,7 +161,7 @@ bool routes_learn(struct session *session, struct routes *routes, uint32_t patie
                 server_complain_missing(server, what + strlen("cannot "), API_METADATA);
             } else if (status != STATUS_OK) {
                 cli_error("%s: %s: %s", what, server->name, status_text(status));
-                cli_hint("look at the cluster: millrace status");
+                cli_hint("check the cluster: millrace status");
             } else {
                 cli_server_error(what, server->name, code, STRING_NULL);
             }

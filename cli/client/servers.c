@@ -49,7 +49,7 @@ static enum status read_profile(const char *path, const char *shown, struct buff
     }
     if (failed != 0) {
         cli_error("cannot read the profile %s: %s", shown, strerror(failed));
-        cli_hint("correct or remove it; or name the servers: --bootstrap HOST:PORT");
+        cli_hint("correct or remove the profile, or specify the servers: --bootstrap HOST:PORT");
         return STATUS_INVALID;
     }
     return STATUS_OK;
@@ -81,7 +81,7 @@ static enum status names_of_profile(const char *path, const char *shown, struct 
     names->controllers = told(properties_find(lines, "controllers"));
     if (names->nodes.data == NULL && names->controllers.data == NULL) {
         cli_error("the profile %s names no servers", shown);
-        cli_hint("it needs a line like bootstrap=localhost:9092 or controllers=localhost:9093; or remove it");
+        cli_hint("add a line like bootstrap=localhost:9092 or controllers=localhost:9093, or remove the profile");
         return STATUS_INVALID;
     }
     return STATUS_OK;
@@ -136,7 +136,7 @@ static bool take_list(struct string text, uint16_t port, const char *from, struc
         return true;
     }
     cli_error("%s: \"%.*s\" is not a list of HOST:PORT: %s", from, STRING_ARGS(text), status_text(status));
-    cli_hint("write it as localhost:9092,localhost:10092");
+    cli_hint("for example: localhost:9092,localhost:10092");
     return false;
 }
 

@@ -34,7 +34,7 @@ struct session *cli_session(struct cli *cli)
     session->workers = runtime_workers_create(NULL);
     session->loop = runtime_loop_create(&(struct runtime_options){.workers = session->workers});
     if (session->loop == NULL) {
-        cli_error("cannot make an event loop: too many open files");
+        cli_error("cannot create an event loop: too many open files");
         cli_hint("raise the limit: ulimit -n 4096");
         runtime_workers_destroy(session->workers);
         memory_free(session);
@@ -304,8 +304,8 @@ bool server_is_controller(const struct server *server)
 
 void server_complain_missing(const struct server *server, const char *what, int16_t key)
 {
-    cli_error("cannot %s: %s does not offer %s in a version that we know", what, server->name, api_find(key)->name);
-    cli_hint("see what it offers: millrace api %s; or name another server with --controllers or --bootstrap",
+    cli_error("cannot %s: %s supports no compatible version of %s", what, server->name, api_find(key)->name);
+    cli_hint("list the APIs it supports: millrace api %s; or choose another server with --controllers or --bootstrap",
              server->name);
 }
 
@@ -314,10 +314,14 @@ void server_complain(const struct server *server, const char *what, enum status 
     cli_error("cannot %s: %s: %s", what, server->name, status_text(status));
     if (status == STATUS_CLOSED && server->session->identity == NULL) {
         /* A listener with SASL answers nothing else before somebody has signed in. */
-        cli_hint("if its listener wants users to sign in: -X security.protocol=sasl_ssl (or sasl_plaintext) and "
+        cli_hint("if the listener requires authentication, use -X security.protocol=sasl_ssl (or sasl_plaintext) and "
                  "-X @FILE with sasl.username and sasl.password");
+    } else if (status == STATUS_TIMEOUT) {
+        cli_hint("try a longer --timeout, or check the cluster: millrace status");
+    } else if (status == STATUS_REFUSED || status == STATUS_UNREACHABLE) {
+        cli_hint("check the address and that the server is running: millrace status");
     } else {
-        cli_hint("a longer --timeout may help; millrace status tells more");
+        cli_hint("check the connection settings, the server's log and the cluster: millrace status");
     }
 }
 
@@ -366,9 +370,9 @@ void session_tell_why(struct session *session, const struct address_list *list, 
 
         buffer_append_format(out, "%s%s %s", i > 0 ? ", " : "", server->name,
                              server->why != STATUS_CLOSED && server->why != STATUS_END ? status_text(server->why)
-                             : session->tls != NULL ? "closed the connection, its log may say why"
-                                                    : "closed the connection: perhaps it wants TLS "
-                                                      "(-X security.protocol=ssl), its log may say why");
+                             : session->tls != NULL ? "closed the connection (see its log)"
+                                                    : "closed the connection (it may require TLS: "
+                                                      "-X security.protocol=ssl; see its log)");
     }
 }
 
@@ -380,7 +384,7 @@ static void complain_unreachable(struct session *session, const char *kind, cons
     session_tell_why(session, list, &text);
     cli_error("cannot reach a %s: %.*s (addresses from %s)", kind, (int)text.size, (const char *)text.data,
               session->cli->servers_from);
-    cli_hint("see whether the cluster runs%s; or name another: %s HOST:PORT",
+    cli_hint("check that the cluster is running%s; or specify another: %s HOST:PORT",
              strcmp(session->cli->servers_from, CLI_LOCAL_PROFILE) == 0 ? ": millrace dev status" : "",
              list == &session->cli->controllers ? "--controllers" : "--bootstrap");
     buffer_deinit(&text);
@@ -460,9 +464,9 @@ static bool right_cluster(struct session *session, struct server *server)
 
         right = body->error_code != ERROR_NONE || string_is(body->cluster_id, cli->cluster_id);
         if (!right) {
-            cli_error("%s belongs to the cluster %.*s now, not to %s as %s says", server->name,
+            cli_error("%s now belongs to cluster %.*s, not to cluster %s named in %s", server->name,
                       STRING_ARGS(body->cluster_id), cli->cluster_id, cli->servers_from);
-            cli_hint("start yours again: millrace dev up; or name the other one: --bootstrap HOST:PORT");
+            cli_hint("restart your cluster: millrace dev up; or select the other one: --bootstrap HOST:PORT");
         }
     }
     reply_deinit(&reply);
@@ -525,8 +529,7 @@ struct server *session_node(struct session *session)
     struct server *server = session_find_node(session);
 
     if (server == NULL && cli->nodes.count == 0 && session->controllers_deny) {
-        cli_error("the controllers serve only callers with a client certificate (addresses from %s)",
-                  cli->servers_from);
+        cli_error("the controllers require a client certificate (addresses from %s)", cli->servers_from);
         cli_hint("present one: -X ssl.keystore.location=FILE; or connect to a node: --bootstrap HOST:PORT");
     } else if (server == NULL && cli->nodes.count == 0) {
         complain_unreachable(session, "controller that knows a node", &cli->controllers);
@@ -534,7 +537,7 @@ struct server *session_node(struct session *session)
         complain_unreachable(session, "storage node", &cli->nodes);
     } else if (server_is_controller(server)) {
         cli_error("%s is a controller, not a storage node (addresses from %s)", server->name, cli->servers_from);
-        cli_hint("name storage nodes with --bootstrap, controllers with --controllers");
+        cli_hint("specify storage nodes with --bootstrap and controllers with --controllers");
         return NULL;
     }
     return server != NULL && right_cluster(session, server) ? server : NULL;

@@ -154,7 +154,7 @@ enum status produce_input_next(struct produce_input *input, struct produce_recor
 
     if (status != STATUS_OK) {
         input->stopped = input->stopped || status == STATUS_TOO_LARGE;
-        *why = status == STATUS_TOO_LARGE ? "longer than 64 MiB" : NULL;
+        *why = status == STATUS_TOO_LARGE ? "the record is longer than 64 MiB" : NULL;
         return status;
     }
     arena_reset(&input->arena);

@@ -124,7 +124,7 @@ static enum status add_headers(const struct json_value *value, struct arena *are
     struct record_header *headers = arena_alloc_array(arena, PRODUCE_HEADERS_MAX, sizeof(*headers));
 
     if (headers == NULL) {
-        *why = "too large";
+        *why = "the record is too large";
         return STATUS_INVALID;
     }
     for (size_t i = 0; i < draft->header_count; i++) {
@@ -132,7 +132,7 @@ static enum status add_headers(const struct json_value *value, struct arena *are
     }
     draft->headers = headers;
     if (read_headers(value, arena, headers, &draft->header_count) != STATUS_OK) {
-        *why = "headers are not {\"name\": \"value\"} or [\"name\", \"value\"]";
+        *why = "headers must be {\"name\": \"value\"} or [\"name\", \"value\"]";
         return STATUS_INVALID;
     }
     return STATUS_OK;
@@ -157,7 +157,7 @@ static enum status read_place(const struct json_value *object, struct produce_re
 
     if (member != NULL && member->kind != JSON_NULL) {
         if (json_integer(member, &number) != STATUS_OK || number < 0 || number > INT32_MAX) {
-            *why = "partition is not a partition's number";
+            *why = "partition is not a valid partition number";
             return STATUS_INVALID;
         }
         record->partition = (int32_t)number;
@@ -177,7 +177,7 @@ static const char *explain(struct arena *arena, const char *format, struct strin
     char *explained = arena_alloc(arena, size);
 
     if (explained == NULL) {
-        return "too large";
+        return "the record is too large";
     }
     snprintf(explained, size, format, STRING_ARGS(text));
     return explained;
@@ -191,8 +191,9 @@ static enum status check_absence(const struct json_value *object, struct arena *
     if (unknown == NULL && (find_member(object, "key") != NULL || find_member(object, "headers") != NULL)) {
         return STATUS_OK;
     }
-    *why = unknown == NULL ? "neither key nor value"
-                           : explain(arena, "no value, and \"%.*s\" is not known; null as value deletes",
+    *why = unknown == NULL ? "the record has neither key nor value"
+                           : explain(arena,
+                                     "no value, and \"%.*s\" is not a known field; a tombstone needs a null value",
                                      unknown->name);
     return STATUS_INVALID;
 }
@@ -207,8 +208,8 @@ enum status produce_json_read(struct bytes text, struct arena *arena, struct pro
     if (json_read(line, arena, &object, &error_at) != STATUS_OK) {
         const struct string rest = {line.data + error_at, line.size - error_at < 20 ? line.size - error_at : 20};
 
-        *why = rest.size > 0 ? explain(arena, "no JSON from here on: %.*s", rest)
-                             : "the JSON object does not end in this line";
+        *why = rest.size > 0 ? explain(arena, "invalid JSON at: %.*s", rest)
+                             : "the JSON object does not end on this line";
         return STATUS_INVALID;
     }
     if (object->kind != JSON_OBJECT) {
@@ -220,14 +221,14 @@ enum status produce_json_read(struct bytes text, struct arena *arena, struct pro
     const struct json_value *headers = find_member(object, "headers");
 
     if (key != NULL && value_bytes(key, arena, &record->draft.key) != STATUS_OK) {
-        *why = "key has broken base64";
+        *why = "key is not valid base64";
         return STATUS_INVALID;
     }
     if (value == NULL && check_absence(object, arena, why) != STATUS_OK) {
         return STATUS_INVALID;
     }
     if (value != NULL && value_bytes(value, arena, &record->draft.value) != STATUS_OK) {
-        *why = "value has broken base64";
+        *why = "value is not valid base64";
         return STATUS_INVALID;
     }
     const enum status status = read_place(object, record, why);

@@ -28,11 +28,22 @@ static void an_unknown_code_has_none(void **state)
     assert_null(advice_find(INT16_MAX));
 }
 
+/* The controller responds with INVALID_REQUEST to a mistyped node id, for example in `node drain`. */
+static void an_invalid_request_points_to_the_arguments(void **state)
+{
+    const char *advice = advice_find(ERROR_INVALID_REQUEST)->advice;
+
+    (void)state;
+    assert_non_null(strstr(advice, "arguments"));
+    assert_null(strstr(advice, "client"));
+}
+
 int test_advice(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_code_has_meaning_and_advice),
         cmocka_unit_test(an_unknown_code_has_none),
+        cmocka_unit_test(an_invalid_request_points_to_the_arguments),
     };
 
     return cmocka_run_group_tests_name("advice", tests, NULL, NULL);

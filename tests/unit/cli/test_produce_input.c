@@ -267,7 +267,7 @@ static void json_without_a_value_deletes_only_if_it_says_so(void **state)
     }
     add(fixture, "{\"valu\":1}\n{\"key\":\"k\"}\n{\"key\":\"k\",\"value\":null,\"x\":1}\n");
     assert_int_equal(next(fixture), STATUS_INVALID);
-    assert_string_equal(fixture->why, "no value, and \"valu\" is not known; null as value deletes");
+    assert_string_equal(fixture->why, "no value, and \"valu\" is not a known field; a tombstone needs a null value");
     assert_next(fixture, "k", NULL);
     assert_next(fixture, "k", NULL);
 }

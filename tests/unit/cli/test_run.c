@@ -166,12 +166,12 @@ static void passwords_come_from_files(void **state)
         {"user create al -b h:1", 1, "the password for al is empty"},
         {"user create al -b h:1 --password-file none", 1, "cannot read none: No such file"},
         {"user create al -b h:1 --mechanism PLAIN", 2, "\"PLAIN\" is not SCRAM-SHA-256 or SCRAM-SHA-512"},
-        {"user ls -b h:1 -X security.protocol=sasl_ssl", 1, "sasl.username is not given"},
-        {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.username=al", 1, "sasl.password is not given"},
+        {"user ls -b h:1 -X security.protocol=sasl_ssl", 1, "sasl.username is not set"},
+        {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.username=al", 1, "sasl.password is not set"},
         {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.mechanism=GSSAPI", 1, "\"GSSAPI\" is not PLAIN, SCRAM"},
         {"user ls -b h:1 -X security.protocol=sasl_ssl -X sasl.jaas.config=x", 1, "sasl.jaas.config: the text must"},
         {"user ls -b h:1 -X security.protocol=sasl", 1, "is not PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"},
-        {"version -X @login", 0, "login has a password, and others can read it: chmod 600 login"},
+        {"version -X @login", 0, "login contains a password and is accessible to other users: chmod 600 login"},
     };
     struct fixture *fixture = *state;
 

@@ -1,5 +1,6 @@
 /* Whole commands against a small server that may offer little and tell odd things: whatever it does, they end by an
  * error and not by an assertion. The server has a loop and a thread of its own. */
+#include "cli/client/session.h"
 #include "cli/commands.h"
 #include "common/batch/batch_builder.h"
 #include "common/rpc/access.h"
@@ -360,31 +361,69 @@ static void files_are_cut_as_standard_input_is(void **state)
     assert_int_equal(strange->stored, 5);
 }
 
-static void records_that_retention_will_remove_are_told(void **state)
-{
-    static const char *const words[] = {"produce", "t", "-J", "-X", "enable.idempotence=false", NULL};
-    static const char line[] = "{\"value\":\"v\",\"timestamp\":1000}\n{\"value\":\"v\"}\n";
-    struct strange *strange = *state;
-    FILE *errors = tmpfile();
+/* Redirects standard error to a temporary file until capture_end, which fills `text`. */
+struct capture {
+    FILE *file;
+    int saved;
     char text[4096];
+};
+
+static void capture_begin(struct capture *capture)
+{
+    capture->file = tmpfile();
+    assert_non_null(capture->file);
+    capture->saved = dup(STDERR_FILENO);
+    assert_int_equal(dup2(fileno(capture->file), STDERR_FILENO), STDERR_FILENO);
+}
+
+static void capture_end(struct capture *capture)
+{
+    assert_int_equal(dup2(capture->saved, STDERR_FILENO), STDERR_FILENO);
+    assert_int_equal(close(capture->saved), 0);
+    rewind(capture->file);
+    capture->text[fread(capture->text, 1, sizeof(capture->text) - 1, capture->file)] = '\0';
+    assert_int_equal(fclose(capture->file), 0);
+}
+
+/* Runs the command with `input` as standard input and its standard error in `errors`; returns the exit code. */
+static int run_captured(struct strange *strange, const char *const *words, struct string input, struct capture *errors)
+{
     int ends[2];
 
     assert_int_equal(pipe(ends), 0);
-    assert_int_equal(write(ends[1], line, sizeof(line) - 1), sizeof(line) - 1);
+    assert_int_equal(write(ends[1], input.data, input.size), input.size);
     assert_int_equal(close(ends[1]), 0);
-    const int before = dup(STDERR_FILENO);
-
-    assert_int_equal(dup2(fileno(errors), STDERR_FILENO), STDERR_FILENO);
+    capture_begin(errors);
     const int code = run_from(strange, words, ends[0]);
 
-    assert_int_equal(dup2(before, STDERR_FILENO), STDERR_FILENO);
-    assert_int_equal(close(before), 0);
-    rewind(errors);
-    text[fread(text, 1, sizeof(text) - 1, errors)] = '\0';
-    assert_int_equal(fclose(errors), 0);
-    assert_int_equal(code, EXIT_DONE);
+    capture_end(errors);
+    return code;
+}
+
+static void records_that_retention_will_remove_are_told(void **state)
+{
+    static const char *const words[] = {"produce", "t", "-J", "-X", "enable.idempotence=false", NULL};
+    static const char lines[] = "{\"value\":\"v\",\"timestamp\":1000}\n{\"value\":\"v\"}\n";
+    struct strange *strange = *state;
+    struct capture errors;
+
+    assert_int_equal(run_captured(strange, words, string_of(lines), &errors), EXIT_DONE);
     assert_int_equal(strange->stored, 2);
-    assert_non_null(strstr(text, "1 of the records is older than t keeps any (retention.ms: 1d)"));
+    assert_non_null(strstr(errors.text, "1 of the records is older than the retention of t (retention.ms: 1d)"));
+}
+
+/* The value alone is below the limit. The record adds 9 bytes and the batch header 61. */
+static void the_size_of_a_rejected_record_includes_its_overhead(void **state)
+{
+    static const char *const words[] = {"produce", "t", "-X", "enable.idempotence=false", "-X", "max.request.size=1024",
+                                        NULL};
+    char value[955];
+    struct capture errors;
+
+    memset(value, 'v', sizeof(value));
+    assert_int_equal(run_captured(*state, words, (struct string){value, sizeof(value)}, &errors), EXIT_FAILED);
+    assert_non_null(strstr(errors.text, "a record of 1025 bytes"));
+    assert_non_null(strstr(errors.text, "max.request.size (1024)"));
 }
 
 static void consume_follows_a_log_whose_start_has_moved(void **state)
@@ -498,6 +537,23 @@ static void a_node_with_the_number_of_nobody_leads_nothing(void **state)
     assert_int_equal(run(strange, words), EXIT_FAILED);
 }
 
+static void a_longer_timeout_is_advised_only_after_a_timeout(void **state)
+{
+    static const enum status causes[] = {STATUS_TIMEOUT, STATUS_REFUSED, STATUS_UNREACHABLE, STATUS_UNTRUSTED};
+    struct session session = {0};
+    const struct server server = {.session = &session, .name = "node:9092"};
+    struct capture errors;
+
+    (void)state;
+    cli_messages_begin(NULL);
+    for (size_t i = 0; i < ARRAY_COUNT(causes); i++) {
+        capture_begin(&errors);
+        server_complain(&server, "list topics", causes[i]);
+        capture_end(&errors);
+        assert_int_equal(strstr(errors.text, "--timeout") != NULL, causes[i] == STATUS_TIMEOUT);
+    }
+}
+
 int test_strange_server(void)
 {
     const struct CMUnitTest tests[] = {
@@ -506,6 +562,7 @@ int test_strange_server(void)
         cmocka_unit_test_setup_teardown(an_interrupt_behind_the_end_of_the_input_loses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(files_are_cut_as_standard_input_is, setup, teardown),
         cmocka_unit_test_setup_teardown(records_that_retention_will_remove_are_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_size_of_a_rejected_record_includes_its_overhead, setup, teardown),
         cmocka_unit_test_setup_teardown(consume_follows_a_log_whose_start_has_moved, setup, teardown),
         cmocka_unit_test_setup_teardown(without_a_leader_the_timeout_holds, setup, teardown),
         cmocka_unit_test_setup_teardown(input_that_cannot_be_read_is_a_failure, setup, teardown),
@@ -513,6 +570,7 @@ int test_strange_server(void)
         cmocka_unit_test_setup_teardown(a_leader_without_produce_is_told, setup_without_records, teardown),
         cmocka_unit_test_setup_teardown(a_leader_without_fetch_is_told, setup_without_records, teardown),
         cmocka_unit_test_setup_teardown(a_node_with_the_number_of_nobody_leads_nothing, setup, teardown),
+        cmocka_unit_test(a_longer_timeout_is_advised_only_after_a_timeout),
     };
 
     return cmocka_run_group_tests_name("strange_server", tests, NULL, NULL);
