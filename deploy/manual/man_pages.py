@@ -24,7 +24,7 @@ def escape(text: str) -> str:
 def prose(text: str) -> list[str]:
     """Lines of text: each sentence begins one, and none is a request."""
     lines = []
-    for sentence in re.split(r"(?<=[.!?]) +(?=[A-Z])", escape(text)):
+    for sentence in re.split(r"(?<=[.!?])\s+(?=[A-Z])", escape(text)):
         lines += textwrap.wrap(sentence, 72, break_long_words=False, break_on_hyphens=False)
     return ["\\&" + line if line.startswith(".") else line for line in lines]
 

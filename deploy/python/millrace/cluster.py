@@ -28,11 +28,11 @@ os.register_at_fork(after_in_child=_let_go)
 
 
 class ClusterError(Exception):
-    """A cluster or a command did not do what it should. The text is that of the command."""
+    """A cluster failed to start or a command failed. The message includes the command's error output."""
 
 
 def program(name: str = "millrace") -> str:
-    """The path of a program that the package carries: millrace, millrace-node or millrace-controller."""
+    """The path of a program that the package includes: millrace, millrace-node or millrace-controller."""
     return str(Path(__file__).parent / "bin" / name)
 
 
@@ -59,17 +59,17 @@ class Cluster:
     when this process has ended in any way.
 
     `settings` are settings of the storage nodes by their Kafka names, such as {"num.partitions": 3}. A `secure` one
-    speaks TLS and wants a password: `client` has all that is needed.
+    requires TLS and SASL; `client` holds the settings to connect with.
     """
 
     bootstrap: str
-    """Where clients start from: "HOST:PORT,..." """
+    """Bootstrap servers: "HOST:PORT,..." """
     client: dict[str, str]
-    """Settings of a client by the names of librdkafka (confluent-kafka): Producer(cluster.client)."""
+    """Client settings with librdkafka (confluent-kafka) names: Producer(cluster.client)."""
     controllers: str
-    """The same for administration that asks controllers."""
+    """Controller addresses for administration: "HOST:PORT,..." """
     directory: Path
-    """Settings and logs of the servers, as long as they live."""
+    """Settings and logs of the servers, removed when the cluster stops."""
 
     def __init__(self, nodes: int = 1, controllers: int = 1, settings: Mapping[str, object] | None = None,
                  timeout: float = 30, secure: bool = False) -> None:
@@ -112,7 +112,7 @@ class Cluster:
             selector.register(out, selectors.EVENT_READ)
             text = out.readline() if selector.select(deadline - time.monotonic()) else None
         if text is None:
-            raise ClusterError("the cluster did not say in time that it is ready")
+            raise ClusterError("timed out waiting for the cluster to become ready")
         if not text:
             raise ClusterError(errors.read().decode(errors="replace").strip())
         found: dict[str, str] = json.loads(text)
@@ -147,7 +147,7 @@ class Cluster:
         self.run("dev", "restart", "node", str(node), "--dir", str(self.directory))
 
     def close(self) -> None:
-        """Ends the servers and removes all that they have kept. May be called again."""
+        """Stops the servers and removes their data. Safe to call more than once."""
         self._finalizer()
 
     def __enter__(self) -> Cluster:
