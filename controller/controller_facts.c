@@ -39,20 +39,21 @@ static void write_cluster(const struct controller_facts *facts, struct expositio
         sum_cluster(facts->image, &sums);
     }
     const struct metric_row rows[] = {
-        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activecontrollercount", "1: this controller decides.",
-         facts->active ? 1 : 0},
+        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activecontrollercount",
+         "1 on the active controller, 0 on a standby controller.", facts->active ? 1 : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_offlinepartitionscount",
-         "Partitions without a leader; 0 unless this controller is the active one.", sums.offline},
+         "Partitions without a leader; 0 on a standby controller.", sums.offline},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
-         "Partitions that another replica leads than the first; likewise.", sums.not_preferred},
-        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globaltopiccount", "Topics; likewise.",
-         tells ? image_topic_count(facts->image) : 0},
-        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globalpartitioncount", "Partitions; likewise.",
-         sums.partitions},
-        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activebrokercount", "Nodes in service; likewise.",
+         "Partitions that are not led by their preferred replica; 0 on a standby controller.", sums.not_preferred},
+        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globaltopiccount",
+         "Topics in the cluster; 0 on a standby controller.", tells ? image_topic_count(facts->image) : 0},
+        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globalpartitioncount",
+         "Partitions in the cluster; 0 on a standby controller.", sums.partitions},
+        {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activebrokercount",
+         "Registered nodes that are not fenced; 0 on a standby controller.",
          tells ? image_broker_count(facts->image) - sums.fenced : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_fencedbrokercount",
-         "Registered nodes that are not in service; likewise.", sums.fenced},
+         "Registered nodes that are fenced; 0 on a standby controller.", sums.fenced},
     };
 
     exposition_rows(out, rows, ARRAY_COUNT(rows));
@@ -62,8 +63,9 @@ static void write_elections(const struct machine_tally *tally, struct exposition
 {
     const struct metric_row rows[] = {
         {METRIC_COUNTER, "kafka_controller_controllerstats_uncleanleaderelections_total",
-         "Elections, decided here, of leaders that may lack acknowledged records.", tally->unclean_elections},
-        {METRIC_COUNTER, "millrace_leader_elections_total", "Elections of partitions' leaders, decided here.",
+         "Unclean leader elections by this controller. The new leader may lack acknowledged records.",
+         tally->unclean_elections},
+        {METRIC_COUNTER, "millrace_leader_elections_total", "Partition leader elections by this controller.",
          tally->elections},
     };
 
@@ -73,9 +75,10 @@ static void write_elections(const struct machine_tally *tally, struct exposition
 /* Who else would say it: what kafka_exporter tells of the cluster. */
 static void write_members(const struct image *image, struct exposition *out)
 {
-    exposition_family(out, METRIC_GAUGE, "kafka_brokers", "Registered nodes.");
+    exposition_family(out, METRIC_GAUGE, "kafka_brokers", "Registered nodes; active controller only.");
     exposition_count(out, NULL, 0, image_broker_count(image));
-    exposition_family(out, METRIC_GAUGE, "kafka_broker_info", "A node, and where clients reach it.");
+    exposition_family(out, METRIC_GAUGE, "kafka_broker_info",
+                      "Always 1; a registered node and its first advertised address; active controller only.");
     for (size_t i = 0; i < image_broker_count(image); i++) {
         const struct broker_image *broker = image_broker_at(image, i);
         char id[16];
@@ -97,7 +100,7 @@ static void write_topics(const struct image *image, struct exposition *out)
 {
     const size_t begin = out->text.size;
 
-    exposition_family(out, METRIC_GAUGE, "kafka_topic_partitions", "Partitions of a topic.");
+    exposition_family(out, METRIC_GAUGE, "kafka_topic_partitions", "Partitions of the topic; active controller only.");
     for (size_t i = 0; i < image_topic_count(image) && out->text.size - begin < TOPIC_BYTES_MAX; i++) {
         const struct topic_image *topic = image_topic_at(image, i);
         const struct metric_label label = {"topic", topic_image_name(topic)};
@@ -112,40 +115,43 @@ static void write_raft(const struct controller_facts *facts, struct exposition *
     const char *state = quorum->is_leader ? "leader" : quorum->leader_id >= 0 ? "follower" : "candidate";
     const struct metric_label label = {"current_state", string_of(state)};
     const struct metric_row rows[] = {
-        {METRIC_GAUGE, "kafka_server_raftmetrics_current_epoch", "Term of the quorum.", quorum->term},
-        {METRIC_GAUGE, "kafka_server_raftmetrics_high_watermark", "Index behind the last committed entry.",
+        {METRIC_GAUGE, "kafka_server_raftmetrics_current_epoch", "Current Raft term.", quorum->term},
+        {METRIC_GAUGE, "kafka_server_raftmetrics_high_watermark", "Index of the last committed Raft entry, plus one.",
          quorum->commit_index + 1},
-        {METRIC_GAUGE, "kafka_server_raftmetrics_log_end_offset", "Index behind the last entry.",
+        {METRIC_GAUGE, "kafka_server_raftmetrics_log_end_offset", "Index of the last Raft entry, plus one.",
          quorum->last_index + 1},
-        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_incoming_byte_total", "Bytes from other controllers.",
-         quorum->bytes_in},
-        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_outgoing_byte_total", "Bytes to other controllers.",
+        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_incoming_byte_total",
+         "Raft bytes received from other controllers.", quorum->bytes_in},
+        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_outgoing_byte_total", "Raft bytes sent to other controllers.",
          quorum->bytes_out},
-        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_request_total", "Messages to other controllers.",
+        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_request_total", "Raft messages sent to other controllers.",
          quorum->frames_out},
-        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_response_total", "Messages from other controllers.",
-         quorum->frames_in},
-        {METRIC_GAUGE, "millrace_quorum_applied_index", "The last entry that this controller has applied.",
-         quorum->applied_index},
-        {METRIC_GAUGE, "millrace_quorum_snapshot_index", "The last entry in its snapshot.", quorum->snapshot_index},
+        {METRIC_COUNTER, "kafka_server_raftchannelmetrics_response_total",
+         "Raft messages received from other controllers.", quorum->frames_in},
+        {METRIC_GAUGE, "millrace_quorum_applied_index",
+         "Index of the last Raft entry that this controller has applied.", quorum->applied_index},
+        {METRIC_GAUGE, "millrace_quorum_snapshot_index", "Index of the last Raft entry in this controller's snapshot.",
+         quorum->snapshot_index},
     };
 
-    exposition_family(out, METRIC_UNTYPED, "kafka_server_raftmetrics_current_state", "Role in the quorum.");
+    exposition_family(out, METRIC_UNTYPED, "kafka_server_raftmetrics_current_state",
+                      "Always 1; the label is the Raft role: leader, follower or candidate.");
     exposition_count(out, &label, 1, 1);
-    exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_current_leader", "The active controller; -1: none.");
+    exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_current_leader",
+                      "Id of the Raft leader, or -1 if none is known.");
     exposition_integer(out, NULL, 0, quorum->leader_id);
     exposition_rows(out, rows, ARRAY_COUNT(rows));
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_current_vote",
-                      "Whom this controller has voted for in this term; -1: nobody.");
+                      "Id of the controller that this one voted for in the current term, or -1.");
     exposition_integer(out, NULL, 0, quorum->vote);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_commit_latency_avg",
-                      "Milliseconds from a decision to its commit, on average since the last page.");
+                      "Average milliseconds to commit a metadata batch, between scrapes at least 5 s apart.");
     exposition_number(out, NULL, 0, facts->commit_seconds * 1000);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_append_records_rate",
-                      "Entries a second that this controller appends as the leader.");
+                      "Raft entries per second that this controller appends as the leader.");
     exposition_number(out, NULL, 0, quorum->is_leader ? facts->entries_a_second : 0);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_fetch_records_rate",
-                      "Entries a second that this controller gets from the leader.");
+                      "Raft entries per second that this controller receives from the leader.");
     exposition_number(out, NULL, 0, quorum->is_leader ? 0 : facts->entries_a_second);
 }
 

@@ -24,7 +24,7 @@ void certificate_facts_write(const struct config *config, const struct security 
         }
         if (!begun) {
             exposition_family(out, METRIC_GAUGE, "millrace_certificate_expiry_timestamp_seconds",
-                              "When the listener's certificate ends, since 1970.");
+                              "Expiry time of the listener's TLS certificate, in seconds since the Unix epoch.");
             begun = true;
         }
         exposition_number(out, &listener, 1, (double)expires_ms / 1000);

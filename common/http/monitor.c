@@ -97,11 +97,11 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
     if (partitions) {
         monitor->pages->partitions(monitor->context, &out);
     } else {
-        exposition_family(&out, METRIC_GAUGE, "millrace_build_info", "The release that runs, in a label.");
+        exposition_family(&out, METRIC_GAUGE, "millrace_build_info", "Always 1; the label is the release.");
         exposition_count(&out, &version, 1, 1);
         process_facts_write(&out);
         monitor->pages->metrics(monitor->context, &out);
-        exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "What it took to make this page.");
+        exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "Time taken to generate this page.");
         exposition_number(&out, NULL, 0, seconds_now() - begun);
     }
     exposition_end(&out);

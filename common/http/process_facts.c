@@ -69,7 +69,7 @@ static void write_descriptors(struct exposition *out)
         write_gauge(out, "process_open_fds", "Open file descriptors.", count > 3 ? (double)(count - 3) : 0);
     }
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {
-        write_gauge(out, "process_max_fds", "File descriptors that may be open.", (double)limit.rlim_cur);
+        write_gauge(out, "process_max_fds", "Limit on open file descriptors.", (double)limit.rlim_cur);
     }
 }
 
@@ -81,8 +81,10 @@ static void write_disk_bytes(struct exposition *out)
         const char *name;
         const char *help;
     } rows[] = {
-        {"read_bytes: ", "kafka_server_kafkaserver_linux_disk_read_bytes", "Bytes read from disks."},
-        {"write_bytes: ", "kafka_server_kafkaserver_linux_disk_write_bytes", "Bytes written to disks."},
+        {"read_bytes: ", "kafka_server_kafkaserver_linux_disk_read_bytes",
+         "Bytes that the process has read from disk, excluding page cache hits."},
+        {"write_bytes: ", "kafka_server_kafkaserver_linux_disk_write_bytes",
+         "Bytes that the process has caused to be written to disk."},
     };
     char text[1024];
     FILE *file = fopen("/proc/self/io", "re");
@@ -107,15 +109,15 @@ void process_facts_write(struct exposition *out)
     const double up = now_of(CLOCK_BOOTTIME);
     unsigned long long fields[STAT_FIELDS];
 
-    exposition_family(out, METRIC_COUNTER, "process_cpu_seconds_total", "Processor time of all threads.");
+    exposition_family(out, METRIC_COUNTER, "process_cpu_seconds_total", "User and system CPU time of all threads.");
     exposition_number(out, NULL, 0, now_of(CLOCK_PROCESS_CPUTIME_ID));
     if (read_stat(fields)) {
         const double started = (double)fields[STAT_START_TIME] / (double)sysconf(_SC_CLK_TCK);
 
-        write_gauge(out, "process_resident_memory_bytes", "Memory that is in use.",
+        write_gauge(out, "process_resident_memory_bytes", "Resident memory size.",
                     (double)fields[STAT_RESIDENT] * (double)sysconf(_SC_PAGESIZE));
-        write_gauge(out, "process_virtual_memory_bytes", "Address space.", (double)fields[STAT_VIRTUAL]);
-        write_gauge(out, "process_start_time_seconds", "When the process began, since 1970.",
+        write_gauge(out, "process_virtual_memory_bytes", "Virtual memory size.", (double)fields[STAT_VIRTUAL]);
+        write_gauge(out, "process_start_time_seconds", "Start time of the process, in seconds since the Unix epoch.",
                     now_of(CLOCK_REALTIME) - up + started);
     }
     write_descriptors(out);

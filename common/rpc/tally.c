@@ -95,24 +95,25 @@ void rpc_tallies_write(struct exposition *out, const struct rpc_route *routes, s
 {
     const struct tallies tallies = {out, routes, route_count, each};
 
-    write_family(&tallies, METRIC_COUNTER, "kafka_network_requestmetrics_requests_total",
-                 "Requests that were answered.", write_count);
+    write_family(&tallies, METRIC_COUNTER, "kafka_network_requestmetrics_requests_total", "Completed requests.",
+                 write_count);
     write_family(&tallies, METRIC_COUNTER, "kafka_network_requestmetrics_errors_total",
-                 "Answers with an error in them, by the first.", write_errors);
+                 "Responses that contain an error, counted under their first error code.", write_errors);
     write_family(&tallies, METRIC_HISTOGRAM, "millrace_request_seconds",
-                 "Time from a request's coming to its answer's leaving, with all that it waited for.", write_latency);
-    write_family(&tallies, METRIC_COUNTER, "millrace_request_bytes_total", "Bytes of requests.", write_bytes_in);
-    write_family(&tallies, METRIC_COUNTER, "millrace_response_bytes_total", "Bytes of answers.", write_bytes_out);
+                 "Time from receiving a request to sending its response, including all waiting.", write_latency);
+    write_family(&tallies, METRIC_COUNTER, "millrace_request_bytes_total", "Bytes received in requests.",
+                 write_bytes_in);
+    write_family(&tallies, METRIC_COUNTER, "millrace_response_bytes_total", "Bytes sent in responses.",
+                 write_bytes_out);
 }
 
 void rpc_stats_write(struct exposition *out, const struct rpc_server_stats *stats)
 {
     const struct metric_row rows[] = {
-        {METRIC_COUNTER, "millrace_connections_accepted_total", "Connections since the start.",
-         stats->connections_total},
-        {METRIC_COUNTER, "millrace_bad_frames_total", "Connections closed for what they sent.",
-         stats->bad_frames_total},
-        {METRIC_GAUGE, "millrace_receive_bytes", "Memory that holds requests.", stats->receive_bytes},
+        {METRIC_COUNTER, "millrace_connections_accepted_total", "Accepted connections.", stats->connections_total},
+        {METRIC_COUNTER, "millrace_bad_frames_total",
+         "Connections closed because of a malformed or unsupported request.", stats->bad_frames_total},
+        {METRIC_GAUGE, "millrace_receive_bytes", "Memory allocated for receiving requests.", stats->receive_bytes},
     };
 
     exposition_rows(out, rows, ARRAY_COUNT(rows));

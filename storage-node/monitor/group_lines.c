@@ -124,7 +124,7 @@ void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exp
     sum_rows(table, now_ms, &arena, &sums);
     count = choose_groups(&sums);
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_sum_lag",
-                      "Records that a group has left to read.");
+                      "Lag of the group in records, summed over its partitions.");
     for (size_t i = 0; i < count; i++) {
         const struct metric_label group = {"group", sums.groups[i].group};
 
@@ -132,7 +132,8 @@ void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exp
             exposition_integer(out, &group, 1, sums.groups[i].records);
         }
     }
-    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag", "The same of its worst partition.");
+    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag",
+                      "Highest lag of the group on any partition, in records.");
     for (size_t i = 0; i < count; i++) {
         const struct metric_label group = {"group", sums.groups[i].group};
 
@@ -141,7 +142,7 @@ void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exp
         }
     }
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag_seconds",
-                      "For how long the oldest record waits that a group has not read.");
+                      "Age of the oldest record that the group has not consumed.");
     for (size_t i = 0; i < count; i++) {
         const struct metric_label group = {"group", sums.groups[i].group};
 
@@ -150,7 +151,7 @@ void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exp
         }
     }
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_topic_sum_lag",
-                      "Records of a topic that a group has left to read.");
+                      "Lag of the group in records, summed over the topic's partitions.");
     for (size_t i = 0; i < count; i++) {
         for (size_t j = 0; j < sums.groups[i].count; j++) {
             const struct lag_sum *topic = &sums.topics[sums.groups[i].first + j];
@@ -209,12 +210,12 @@ void group_lines_write_partitions(const struct lag_table *table, int64_t now_ms,
     if (table == NULL || table->count == 0) {
         return;
     }
-    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_current_offset",
-                      "Offset of the next record that a group reads.");
+    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_current_offset", "Committed offset of the group.");
     write_rows(table, "consumergroup", now_ms, out, write_offset);
-    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_lag", "Records that a group has left to read.");
+    exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_lag",
+                      "Lag of the group in records: the high watermark minus the committed offset.");
     write_rows(table, "consumergroup", now_ms, out, write_lag);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_lag_seconds",
-                      "For how long the first record waits that a group has not read.");
+                      "Age of the partition's first record that the group has not consumed.");
     write_rows(table, "group", now_ms, out, write_seconds);
 }

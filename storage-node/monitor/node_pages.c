@@ -12,29 +12,29 @@ static void write_replicas(const struct node_sums *sums, struct exposition *out)
     const struct metric_row rows[] = {
         {METRIC_UNTYPED, "kafka_server_replicamanager_partitioncount", "Replicas on this node.", all->replicas},
         {METRIC_UNTYPED, "kafka_server_replicamanager_leadercount", "Partitions that this node leads.", all->leading},
-        {METRIC_UNTYPED, "kafka_server_replicamanager_offlinereplicacount", "Replicas whose log is not open.",
-         all->replicas - all->online},
+        {METRIC_UNTYPED, "kafka_server_replicamanager_offlinereplicacount",
+         "Replicas on this node whose log is not open.", all->replicas - all->online},
         {METRIC_GAUGE, "kafka_server_replicamanager_underreplicatedpartitions",
-         "Partitions that this node leads with fewer replicas in sync than there are.", all->under_replicated},
+         "Partitions led by this node that have fewer in-sync replicas than replicas.", all->under_replicated},
         {METRIC_UNTYPED, "kafka_server_replicamanager_underminisrpartitioncount",
-         "Partitions that this node leads with fewer replicas in sync than min.insync.replicas.", all->under_min_isr},
+         "Partitions led by this node that have fewer in-sync replicas than min.insync.replicas.", all->under_min_isr},
         {METRIC_UNTYPED, "kafka_server_replicamanager_atminisrpartitioncount",
-         "Partitions that this node leads with just min.insync.replicas in sync.", all->at_min_isr},
-        {METRIC_COUNTER, "kafka_server_replicamanager_isrshrinks_total", "Replicas that fell out of sync.",
-         sums->replicas.isr_shrinks},
-        {METRIC_COUNTER, "kafka_server_replicamanager_isrexpands_total", "Replicas that came in sync.",
-         sums->replicas.isr_expands},
-        {METRIC_COUNTER, "kafka_server_brokertopicmetrics_replicationbytesin_total", "Bytes copied from leaders.",
-         sums->replicas.bytes_copied},
-        {METRIC_COUNTER, "kafka_server_brokertopicmetrics_replicationbytesout_total", "Bytes sent to followers.",
+         "Partitions led by this node that have exactly min.insync.replicas in-sync replicas.", all->at_min_isr},
+        {METRIC_COUNTER, "kafka_server_replicamanager_isrshrinks_total",
+         "Times that the ISR of a partition led by this node shrank.", sums->replicas.isr_shrinks},
+        {METRIC_COUNTER, "kafka_server_replicamanager_isrexpands_total",
+         "Times that the ISR of a partition led by this node expanded.", sums->replicas.isr_expands},
+        {METRIC_COUNTER, "kafka_server_brokertopicmetrics_replicationbytesin_total",
+         "Record bytes replicated from leaders.", sums->replicas.bytes_copied},
+        {METRIC_COUNTER, "kafka_server_brokertopicmetrics_replicationbytesout_total", "Record bytes sent to followers.",
          sums->copied_out},
         {METRIC_GAUGE, "millrace_log_bytes", "Size of all logs on this node.", all->bytes},
         {METRIC_GAUGE, "millrace_acknowledged_unsynced_bytes",
-         "Bytes that are acknowledged and not synced to this node's disks.", all->unsynced},
-        {METRIC_GAUGE, "millrace_preferred_leaders", "Partitions that this node leads and should lead.",
+         "Bytes below the high watermark that are not yet synced to this node's disks.", all->unsynced},
+        {METRIC_GAUGE, "millrace_preferred_leaders", "Partitions that this node leads as their preferred replica.",
          all->preferred},
-        {METRIC_GAUGE, "millrace_idempotent_producers", "Idempotent producers that this node remembers.",
-         sums->producers},
+        {METRIC_GAUGE, "millrace_idempotent_producers",
+         "Idempotent producer states on this node, one per producer and partition.", sums->producers},
     };
 
     exposition_rows(out, rows, ARRAY_COUNT(rows));
@@ -45,7 +45,8 @@ static void write_loops(const struct node_view *view, struct exposition *out)
 {
     double idle = 0;
 
-    exposition_family(out, METRIC_GAUGE, "millrace_loop_busy_ratio", "Share of its time that an event loop works.");
+    exposition_family(out, METRIC_GAUGE, "millrace_loop_busy_ratio",
+                      "Fraction of time that the event loop is busy, from 0 to 1.");
     for (uint32_t i = 0; i < view->shard_count; i++) {
         char name[16];
         const int size = snprintf(name, sizeof(name), "%u", i);
@@ -55,10 +56,10 @@ static void write_loops(const struct node_view *view, struct exposition *out)
         idle += view->idle[i] / view->shard_count;
     }
     exposition_family(out, METRIC_GAUGE, "kafka_network_socketserver_networkprocessoravgidle_percent",
-                      "Share of their time that event loops have nothing to do, 0 to 1.");
+                      "Average fraction of time that the event loops are idle, from 0 to 1.");
     exposition_number(out, NULL, 0, idle);
     exposition_family(out, METRIC_GAUGE, "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent",
-                      "Share of their time that event loops have nothing to do, 0 to 1.");
+                      "Average fraction of time that the event loops are idle, from 0 to 1.");
     exposition_number(out, NULL, 0, idle);
 }
 
@@ -66,7 +67,7 @@ static void write_connections(const struct node_view *view, const struct rpc_ser
                               struct exposition *out)
 {
     exposition_family(out, METRIC_UNTYPED, "kafka_server_socket_server_metrics_connection_count",
-                      "Open connections of clients and other nodes.");
+                      "Open connections from clients and other nodes.");
     for (size_t i = 0; i < view->listener_count && i < RPC_LISTENERS; i++) {
         const struct metric_label listener = {"listener", view->listener_names[i]};
 
@@ -78,7 +79,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
 {
     uint64_t failed = 0;
 
-    exposition_family(out, METRIC_GAUGE, "millrace_disk_usable_bytes", "Room for this node's files, by log directory.");
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_usable_bytes", "Disk space available to the log directory.");
     for (size_t i = 0; i < view->directory_count; i++) {
         const struct metric_label path = {"directory", string_of(view->directories[i].path)};
 
@@ -87,7 +88,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
             exposition_count(out, &path, 1, view->directories[i].usable);
         }
     }
-    exposition_family(out, METRIC_GAUGE, "millrace_disk_size_bytes", "Size of the disk, by log directory.");
+    exposition_family(out, METRIC_GAUGE, "millrace_disk_size_bytes", "Size of the log directory's file system.");
     for (size_t i = 0; i < view->directory_count; i++) {
         const struct metric_label path = {"directory", string_of(view->directories[i].path)};
 
@@ -96,7 +97,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
         }
     }
     exposition_family(out, METRIC_UNTYPED, "kafka_log_logmanager_offlinelogdirectorycount",
-                      "Log directories that are out of service.");
+                      "Log directories that are offline.");
     exposition_count(out, NULL, 0, failed);
 }
 

@@ -100,19 +100,21 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
         bool measured; /* not known while the log is not open */
         bool all;      /* replicas that this node does not lead, too */
     } families[] = {
-        {"kafka_topic_partition_current_offset", "Offset behind the last record that can be read.", value_end, true,
+        {"kafka_topic_partition_current_offset", "High watermark of the partition; leader only.", value_end, true,
          false},
-        {"kafka_topic_partition_oldest_offset", "Offset of the first record.", value_start, true, false},
-        {"kafka_topic_partition_in_sync_replica", "Replicas in sync.", value_in_sync, false, false},
-        {"kafka_topic_partition_replicas", "Replicas.", value_replicas, false, false},
-        {"kafka_topic_partition_leader", "The node that leads.", value_leader, false, false},
-        {"kafka_topic_partition_leader_is_preferred", "1: the first of the replicas leads.", value_preferred, false,
+        {"kafka_topic_partition_oldest_offset", "Log start offset of the partition; leader only.", value_start, true,
          false},
-        {"kafka_topic_partition_under_replicated_partition", "1: not all replicas are in sync.",
+        {"kafka_topic_partition_in_sync_replica", "Number of in-sync replicas; leader only.", value_in_sync, false,
+         false},
+        {"kafka_topic_partition_replicas", "Number of replicas; leader only.", value_replicas, false, false},
+        {"kafka_topic_partition_leader", "Node id of the partition's leader; leader only.", value_leader, false, false},
+        {"kafka_topic_partition_leader_is_preferred",
+         "1 if the preferred replica is the leader, otherwise 0; leader only.", value_preferred, false, false},
+        {"kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync, otherwise 0; leader only.",
          value_under_replicated, false, false},
-        {"kafka_log_log_size", "Bytes of this node's replica.", value_size, true, true},
-        {"millrace_partition_unsynced_bytes", "Bytes that are acknowledged and not synced to this node's disk.",
-         value_unsynced, true, true},
+        {"kafka_log_log_size", "Size of this node's replica in bytes.", value_size, true, true},
+        {"millrace_partition_unsynced_bytes",
+         "Bytes below the high watermark that are not yet synced to this node's disk.", value_unsynced, true, true},
     };
     struct partition_lines lines;
     struct arena arena;
