@@ -1,0 +1,161 @@
+#!/usr/bin/env python3
+"""Checks docs/metrics.md against what a local cluster of one controller and one node exposes.
+
+Some metrics appear only in certain states, so the cluster gets TLS, a consumer group and a failed request. The names in
+the sources are the cross-check: each must be exposed with a sample, which shows its labels.
+"""
+import argparse
+import dataclasses
+import http.client
+import os
+import pathlib
+import random
+import re
+import subprocess
+import sys
+import tempfile
+import time
+
+from pages import ROOT, check_or_write, sources, table
+
+PAGE = ROOT / 'docs' / 'metrics.md'
+COMMAND = 'tests/references/metrics.py --write build/debug/bin'
+SECONDS = 90  # reached only by a failure
+PORTS = (10000, 29000, 4)  # below the ephemeral ports
+ENDPOINTS = (('node', '/metrics'), ('controller', '/metrics'), ('node', '/metrics/partitions'))
+SECTIONS = {
+    ENDPOINTS[:2]: 'Nodes and controllers: `/metrics`',
+    ENDPOINTS[:1]: 'Nodes: `/metrics`',
+    ENDPOINTS[2:]: 'Nodes: `/metrics/partitions`',
+    ENDPOINTS[1:2]: 'Controllers: `/metrics`',
+}
+INTRODUCTION = f'''# Metrics
+
+Every metric that nodes and controllers expose. [Monitoring](monitoring.md) describes the HTTP endpoints, dashboards and
+alerts. This page is generated from a running cluster by `{COMMAND}`.
+
+- Counters start at 0 when the process starts. `untyped` metrics keep the names that other exporters gave them.
+- A histogram has the series `_bucket` (with the label `le`), `_sum` and `_count`; buckets double from 128 µs to 17 s.
+- A label in parentheses is absent from one more series, which is the total. Do not add that series to the others.
+- A series with an unknown value is omitted. Request metrics appear with the first request of their API, and a group's
+  metrics on its coordinator, once the group has committed an offset.
+'''
+
+
+@dataclasses.dataclass
+class Family:
+    help: str
+    kind: str
+    endpoints: tuple = ()
+    samples: list = dataclasses.field(default_factory=list)  # the label names of each
+
+
+def declared_names():
+    """A metric is declared as two adjacent arguments: its name and its help text. T_TEXT is a log field."""
+    return {name for _, _, text in sources() if re.search(r'\bMETRIC_|\bexposition_', text)
+            for name in re.findall(r'(?<!T_TEXT\()"([a-z][a-z0-9]*(?:_[a-z0-9]+)+)",\s*"', text)}
+
+
+def fetch(port, path):
+    connection = http.client.HTTPConnection('127.0.0.1', port, timeout=SECONDS)
+    try:
+        connection.request('GET', path)
+        return connection.getresponse().read().decode()
+    finally:
+        connection.close()
+
+
+def scrape(ports):
+    """The families of all endpoints, by name."""
+    families = {}
+    for server, path in ENDPOINTS:
+        for name, text, kind, samples in re.findall(r'^# HELP (\w+) (.*)\n# TYPE \1 (\w+)\n((?:[^#].*\n)*)',
+                                                    fetch(ports[server], path), re.MULTILINE):
+            family = families.setdefault(name, Family(text, kind))
+            family.endpoints += ((server, path),)
+            family.samples += [[label for label in re.findall(r'(\w+)="(?:\\.|[^"\\])*"', sample) if label != 'le']
+                               for sample in samples.splitlines()]
+    return families
+
+
+class Cluster:
+    def __init__(self, programs, directory):
+        self.program = programs / 'millrace'
+        self.directory = directory
+
+    def run(self, *words, check=True, text=''):
+        """Runs `millrace` with this cluster's profile, whatever the caller's environment names."""
+        environment = {key: value for key, value in os.environ.items() if not key.startswith('MILLRACE_')}
+        done = subprocess.run([self.program, *words], input=text, capture_output=True, text=True, timeout=SECONDS,
+                              cwd=self.directory, env=environment, check=False)
+        if check and done.returncode != 0:
+            sys.exit(f'millrace {" ".join(words)}: exit code {done.returncode}\n{done.stdout}{done.stderr}')
+        return done.stdout
+
+    def start(self):
+        """Returns the HTTP port of each server. `dev up` avoids taken ports for the Kafka listeners only."""
+        for _ in range(3):
+            self.run('dev', 'up', '--secure', '--controllers', '1', '--nodes', '1', '--port',
+                     str(random.randrange(*PORTS)), '--set', 'offsets.topic.num.partitions=1',
+                     '--set', 'group.initial.rebalance.delay.ms=0')
+            logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
+            ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))
+            if len(ports) == 2:
+                return {server: int(port) for server, port in ports.items()}
+            self.stop()
+        sys.exit(f'the servers have no HTTP listeners:\n{logs}')
+
+    def stop(self):
+        self.run('dev', 'down', '--purge', '--yes', check=False)
+
+    def exercise(self):
+        self.run('topic', 'create', 'orders', '--config', 'max.message.bytes=200')
+        self.run('produce', 'orders', text='one\n')
+        self.run('consume', 'orders', '--group', 'billing', '--from', 'beginning', '--exit')
+        self.run('produce', 'orders', text='x' * 1000 + '\n', check=False)  # MESSAGE_TOO_LARGE
+
+
+def collect(programs):
+    """Scrapes until every declared metric has a sample: the node computes consumer lag once a second."""
+    declared = declared_names()
+    with tempfile.TemporaryDirectory(prefix='millrace-metrics-') as directory:
+        cluster = Cluster(programs, directory)
+        try:
+            ports = cluster.start()
+            cluster.exercise()
+            deadline = time.monotonic() + SECONDS
+            while True:
+                families = scrape(ports)
+                missing = sorted(declared.union(families) - {name for name in families if families[name].samples})
+                if not missing:
+                    return families
+                if time.monotonic() > deadline:
+                    sys.exit(f'no samples of {", ".join(missing)}: extend Cluster.exercise in {__file__}')
+                time.sleep(0.2)
+        finally:
+            cluster.stop()
+
+
+def row(name, family):
+    labels = [f'`{label}`' if all(label in sample for sample in family.samples) else f'(`{label}`)'
+              for label in dict.fromkeys(label for sample in family.samples for label in sample)]
+    return f'`{name}`', family.kind, ', '.join(labels), family.help
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('--write', action='store_true', help='update the page')
+    parser.add_argument('programs', type=pathlib.Path, help='the directory of millrace and the two servers')
+    options = parser.parse_args()
+    rows = {endpoints: [] for endpoints in SECTIONS}
+    for name, family in sorted(collect(options.programs.resolve()).items()):
+        if family.endpoints not in rows:
+            sys.exit(f'{name} is on {family.endpoints}: add a section for that in {__file__}')
+        rows[family.endpoints].append(row(name, family))
+    text = INTRODUCTION + ''.join(f'\n## {SECTIONS[endpoints]}\n\n{table(("name", "type", "labels", "meaning"), each)}'
+                                  for endpoints, each in rows.items())
+    check_or_write(PAGE, text, options.write, COMMAND)
+
+
+if __name__ == '__main__':
+    main()
