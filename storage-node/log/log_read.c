@@ -434,9 +434,11 @@ struct time_search {
     int64_t timestamp;  /* the first batch that reaches it; INT64_MAX: the one with the largest */
 };
 
-/* Walks from `position`. NOT_FOUND if no batch counts. BUSY: none of many, *place is the next one. */
+/* Walks from `position`. NOT_FOUND if no batch counts. BUSY: the walk has to continue at *next_offset; *place is
+ * the best batch so far, and is unchanged if there is none. */
 static enum status segment_search_time(struct log_files *files, struct segment *segment, uint32_t position,
-                                       const struct time_search *search, struct batch_place *place)
+                                       const struct time_search *search, struct batch_place *place,
+                                       int64_t *next_offset)
 {
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
@@ -458,12 +460,9 @@ static enum status segment_search_time(struct log_files *files, struct segment *
         if (batch_last_offset(&header) < search->offset_min) {
             continue;
         }
-        if (left == 0 && !found) {
-            place->base_offset = header.base_offset;
-            return STATUS_BUSY;
-        }
         if (left == 0) {
-            return STATUS_OK;
+            *next_offset = header.base_offset;
+            return STATUS_BUSY;
         }
         left--;
         if (found && header.max_timestamp <= place->max_timestamp) {
@@ -550,12 +549,9 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
         if (status != STATUS_OK) {
             return status;
         }
-        status = segment_search_time(&log->files, segment, position, &search, &place);
+        status = segment_search_time(&log->files, segment, position, &search, &place, &slice->next_offset);
         if (status == STATUS_OK) {
             return slice_of_batch(log, segment, &place, slice);
-        }
-        if (status == STATUS_BUSY) {
-            slice->next_offset = place.base_offset;
         }
         if (status != STATUS_NOT_FOUND) {
             return status;
@@ -564,9 +560,9 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
     return STATUS_NOT_FOUND;
 }
 
-/* The batch with the segment's largest timestamp within the limits. */
+/* The batch with the segment's largest timestamp within the limits. BUSY: as for segment_search_time. */
 static enum status segment_find_max_time(struct log_files *files, struct segment *segment, int64_t offset_min,
-                                         int64_t offset_max, struct batch_place *place)
+                                         int64_t offset_max, struct batch_place *place, int64_t *next_offset)
 {
     const struct time_search search = {.offset_min = offset_min, .offset_max = offset_max, .timestamp = INT64_MAX};
     struct time_entry entry;
@@ -590,8 +586,7 @@ static enum status segment_find_max_time(struct log_files *files, struct segment
     if (status != STATUS_OK) {
         return status;
     }
-    status = segment_search_time(files, segment, position, &search, place);
-    return status == STATUS_BUSY ? STATUS_NOT_FOUND : status; /* thousands without a timestamp */
+    return segment_search_time(files, segment, position, &search, place, next_offset);
 }
 
 /* The largest timestamp that is known to count, without a look into any file. */
@@ -610,33 +605,70 @@ static int64_t log_known_max_time(const struct partition_log *log, int64_t end)
     return known;
 }
 
-enum status partition_log_find_max_time(struct partition_log *log, int64_t offset_max, struct log_slice *slice)
+/* Finds the best batch of the earlier calls again. If DeleteRecords, retention or compaction has removed it meanwhile,
+ * the second best is unknown, so the search restarts. */
+static enum status log_resume_max_time(struct partition_log *log, int64_t end, struct max_time_search *search,
+                                       struct segment **best_segment, struct batch_place *best)
+{
+    const int64_t offset = search->best_end - 1;
+
+    if (offset >= log->log_start && offset < end) {
+        struct segment *segment = log->segments[log_segment_at(log, offset)];
+        struct batch_place place;
+        const enum status status = segment_find(&log->files, segment, offset, &place);
+
+        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+            return status;
+        }
+        if (status == STATUS_OK && place.last_offset == offset && place.max_timestamp == search->best_timestamp) {
+            *best_segment = segment;
+            *best = place;
+            return STATUS_OK;
+        }
+    }
+    *search = (struct max_time_search){0};
+    return STATUS_OK;
+}
+
+enum status partition_log_find_max_time(struct partition_log *log, int64_t offset_max, struct max_time_search *search,
+                                        struct log_slice *slice)
 {
     const int64_t end = offset_max < log->written_end ? offset_max : log->written_end;
     const int64_t known = log_known_max_time(log, end);
     struct batch_place best = {.max_timestamp = TIMESTAMP_NONE};
     struct segment *best_segment = NULL;
+    int64_t from;
+    enum status status;
 
     *slice = (struct log_slice){0};
     if (log->failure != STATUS_OK) {
         return log->failure;
     }
-    for (size_t i = log_segment_at(log, log->log_start); i < log->segment_count; i++) {
+    status = search->best_end > 0 ? log_resume_max_time(log, end, search, &best_segment, &best) : STATUS_OK;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    from = search->next_offset > log->log_start ? search->next_offset : log->log_start;
+    for (size_t i = log_segment_at(log, from); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
-        struct batch_place place;
-        enum status status;
+        struct batch_place place = {.max_timestamp = TIMESTAMP_NONE};
 
         if (segment->size == 0 || segment->base_offset >= end || segment->max_timestamp < known ||
             segment->max_timestamp <= best.max_timestamp) {
             continue; /* times mostly rise: few segments can have the largest */
         }
-        status = segment_find_max_time(&log->files, segment, log->log_start, end, &place);
-        if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
+        status = segment_find_max_time(&log->files, segment, from, end, &place, &search->next_offset);
+        if (status != STATUS_OK && status != STATUS_BUSY && status != STATUS_NOT_FOUND) {
             return status;
         }
-        if (status == STATUS_OK && place.max_timestamp > best.max_timestamp) {
+        if (place.max_timestamp > best.max_timestamp) {
             best = place;
             best_segment = segment;
+        }
+        if (status == STATUS_BUSY) {
+            search->best_end = best_segment != NULL ? best.last_offset + 1 : 0;
+            search->best_timestamp = best.max_timestamp;
+            return STATUS_BUSY;
         }
     }
     return best_segment != NULL ? slice_of_batch(log, best_segment, &best, slice) : STATUS_NOT_FOUND;

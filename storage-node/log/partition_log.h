@@ -180,10 +180,19 @@ uint64_t partition_log_bytes_between(const struct partition_log *log, int64_t fr
  * at; another call goes on from slice->next_offset. */
 MUST_USE enum status partition_log_find_time(struct partition_log *log, int64_t timestamp_ms, int64_t offset_min,
                                              int64_t offset_max, struct log_slice *slice);
-/* The batch with the largest timestamp below offset_max (ListOffsets' max timestamp). STATUS_NOT_FOUND if empty. Where
- * a larger one was deleted or is not to be seen yet, it is the largest of the first few thousand behind that. */
+
+/* The progress of a search for the largest timestamp. A search begins with all fields 0. */
+struct max_time_search {
+    int64_t next_offset;    /* the batches below it have been examined */
+    int64_t best_end;       /* the offset after the best of them; 0: none has a timestamp */
+    int64_t best_timestamp; /* of that batch */
+};
+
+/* The first batch with the largest timestamp below offset_max (ListOffsets' max timestamp). STATUS_NOT_FOUND if no
+ * batch has a timestamp. STATUS_BUSY: a larger timestamp was deleted or is beyond offset_max, so the indexes were no
+ * help, and many batches were examined; another call with the same `search` continues. */
 MUST_USE enum status partition_log_find_max_time(struct partition_log *log, int64_t offset_max,
-                                                 struct log_slice *slice);
+                                                 struct max_time_search *search, struct log_slice *slice);
 
 /* Leader epochs (KIP-101, KIP-320). */
 void partition_log_start_epoch(struct partition_log *log, int32_t leader_epoch); /* epoch begins at log_end_offset */

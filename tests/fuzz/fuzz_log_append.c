@@ -128,7 +128,9 @@ static bool check_answers(const struct world *world, const struct taken *taken, 
     }
     ASSERT(slice.first_offset <= taken->base_offset);
     file_unref(slice.file);
-    if (!log_world_did(&world->base, partition_log_find_max_time(log, taken->last_offset + 1, &slice))) {
+    if (!log_world_did(&world->base,
+                       partition_log_find_max_time(log, taken->last_offset + 1, &(struct max_time_search){0},
+                                                   &slice))) {
         return false;
     }
     ASSERT(slice.first_offset <= taken->base_offset);

@@ -218,7 +218,7 @@ static void check_times(const struct world *world)
         check_is(&slice, &world->batches[first]);
     }
     if (latest != NULL) {
-        ASSERT(partition_log_find_max_time(world->base.log, end, &slice) == STATUS_OK);
+        ASSERT(partition_log_find_max_time(world->base.log, end, &(struct max_time_search){0}, &slice) == STATUS_OK);
         check_is(&slice, latest);
     }
 }

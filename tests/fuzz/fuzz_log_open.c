@@ -300,7 +300,7 @@ static void check_answers(const struct world *world)
             file_unref(slice.file);
         }
     }
-    if (partition_log_find_max_time(log, end, &slice) == STATUS_OK) {
+    if (partition_log_find_max_time(log, end, &(struct max_time_search){0}, &slice) == STATUS_OK) {
         file_unref(slice.file);
     }
     partition_log_epoch_end(log, partition_log_latest_epoch(log), &epoch, &offset);
@@ -456,7 +456,7 @@ static void read_all(struct world *world)
         if (partition_log_find_time(log, time, 0, end, &slice) == STATUS_OK) {
             file_unref(slice.file);
         }
-        if (partition_log_find_max_time(log, start + time / 1000, &slice) == STATUS_OK) {
+        if (partition_log_find_max_time(log, start + time / 1000, &(struct max_time_search){0}, &slice) == STATUS_OK) {
             file_unref(slice.file);
         }
     }

@@ -38,6 +38,7 @@ struct offsets_item {
     const int64_t *read_from; /* of the request */
     int32_t read_from_count;
     int64_t after; /* by time: no batch below this offset has what is looked for */
+    struct max_time_search largest; /* for TIME_MAX */
     uint32_t warmings; /* how often the look-up needed something that was not in memory */
     int32_t current_leader_epoch;
     struct list_offsets_response_topics_partitions *answer;
@@ -218,7 +219,7 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
 
     partition_log_avoid_disk(partition->log, item->warmings < OFFSETS_WARMINGS_MAX ? &cold : NULL);
     status = item->time == TIME_MAX
-                 ? partition_log_find_max_time(partition->log, end, &slice)
+                 ? partition_log_find_max_time(partition->log, end, &item->largest, &slice)
                  : partition_log_find_time(partition->log, item->time, item->after, end, &slice);
     partition_log_avoid_disk(partition->log, NULL);
     if (status == STATUS_COLD) {

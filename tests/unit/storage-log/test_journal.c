@@ -335,7 +335,7 @@ static void check_at_rest(struct world *world, int64_t end)
     assert_int_equal(partition_log_find_time(world->log, 1030, 0, end, &slice), STATUS_OK);
     assert_int_equal(slice.first_offset, 30);
     file_unref(slice.file);
-    assert_int_equal(partition_log_find_max_time(world->log, end, &slice), STATUS_OK);
+    assert_int_equal(partition_log_find_max_time(world->log, end, &(struct max_time_search){0}, &slice), STATUS_OK);
     assert_int_equal(slice.first_offset, end - 1);
     file_unref(slice.file);
 }

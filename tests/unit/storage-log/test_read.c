@@ -358,7 +358,7 @@ static void check_max_time(struct world *world, int64_t offset_max)
             best = sent;
         }
     }
-    status = partition_log_find_max_time(world->log, offset_max, &slice);
+    status = partition_log_find_max_time(world->log, offset_max, &(struct max_time_search){0}, &slice);
     assert_int_equal(status, best != NULL ? STATUS_OK : STATUS_NOT_FOUND);
     if (best != NULL) {
         assert_true(slice.first_offset == best->base_offset);
@@ -481,7 +481,8 @@ static void an_empty_log_has_no_times(void **state)
 
     world_open(world, false);
     assert_int_equal(partition_log_find_time(world->log, 0, 0, 10, &slice), STATUS_NOT_FOUND);
-    assert_int_equal(partition_log_find_max_time(world->log, 10, &slice), STATUS_NOT_FOUND);
+    assert_int_equal(partition_log_find_max_time(world->log, 10, &(struct max_time_search){0}, &slice),
+                     STATUS_NOT_FOUND);
 }
 
 /* A record with a late time is deleted: the time index tells nothing of those behind it. */
@@ -516,6 +517,72 @@ static void a_long_search_for_a_time_is_done_in_parts(void **state)
     assert_true(slice.first_offset == end - 1);
     file_unref(slice.file);
     assert_int_equal(partition_log_find_time(world->log, 500000, from, end - 1, &slice), STATUS_NOT_FOUND);
+}
+
+/* Leaves 10,003 batches, of which the first is deleted. It has the largest timestamp, so the time index is no help. */
+static void fill_behind_deleted_maximum(struct world *world, int64_t first_timestamp, int64_t last_timestamp)
+{
+    const struct batch_recipe deleted = recipe(10, 9000000);
+    const struct batch_recipe first = recipe(10, first_timestamp);
+    const struct batch_recipe last = recipe(10, last_timestamp);
+
+    world->config = world_config(1 << 24);
+    world_open(world, false);
+    assert_int_equal(world_append(world, &deleted, NULL), APPEND_OK);
+    assert_int_equal(world_append(world, &first, NULL), APPEND_OK);
+    for (int i = 0; i < 10; i++) {
+        world_fill(world, 1000, 10);
+        world_forget_from(world, 0);
+    }
+    assert_int_equal(world_append(world, &last, NULL), APPEND_OK);
+    assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    assert_int_equal(partition_log_delete_before(world->log, 1, partition_log_end_offset(world->log)), STATUS_OK);
+}
+
+/* Continues the search to its end and returns the offset of the batch that it finds. */
+static int64_t finish_max_time_search(struct world *world, struct max_time_search *search)
+{
+    struct log_slice slice;
+    enum status status = STATUS_BUSY;
+
+    for (int calls = 0; calls < 3 && status == STATUS_BUSY; calls++) {
+        status = partition_log_find_max_time(world->log, INT64_MAX, search, &slice);
+    }
+    assert_int_equal(status, STATUS_OK);
+    file_unref(slice.file);
+    return slice.first_offset;
+}
+
+static void the_largest_timestamp_is_found_after_thousands_of_batches(void **state)
+{
+    struct world *world = *state;
+    struct max_time_search search = {0};
+
+    fill_behind_deleted_maximum(world, 1000000, 2000000);
+    assert_int_equal(finish_max_time_search(world, &search), partition_log_end_offset(world->log) - 1);
+}
+
+static void a_resumed_search_keeps_the_first_batch_with_the_largest_timestamp(void **state)
+{
+    struct world *world = *state;
+    struct max_time_search search = {0};
+
+    fill_behind_deleted_maximum(world, 2000000, 2000000);
+    assert_int_equal(finish_max_time_search(world, &search), 1);
+}
+
+static void a_search_restarts_when_its_best_batch_is_deleted(void **state)
+{
+    struct world *world = *state;
+    struct max_time_search search = {0};
+    struct log_slice slice;
+    int64_t end;
+
+    fill_behind_deleted_maximum(world, 2000000, 1000000);
+    end = partition_log_end_offset(world->log);
+    assert_int_equal(partition_log_find_max_time(world->log, end, &search, &slice), STATUS_BUSY);
+    assert_int_equal(partition_log_delete_before(world->log, 2, end), STATUS_OK);
+    assert_int_equal(finish_max_time_search(world, &search), end - 1);
 }
 
 /* In an overlay that would copy each file. */
@@ -556,6 +623,9 @@ int test_read(void)
         LOG_TEST(an_empty_log_has_no_times),
         LOG_TEST(reading_opens_no_file_for_writing),
         LOG_TEST(a_long_search_for_a_time_is_done_in_parts),
+        LOG_TEST(the_largest_timestamp_is_found_after_thousands_of_batches),
+        LOG_TEST(a_resumed_search_keeps_the_first_batch_with_the_largest_timestamp),
+        LOG_TEST(a_search_restarts_when_its_best_batch_is_deleted),
     };
 
     return cmocka_run_group_tests_name("read", tests, NULL, NULL);
