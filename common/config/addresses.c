@@ -75,7 +75,7 @@ enum status config_address_parse(struct string text, struct arena *arena, struct
     const enum status status = split_address(text, arena, address, problem);
 
     if (status == STATUS_OK && (address->host.size == 0 || address->port == 0)) {
-        config_problem_set(problem, "\"%.*s\" needs a host and a port that others can connect to", STRING_ARGS(text));
+        config_problem_set(problem, "\"%.*s\" needs a host and a port that clients can connect to", STRING_ARGS(text));
         return STATUS_INVALID;
     }
     return status;
@@ -97,7 +97,7 @@ static enum status parse_listener(struct string text, struct arena *arena, struc
     for (size_t i = 0; i < name.size; i++) {
         /* A dot would make listener.name.NAME.KEY ambiguous. */
         if (!host_character(name.data[i]) || name.data[i] == '.') {
-            config_problem_set(problem, "\"%.*s\" is not a listener's name: letters, digits, _ and - only",
+            config_problem_set(problem, "\"%.*s\" is not a valid listener name: use only letters, digits, _ and -",
                                STRING_ARGS(name));
             return STATUS_INVALID;
         }

@@ -21,9 +21,9 @@
 enum warning_kind { WARNING_FOREIGN, WARNING_OTHER_ROLE, WARNING_ENVIRONMENT, WARNING_KINDS };
 
 static const char *const warning_texts[] = {
-    [WARNING_FOREIGN] = "keys of Kafka that have no effect here: ",
-    [WARNING_OTHER_ROLE] = "keys of the other program, not used by this one: ",
-    [WARNING_ENVIRONMENT] = "environment variables that name no key: ",
+    [WARNING_FOREIGN] = "Kafka keys that have no effect in Millrace: ",
+    [WARNING_OTHER_ROLE] = "ignored keys that belong to the other server role: ",
+    [WARNING_ENVIRONMENT] = "environment variables that match no key: ",
 };
 
 #define LISTENER_PREFIX "listener.name."
@@ -333,7 +333,7 @@ static enum status config_set_of_listener(struct config *config, struct string n
         return config_set_foreign(config, key, text, problem);
     }
     if (entry == NULL || (entry->definition->flags & CONFIG_FLAG_LISTENER) == 0) {
-        config_problem_set(problem, "%.*s: this is no key that one listener can have, as listener.name.NAME.KEY",
+        config_problem_set(problem, "%.*s: not a key that can be set per listener (listener.name.NAME.KEY)",
                            STRING_ARGS(name));
         return STATUS_INVALID;
     }
@@ -344,7 +344,7 @@ static enum status config_set_of_listener(struct config *config, struct string n
     }
     setting = find_listener_setting(config, listener, key);
     if (setting == NULL && config->listener_setting_count == LISTENER_SETTINGS_MAX) {
-        config_problem_set(problem, "more than %d settings of single listeners", LISTENER_SETTINGS_MAX);
+        config_problem_set(problem, "more than %d per-listener settings", LISTENER_SETTINGS_MAX);
         return STATUS_INVALID;
     }
     if (setting == NULL) {

@@ -349,7 +349,7 @@ enum status config_value_parse(const struct config_definition *definition, struc
     }
     /* Texts may come from a client and the arena may be that of its request: nothing below runs out of it. */
     if (arena->limit - arena->total < 4 * text.size + VALUE_ARENA_NEED) {
-        config_problem_set(problem, "%s: no memory left for the value", definition->name);
+        config_problem_set(problem, "%s: out of memory", definition->name);
         return STATUS_INVALID;
     }
     text = trim(text);

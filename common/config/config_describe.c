@@ -205,7 +205,7 @@ static void add_foreign_rows(const struct description *description, struct strin
                              enum topic_config_source source)
 {
     static const struct config_definition foreign = {
-        .name = "", .type = CONFIG_TYPE_STRING, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect here."};
+        .name = "", .type = CONFIG_TYPE_STRING, .flags = CONFIG_FLAG_DYNAMIC, .doc = "Has no effect in Millrace."};
     const struct image *image = description->options->image;
     const size_t count = image_config_count(image, CONFIG_BROKER, resource);
 

@@ -11,30 +11,30 @@
 
 static const struct config_definition rows[] = {
     CONFIG_LIST("listeners", NONE, "CONTROLLER://localhost:9093", NULL, config_check_listeners,
-                "Where storage nodes, other controllers and the command line connect, as NAME://host:port; an empty "
-                "host is every interface."),
+                "Listeners for storage nodes, other controllers and the CLI, as NAME://host:port. An empty host binds "
+                "to all interfaces."),
     CONFIG_LIST("advertised.listeners", NONE, NULL, NULL, config_check_listeners,
-                "What others are told to connect to, where that differs from listeners."),
+                "Addresses advertised to clients and other servers, if they differ from listeners."),
     CONFIG_TEXT("log.dir", NONE, "/var/lib/millrace/controller", NULL,
-                "Where the metadata log is kept, if neither metadata.log.dir nor log.dirs is given."),
+                "Directory of the metadata log if neither metadata.log.dir nor log.dirs is set."),
     CONFIG_LIST("log.dirs", NONE, NULL, NULL, NULL,
-                "The first of these holds the metadata log, if metadata.log.dir is not given."),
-    CONFIG_TEXT("metadata.log.dir", NONE, NULL, NULL, "Where the metadata log and its snapshots are kept."),
+                "The first of these directories holds the metadata log if metadata.log.dir is not set."),
+    CONFIG_TEXT("metadata.log.dir", NONE, NULL, NULL, "Directory of the metadata log and its snapshots."),
     CONFIG_INT32("controller.quorum.election.timeout.ms", MS, NONE, "1000", 20, 60000,
-                 "A controller that hears nothing from a leader for this long stands for election."),
+                 "Time without contact with the quorum leader after which a controller starts an election."),
     CONFIG_INT32("quorum.heartbeat.ms", MS, OWN, "100", 5, 30000,
-                 "How often the leading controller tells the others that it lives."),
+                 "Interval between heartbeats from the quorum leader to the other controllers."),
     CONFIG_INT64("metadata.log.max.record.bytes.between.snapshots", BYTES, NONE, "20971520", 1, INT64_MAX,
-                 "Write a snapshot of the metadata after this many bytes of new records."),
+                 "Bytes of new metadata records after which a snapshot is written."),
     CONFIG_INT64("metadata.log.max.snapshot.interval.ms", MS, NONE, "3600000", 0, UINT32_MAX,
-                 "Write a snapshot at the latest this long after new records; 0: by size only."),
+                 "Maximum time from a new metadata record to the next snapshot; 0 takes snapshots by size only."),
     CONFIG_INT32("broker.session.timeout.ms", MS, NONE, "9000", 50, INT32_MAX,
-                 "A storage node that sends no heartbeat for this long is fenced; its partitions get other leaders."),
+                 "Time without a heartbeat after which a storage node is fenced and its partitions get new leaders."),
     CONFIG_BOOLEAN("auto.leader.rebalance.enable", NONE, "true",
-                   "Give partitions back to their preferred leaders, the first of their replicas, when these are in "
-                   "sync again."),
+                   "Move the leadership of a partition back to its preferred (first) replica when that replica is in "
+                   "sync."),
     CONFIG_INT64("leader.imbalance.check.interval.seconds", PLAIN, NONE, "300", 1, INT32_MAX,
-                 "How often that is looked after."),
+                 "Interval between checks for partitions that are not led by their preferred replica."),
 };
 
 const struct config_table controller_keys = {rows, ARRAY_COUNT(rows)};
@@ -67,7 +67,7 @@ static enum status check_voters(const struct config *config, struct arena *arena
             return STATUS_OK;
         }
     }
-    config_problem_set(problem, "controller.quorum.voters: this controller, node.id %d, is not one of them", (int)id);
+    config_problem_set(problem, "controller.quorum.voters: this controller (node.id %d) is not listed", (int)id);
     return STATUS_INVALID;
 }
 

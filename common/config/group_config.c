@@ -10,22 +10,23 @@
 
 static const struct group_config_definition rows[] = {
     ROW("consumer", "assignment.interval.ms", 0, "1000",
-        "The group's partitions are dealt out anew no sooner than this after the last time."),
-    ROW("consumer", "heartbeat.interval.ms", 1, "5000", "How often the group's members are told to send heartbeats."),
+        "Minimum interval between two partition assignments of the group."),
+    ROW("consumer", "heartbeat.interval.ms", 1, "5000",
+        "Heartbeat interval given to the members of the consumer group."),
     ROW("consumer", "session.timeout.ms", 1, "45000",
-        "How long a member of the group may be silent before its partitions go to others."),
+        "Time without a heartbeat after which a member is removed from the consumer group."),
     ROW("streams", "assignment.interval.ms", 0, "1000",
-        "The application's tasks are dealt out anew no sooner than this after the last time."),
+        "Minimum interval between two task assignments of the streams group."),
     ROW("streams", "heartbeat.interval.ms", 1, "5000",
-        "How often the application's members are told to send heartbeats."),
+        "Heartbeat interval given to the members of the streams group."),
     {CONFIG_INT32(GROUP_CONFIG_STREAMS_INITIAL_DELAY, CONFIG_UNIT_MS, CONFIG_FLAG_DYNAMIC, "3000", 0, INT32_MAX,
-                  "How long the application's first member waits for others before tasks are dealt out."),
+                  "Time that the first rebalance of an empty streams group waits for more members."),
      "group.streams.initial.rebalance.delay.ms", NULL, NULL},
     {CONFIG_INT32(GROUP_CONFIG_STREAMS_STANDBYS, CONFIG_UNIT_NONE, CONFIG_FLAG_DYNAMIC, "0", 0, INT32_MAX,
-                  "How many members keep the state of each task ready, beside the one that works on it."),
+                  "Number of standby replicas of each stateful task."),
      "group.streams.num.standby.replicas", NULL, "group.streams.max.standby.replicas"},
     ROW("streams", "session.timeout.ms", 1, "45000",
-        "How long a member of the application may be silent before its tasks go to others."),
+        "Time without a heartbeat after which a member is removed from the streams group."),
 };
 
 size_t group_config_count(void)

@@ -53,7 +53,7 @@ static enum status read_jaas(const struct config *config, struct string listener
     if (entry->value.null || jaas_read(entry->value.text, arena, jaas, &why) == STATUS_OK) {
         return STATUS_OK;
     }
-    config_problem_set(problem, "%s (for the listener %.*s): the text %s", entry->definition->name,
+    config_problem_set(problem, "%s (listener %.*s): the value %s", entry->definition->name,
                        STRING_ARGS(listener), why);
     return STATUS_INVALID;
 }
@@ -115,8 +115,8 @@ static enum status check_identity(const struct login *login, struct config_probl
         return STATUS_OK;
     }
     config_problem_set(problem,
-                       "listener.name.%.*s.%s: needed, with username and password: as whom the members of the cluster "
-                       "sign in to each other",
+                       "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
+                       "authenticate to each other",
                        STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
     return STATUS_INVALID;
 }

@@ -20,63 +20,71 @@ static const char *const selectors[] = {"org.apache.kafka.common.replica.RackAwa
 static const struct config_definition rows[] = {
     /* Kafka listens on all interfaces by default; without TLS and SASL that is not for us to choose. */
     CONFIG_LIST("listeners", NONE, "PLAINTEXT://localhost:9092", NULL, config_check_listeners,
-                "Where clients and other nodes connect, as NAME://host:port; an empty host is every interface."),
+                "Listeners for clients and other nodes, as NAME://host:port. An empty host binds to all interfaces."),
     CONFIG_LIST("advertised.listeners", NONE, NULL, NULL, config_check_listeners,
-                "What clients are told to connect to, where that differs from listeners; of a listener on every "
-                "interface it is the machine's name or the address of its default route."),
-    CONFIG_TEXT("broker.rack", NONE, NULL, NULL, "The rack or zone of this node; replicas are spread over racks."),
+                "Addresses advertised to clients, if they differ from listeners. A listener on all interfaces defaults "
+                "to the machine's host name or the address of its default route."),
+    CONFIG_TEXT("broker.rack", NONE, NULL, NULL, "Rack or zone of this node. Replicas are spread across racks."),
     /* Kafka's default is a folder below /tmp. */
     CONFIG_TEXT("log.dir", NONE, "/var/lib/millrace/node", NULL,
-                "Where partitions are kept, if log.dirs is not given."),
-    CONFIG_LIST("log.dirs", NONE, NULL, NULL, NULL, "Directories where partitions are kept, one per disk."),
+                "Log directory to use if log.dirs is not set."),
+    CONFIG_LIST("log.dirs", NONE, NULL, NULL, NULL, "Log directories, which store the partitions; one per disk."),
     CONFIG_LIST("cordoned.log.dirs", DYNAMIC, "", cordoned_dirs, NULL,
-                "*: the node gets no new replicas; set by millrace node drain, while it runs."),
+                "With *, no new replicas are assigned to the node. Set by millrace node drain; not allowed in the "
+                "configuration file."),
     CONFIG_INT64("log.retention.check.interval.ms", MS, NONE, "300000", 1, INT64_MAX / 1000000,
-                 "How often segments are looked at for retention."),
+                 "Interval between checks for segments that are past their retention."),
     CONFIG_INT64("log.flush.offset.checkpoint.interval.ms", MS, NONE, "60000", 1, INT64_MAX / 1000000,
-                 "How often recovery points are written: what is synced need not be scanned after a crash."),
+                 "Interval between checkpoints of the recovery points. After a crash, only the log after its recovery "
+                 "point is scanned."),
     CONFIG_INT32("num.recovery.threads.per.data.dir", PLAIN, NONE, "2", 1, 64,
-                 "Threads of each log directory that open its partitions at start."),
+                 "Number of threads per log directory that load its partitions at startup."),
     CONFIG_INT32("num.loops", PLAIN, OWN, "0", 0, 64,
-                 "Event loops, each on its own thread; 0: one per processor that the node may use."),
+                 "Number of event loops, each on its own thread; 0 means one per CPU available to the node."),
     CONFIG_INT32("busy.poll.us", US, OWN, "0", 0, 1000,
-                 "How long a loop looks for work before it sleeps: less latency for more CPU time."),
-    CONFIG_INT32("fetch.max.bytes", BYTES, NONE, "57671680", 1024, INT32_MAX, "The largest answer to a fetch."),
+                 "Time that an event loop polls for work before it sleeps. Lowers latency at the cost of CPU time."),
+    CONFIG_INT32("fetch.max.bytes", BYTES, NONE, "57671680", 1024, INT32_MAX, "Maximum size of a fetch response."),
     CONFIG_INT32("max.incremental.fetch.session.cache.slots", PLAIN, NONE, "1000", 0, 1000000,
-                 "Incremental fetch sessions (KIP-227) that are kept."),
+                 "Maximum number of incremental fetch sessions (KIP-227)."),
     CONFIG_INT32("broker.heartbeat.interval.ms", MS, NONE, "2000", 10, 60000,
-                 "How often the node tells the controller that it lives."),
+                 "Interval between the node's heartbeats to the active controller."),
     CONFIG_WORD("replica.selector.class", NONE, NULL, selectors,
-                "Set it to let consumers that give a client.rack read from a replica in their rack."),
+                "If set, a consumer with client.rack can fetch from a replica in its own rack."),
     CONFIG_INT64("replica.lag.time.max.ms", MS, NONE, "30000", 1, INT64_MAX / 1000000,
-                 "A replica that is behind its leader for this long is no longer in sync."),
+                 "Time after which a follower that has not caught up with the leader is removed from the in-sync "
+                 "replicas."),
     CONFIG_TEXT("inter.broker.listener.name", CONFIG_FLAG_ANY_CASE, NULL, NULL,
-                "The listener by which nodes reach each other; if not given, the one named PLAINTEXT if both have "
-                "it, else the first that both have."),
+                "Listener for traffic between nodes. If not set, two nodes use the one named PLAINTEXT if both have "
+                "it, otherwise the first that both have."),
     /* Kafka's default is PLAINTEXT. Here that is only preferred: a cluster with TLS may have no such listener. */
     CONFIG_WORD("security.inter.broker.protocol", CONFIG_FLAG_ANY_CASE, NULL, protocols,
-                "Nodes reach each other by the listener that is named like this protocol; instead of "
-                "inter.broker.listener.name."),
+                "Alternative to inter.broker.listener.name: traffic between nodes uses the listener that has the name "
+                "of this protocol."),
     CONFIG_INT32("replica.fetch.max.bytes", BYTES, NONE, "1048576", 1, INT32_MAX,
-                 "What a replica fetches of one partition at once; a larger batch comes all the same."),
+                 "Maximum bytes per partition in a replica fetch. A single larger batch is still returned."),
     CONFIG_INT32("replica.fetch.response.max.bytes", BYTES, NONE, "10485760", 1, 1 << 30,
-                 "What a loop's replicas fetch at once, of all partitions together."),
+                 "Maximum bytes in a replica fetch response, over all its partitions. Each event loop fetches "
+                 "separately."),
     CONFIG_INT32("replica.fetch.wait.max.ms", MS, NONE, "500", 1, 30000,
-                 "How long a fetch waits at the leader when there is nothing new."),
+                 "Maximum time that a replica fetch waits at the leader for new records."),
     CONFIG_INT32("replica.fetch.backoff.ms", MS, NONE, "1000", 1, 3600000,
-                 "The longest pause before a replica asks again after an error."),
+                 "Maximum backoff before a follower fetches again after an error."),
     CONFIG_INT32("replica.socket.timeout.ms", MS, NONE, "30000", 1, 3600000,
-                 "How long a replica waits for an overdue answer of its leader."),
+                 "Time that a follower waits for an overdue fetch response from the leader."),
     CONFIG_INT64("leader.replication.throttled.rate", BYTES, CONFIG_FLAG_DYNAMIC, "9223372036854775807", 0, INT64_MAX,
-                 "Bytes a second that this node sends to replicas which the topics' throttles name."),
+                 "Maximum bytes per second that this node sends for the replicas in "
+                 "leader.replication.throttled.replicas."),
     CONFIG_INT64("follower.replication.throttled.rate", BYTES, CONFIG_FLAG_DYNAMIC, "9223372036854775807", 0,
-                 INT64_MAX, "Bytes a second that this node fetches for replicas which the topics' throttles name."),
+                 INT64_MAX,
+                 "Maximum bytes per second that this node fetches for the replicas in "
+                 "follower.replication.throttled.replicas."),
     CONFIG_INT64("replica.alter.log.dirs.io.max.bytes.per.second", BYTES, CONFIG_FLAG_DYNAMIC, "9223372036854775807", 0,
-                 INT64_MAX, "Bytes a second that this node copies when replicas move between its log directories."),
+                 INT64_MAX,
+                 "Maximum bytes per second that this node copies to move replicas between its log directories."),
     CONFIG_INT32("initial.broker.registration.timeout.ms", MS, NONE, "60000", 1, INT32_MAX,
-                 "How long the node tries to register before it gives up and exits."),
+                 "Time that the node tries to register with the controllers at startup before it exits."),
     CONFIG_BOOLEAN("controlled.shutdown.enable", NONE, "true",
-                   "On SIGTERM hand leadership to other replicas before going."),
+                   "On SIGTERM, transfer partition leadership to other replicas before shutting down."),
 };
 
 const struct config_table node_keys = {rows, ARRAY_COUNT(rows)};
@@ -99,17 +107,18 @@ static enum status check_directories(const struct config *config, struct config_
     const struct string *dirs = node_config_log_dirs(config, &count);
 
     if (count > NODE_LOG_DIRS_MAX) {
-        config_problem_set(problem, "log.dirs: %zu directories are given, %d are possible", count, NODE_LOG_DIRS_MAX);
+        config_problem_set(problem, "log.dirs: %zu directories are listed; the maximum is %d",
+                           count, NODE_LOG_DIRS_MAX);
         return STATUS_INVALID;
     }
     for (size_t i = 0; i < count; i++) {
         if (dirs[i].size == 0 || dirs[i].size > 1024) {
-            config_problem_set(problem, "log.dirs: a directory's name is empty or longer than 1024 bytes");
+            config_problem_set(problem, "log.dirs: a path is empty or longer than 1024 bytes");
             return STATUS_INVALID;
         }
         for (size_t k = 0; k < i; k++) {
             if (string_equal(dirs[i], dirs[k])) {
-                config_problem_set(problem, "log.dirs: %.*s is given twice", STRING_ARGS(dirs[i]));
+                config_problem_set(problem, "log.dirs: %.*s is listed twice", STRING_ARGS(dirs[i]));
                 return STATUS_INVALID;
             }
         }
@@ -129,7 +138,7 @@ static enum status check_listeners(const struct config *config, struct arena *ar
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < name_count; k++) {
             if (string_equal(listeners[i].name, names[k])) {
-                config_problem_set(problem, "listeners: %.*s is a controllers' listener (controller.listener.names)",
+                config_problem_set(problem, "listeners: %.*s is reserved for controllers (controller.listener.names)",
                                    STRING_ARGS(names[k]));
                 return STATUS_INVALID;
             }
@@ -156,7 +165,8 @@ static enum status check_inter_broker(const struct config *config, struct arena 
     }
     if (config_string(config, "inter.broker.listener.name") != NULL) {
         config_problem_set(problem,
-                           "security.inter.broker.protocol: give this or inter.broker.listener.name, not both");
+                           "security.inter.broker.protocol: set either this key or inter.broker.listener.name, not "
+                           "both");
         return STATUS_INVALID;
     }
     for (size_t i = 0; i < count; i++) {
@@ -165,8 +175,8 @@ static enum status check_inter_broker(const struct config *config, struct arena 
         }
     }
     config_problem_set(problem,
-                       "security.inter.broker.protocol: no listener is named %s; name the one that nodes use by "
-                       "inter.broker.listener.name",
+                       "security.inter.broker.protocol: no listener is named %s; set inter.broker.listener.name "
+                       "instead",
                        protocol);
     return STATUS_INVALID;
 }
@@ -178,7 +188,7 @@ static enum status check_cordoned(const struct config *config, struct config_pro
 
     (void)config_list(config, "cordoned.log.dirs", &count);
     if (count > 0) {
-        config_problem_set(problem, "cordoned.log.dirs: is set while the node runs, by millrace node drain");
+        config_problem_set(problem, "cordoned.log.dirs: can only be set while the node runs; use millrace node drain");
         return STATUS_INVALID;
     }
     return STATUS_OK;

@@ -74,13 +74,14 @@ enum status server_config_protocol(const struct config *config, struct string li
         return STATUS_OK;
     }
     if (mapped.data == NULL) {
-        config_problem_set(problem, "listeners: %.*s has no protocol: add %.*s:PLAINTEXT or another one to " MAP,
+        config_problem_set(problem,
+                           "listeners: %.*s has no security protocol: add an entry such as %.*s:PLAINTEXT to " MAP,
                            STRING_ARGS(listener), STRING_ARGS(listener));
         return STATUS_INVALID;
     }
     if (!security_protocol_parse(mapped, protocol)) {
         config_problem_set(problem,
-                           MAP ": %.*s:%.*s names no protocol: PLAINTEXT, SSL, SASL_PLAINTEXT and SASL_SSL are known",
+                           MAP ": %.*s:%.*s is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
                            STRING_ARGS(listener), STRING_ARGS(mapped));
         return STATUS_INVALID;
     }

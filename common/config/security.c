@@ -165,8 +165,8 @@ static enum status require_certificate(const struct config *config, const struct
         return STATUS_OK;
     }
     config_problem_set(problem,
-                       "%s is needed: with the protocol SSL, controllers recognize members by their certificates (for "
-                       "the listener %.*s)",
+                       "%s is required: with the SSL protocol, controllers authenticate cluster members by their "
+                       "certificates (listener %.*s)",
                        own.name, STRING_ARGS(secured->listener.name));
     return STATUS_INVALID;
 }
@@ -182,7 +182,7 @@ static enum status open_credentials(const struct config *config, struct disk *di
         return status;
     }
     snprintf(why, TLS_PROBLEM_MAX,
-             "%s: the certificate is not valid for client authentication, by which controllers recognize the cluster's "
+             "%s: the certificate is not valid for client authentication, which controllers require of cluster "
              "members: add clientAuth to its extended key usage, or use SASL_SSL",
              settings->certificates.name);
     tls_destroy(*tls);
@@ -240,7 +240,7 @@ void security_check(struct config *config, struct disk *disk, struct arena *aren
             is_new = strcmp(whys[k], whys[reported]) != 0;
         }
         if (is_new) {
-            config_problem_set(&problem, "%s (for the listener %.*s)", whys[reported], STRING_ARGS(one->listener.name));
+            config_problem_set(&problem, "%s (listener %.*s)", whys[reported], STRING_ARGS(one->listener.name));
             (void)config_passes(config, status, &problem);
             reported++;
         }
@@ -259,14 +259,16 @@ static void warn_about(const struct config *config, const struct secured *secure
     if (listener->protocol == SECURITY_SASL_SSL && !string_is(shared->value.text, "none") &&
         config_of_listener(config, listener->name, "ssl.client.auth") == shared) {
         trace_warn("client_auth_not_applied", T_STRING("listener", listener->name),
-                   T_TEXT("to_do", "to ask for certificates beside SASL, set listener.name.NAME.ssl.client.auth"));
+                   T_TEXT("to_do", "to request client certificates in addition to SASL, set "
+                                   "listener.name.NAME.ssl.client.auth"));
     }
     if (is_node(config) && security_client_auth(config, listener) != TLS_CLIENT_AUTH_NONE &&
         tls_is_for_servers_only(tls) &&
         (node_config_inter_broker(config).size == 0 ||
          string_equal(node_config_inter_broker(config), listener->name))) {
         trace_warn("certificate_for_servers_only", T_STRING("listener", listener->name),
-                   T_TEXT("to_do", "add clientAuth to its extended key usage if nodes replicate by this listener"));
+                   T_TEXT("to_do", "add clientAuth to the certificate's extended key usage if replication uses this "
+                                   "listener"));
     }
 }
 
@@ -283,7 +285,7 @@ static void warn_about_replication(const struct config *config, struct arena *ar
     for (size_t i = 1; i < count; i++) {
         if (string_is(listeners[i].name, "PLAINTEXT") && listeners[i].protocol == SECURITY_PLAINTEXT) {
             trace_warn("replication_in_plaintext", T_STRING("listener", listeners[i].name),
-                       T_TEXT("to_do", "choose the listener with inter.broker.listener.name"));
+                       T_TEXT("to_do", "select the replication listener with inter.broker.listener.name"));
         }
     }
 }
@@ -297,7 +299,7 @@ static void remind(struct credentials *credentials, int64_t now_ms)
         trace_warn(expires_ms > now_ms ? "certificate_ends" : "certificate_ended",
                    T_STRING("listener", credentials->name),
                    T_INT("hours", (expires_ms - now_ms) / 3600000),
-                   T_TEXT("to_do", "renew it: the file is read again when it changes"));
+                   T_TEXT("to_do", "renew the certificate; the file is reloaded when it changes"));
     }
 }
 
@@ -311,7 +313,7 @@ static enum status add(struct security *security, const struct secured *secured,
         open_credentials(security->config, security->env->disk, secured, &settings, &credentials->tls, why);
 
     if (status != STATUS_OK) {
-        config_problem_set(problem, "%s (for the listener %.*s)", why, STRING_ARGS(name));
+        config_problem_set(problem, "%s (listener %.*s)", why, STRING_ARGS(name));
         return status;
     }
     credentials->name = name;
@@ -351,7 +353,7 @@ static void tell(struct credentials *credentials, int64_t now_ms)
     } else if (strcmp(credentials->told, credentials->problem) != 0) {
         memcpy(credentials->told, credentials->problem, sizeof(credentials->told));
         trace_error("certificate_refused", T_STRING("listener", credentials->name), T_TEXT("why", credentials->problem),
-                    T_TEXT("instead", "the old one goes on"));
+                    T_TEXT("instead", "the previous certificate stays in use"));
     }
     remind(credentials, now_ms);
 }

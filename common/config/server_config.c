@@ -153,8 +153,8 @@ static enum status check_roles(const struct config *config, const char *role, st
         return STATUS_OK;
     }
     config_problem_set(problem,
-                       "process.roles: this program is a %s only; controllers run as millrace-controller and storage "
-                       "nodes as millrace-node, each with its own file",
+                       "process.roles: this program is a %s only; run controllers as millrace-controller and storage "
+                       "nodes as millrace-node, each with its own configuration file",
                        role);
     return STATUS_INVALID;
 }
@@ -176,7 +176,7 @@ static bool check_protocols(struct config *config, struct arena *arena)
     }
     must_parse(config_listeners_parse(&entry->value, arena, &listeners, &count, &problem));
     if (count == 0) {
-        config_problem_set(&problem, "listeners: at least one is needed");
+        config_problem_set(&problem, "listeners: at least one listener is required");
         return config_passes(config, STATUS_INVALID, &problem);
     }
     for (size_t i = 0; i < count; i++) {
@@ -233,8 +233,9 @@ static enum status check_controllers(const struct config *config, struct arena *
         config_is_refused(config, "controller.quorum.bootstrap.servers")) {
         return STATUS_OK;
     }
-    config_problem_set(problem, "controller.quorum.voters is required: it says where the controllers are, as "
-                                "1@host:9093,2@host:9093,3@host:9093");
+    config_problem_set(problem,
+                       "controller.quorum.voters is required: list the controllers, for example "
+                       "1@host:9093,2@host:9093,3@host:9093");
     return STATUS_INVALID;
 }
 

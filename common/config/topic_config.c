@@ -6,7 +6,7 @@
 
 #define MS_PER_MINUTE INT64_C(60000)
 #define MS_PER_HOUR INT64_C(3600000)
-#define NO_TIERING "tiered storage is not in this release"
+#define NO_TIERING "tiered storage is not supported"
 
 /* Looking for the nearest key takes up to a quarter of a millisecond, and a request may have 100,000 unknown ones. */
 #define HINTS_MAX 16
@@ -40,7 +40,7 @@ static enum status check_replicas(const struct config_value *value, struct arena
         if (!(string_is(item, "*") && value->item_count == 1) &&
             (colon == NULL || !is_number((struct string){item.data, size}) ||
              !is_number((struct string){colon + 1, item.size - size - 1}))) {
-            config_problem_set(problem, "%.*s is no replica: write PARTITION:NODE, or * alone for all",
+            config_problem_set(problem, "%.*s is not a valid replica: expected PARTITION:NODE, or a single * for all",
                                (int)(item.size < 40 ? item.size : 40), item.data);
             return STATUS_INVALID;
         }
@@ -54,8 +54,8 @@ static enum status check_replicas(const struct config_value *value, struct arena
 /* Ascending by name. */
 static const struct topic_config_definition definitions[] = {
     {CONFIG_LIST("cleanup.policy", DYNAMIC, "delete", policies, NULL,
-                 "What happens to old data: delete drops whole segments past the retention, compact keeps the newest "
-                 "record of each key; empty keeps everything."),
+                 "Cleanup policy: delete removes segments by retention time and size, compact retains the latest "
+                 "record of each key, and an empty list retains everything."),
      SYNONYM("log.cleanup.policy"), NULL},
     {{.name = "compression.gzip.level",
       .type = CONFIG_TYPE_INT32,
@@ -64,45 +64,46 @@ static const struct topic_config_definition definitions[] = {
       .min = -1,
       .max = 9,
       .check = config_check_gzip_level,
-      .doc = "Effort of gzip when compression.type is gzip; -1 is the codec's own default."},
+      .doc = "Compression level if compression.type is gzip; -1 is the codec's default."},
      SYNONYM("compression.gzip.level"), NULL},
     {CONFIG_INT32("compression.lz4.level", CONFIG_UNIT_NONE, DYNAMIC, "9", 1, 17,
-                  "Effort of lz4 when compression.type is lz4."),
+                  "Compression level if compression.type is lz4."),
      SYNONYM("compression.lz4.level"), NULL},
     {CONFIG_WORD("compression.type", DYNAMIC, "producer", codecs,
-                 "How batches are stored: as the producer sent them, or all with one codec (nodes recompress)."),
+                 "Compression codec of stored batches. With producer, batches retain the producer's codec; otherwise "
+                 "the leader recompresses them."),
      SYNONYM("compression.type"), NULL},
     {CONFIG_INT32("compression.zstd.level", CONFIG_UNIT_NONE, DYNAMIC, "3", -131072, 22,
-                  "Effort of zstd when compression.type is zstd."),
+                  "Compression level if compression.type is zstd."),
      SYNONYM("compression.zstd.level"), NULL},
     {CONFIG_INT64("delete.retention.ms", CONFIG_UNIT_MS, DYNAMIC, "86400000", 0, INT64_MAX,
-                  "How long compaction keeps delete markers."),
+                  "Retention time of tombstones in a compacted topic."),
      SYNONYM("log.cleaner.delete.retention.ms"), NULL},
     {CONFIG_WORD("durability", DYNAMIC | CONFIG_FLAG_OWN, "fsync", durabilities,
-                 "When an append counts as kept: fsync waits for the disk, interval syncs every flush.messages or "
-                 "flush.ms, every second if that is not given, memory leaves it to segment rolls and shutdown, as "
-                 "Kafka does."),
+                 "When records are synced to disk: fsync syncs before the acknowledgement; interval syncs according to "
+                 "flush.messages and flush.ms (by default every second); memory syncs at segment rolls and shutdown, "
+                 "as Kafka does."),
      SYNONYM("log.durability"), NULL},
     {CONFIG_BOOLEAN("errors.deadletterqueue.group.enable", DYNAMIC, "false",
                     "Whether share groups may use this topic as a dead letter queue."),
-     {{0}}, "dead letter queues are not in this release"},
+     {{0}}, "dead letter queues are not supported"},
     {CONFIG_INT64("file.delete.delay.ms", CONFIG_UNIT_MS, DYNAMIC, "60000", 0, INT64_MAX,
-                  "How long the files of a deleted segment or topic stay on disk."),
+                  "Delay before the files of a deleted segment or topic are removed from disk."),
      SYNONYM("log.segment.delete.delay.ms"), NULL},
     {CONFIG_INT64("flush.messages", CONFIG_UNIT_NONE, DYNAMIC, LONG_MAX_TEXT, 1, INT64_MAX,
-                  "Sync to disk at the latest after this many records, where durability is interval."),
+                  "Number of records after which a partition is synced to disk. Redundant with durability=fsync."),
      SYNONYM("log.flush.interval.messages"), NULL},
     {CONFIG_INT64("flush.ms", CONFIG_UNIT_MS, DYNAMIC, LONG_MAX_TEXT, 0, INT64_MAX,
-                  "Sync to disk at the latest after this time, where durability is interval."),
+                  "Maximum time that a record stays unsynced. Redundant with durability=fsync."),
      {{"log.flush.interval.ms", 1}, {"log.flush.scheduler.interval.ms", 1}}, NULL},
     {CONFIG_LIST("follower.replication.throttled.replicas", DYNAMIC, "", NULL, check_replicas,
-                 "Replicas whose fetching is throttled, as partition:broker pairs."),
+                 "Replicas whose replication is throttled on the follower side, as partition:broker pairs or *."),
      {{0}}, NULL},
     {CONFIG_INT32("index.interval.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "4096", 0, INT32_MAX,
-                  "Bytes of log between two entries of the offset index; more than 65536 count as that."),
+                  "Bytes of log between two entries of the offset index. Values above 65536 are treated as 65536."),
      SYNONYM("log.index.interval.bytes"), NULL},
     {CONFIG_LIST("leader.replication.throttled.replicas", DYNAMIC, "", NULL, check_replicas,
-                 "Replicas to which sending is throttled, as partition:broker pairs."),
+                 "Replicas whose replication is throttled on the leader side, as partition:broker pairs or *."),
      {{0}}, NULL},
     {CONFIG_INT64("local.retention.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-2", -2, INT64_MAX,
                   "Bytes of a tiered partition that stay on local disk; -2 means retention.bytes."),
@@ -111,66 +112,68 @@ static const struct topic_config_definition definitions[] = {
                   "Time that a tiered partition's segments stay on local disk; -2 means retention.ms."),
      SYNONYM("log.local.retention.ms"), NO_TIERING},
     {CONFIG_INT64("max.compaction.lag.ms", CONFIG_UNIT_MS, DYNAMIC, LONG_MAX_TEXT, 1, INT64_MAX,
-                  "Age at which a record is compacted at last."),
+                  "Maximum time that a record stays ineligible for compaction."),
      SYNONYM("log.cleaner.max.compaction.lag.ms"), NULL},
     {CONFIG_INT32("max.decompressed.message.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "67108864", 1, INT32_MAX,
-                  "Largest batch after decompression, where a node has to look inside."),
+                  "Maximum size of a record batch after decompression. Every produced batch is checked, whatever "
+                  "compression.type is."),
      SYNONYM("max.decompressed.message.bytes"), NULL},
     {CONFIG_INT32("max.message.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "1048588", 0, INT32_MAX,
-                  "Largest batch that is accepted, as it comes over the wire."),
+                  "Maximum size of a record batch as the producer sends it."),
      SYNONYM("message.max.bytes"), NULL},
     {CONFIG_INT64("message.timestamp.after.max.ms", CONFIG_UNIT_MS, DYNAMIC, "3600000", 0, INT64_MAX,
-                  "How far a record's time may be ahead of the node's clock."),
+                  "Maximum time by which a record's timestamp may be ahead of the node's clock."),
      SYNONYM("log.message.timestamp.after.max.ms"), NULL},
     {CONFIG_INT64("message.timestamp.before.max.ms", CONFIG_UNIT_MS, DYNAMIC, LONG_MAX_TEXT, 0, INT64_MAX,
-                  "How far a record's time may be behind the node's clock."),
+                  "Maximum time by which a record's timestamp may precede the node's clock."),
      SYNONYM("log.message.timestamp.before.max.ms"), NULL},
     {CONFIG_WORD("message.timestamp.type", DYNAMIC, "CreateTime", timestamp_types,
-                 "Whose clock stamps records: the producer's, or the node's when it appends."),
+                 "Whether a record's timestamp is set by the producer (CreateTime) or by the leader (LogAppendTime)."),
      SYNONYM("log.message.timestamp.type"), NULL},
     {CONFIG_DOUBLE("min.cleanable.dirty.ratio", DYNAMIC, "0.5", 0, 1,
-                   "Share of a log that must be new for it to be compacted."),
+                   "Minimum ratio of uncompacted bytes to total bytes at which a log is compacted."),
      SYNONYM("log.cleaner.min.cleanable.ratio"), NULL},
     {CONFIG_INT64("min.compaction.lag.ms", CONFIG_UNIT_MS, DYNAMIC, "0", 0, INT64_MAX,
-                  "Age below which a record is not compacted."),
+                  "Minimum time that a record stays uncompacted."),
      SYNONYM("log.cleaner.min.compaction.lag.ms"), NULL},
     {CONFIG_INT32("min.insync.replicas", CONFIG_UNIT_NONE, DYNAMIC, "1", 1, INT32_MAX,
-                  "Replicas that must be in sync for a write with acks=all to be accepted."),
+                  "Minimum number of in-sync replicas for a write with acks=all to succeed."),
      SYNONYM("min.insync.replicas"), NULL},
-    {CONFIG_BOOLEAN("preallocate", DYNAMIC, "false", "Reserve a new segment's whole size on disk at once."),
+    {CONFIG_BOOLEAN("preallocate", DYNAMIC, "false", "Preallocate the full size of a new segment on disk."),
      SYNONYM("log.preallocate"), NULL},
     {CONFIG_INT64("remote.copy.lag.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
-                  "Bytes that a segment stays behind the log's end before it is copied to tiered storage."),
+                  "Bytes that must follow a segment in the log before it is copied to tiered storage."),
      SYNONYM("log.remote.copy.lag.bytes"), NO_TIERING},
     {CONFIG_INT64("remote.copy.lag.ms", CONFIG_UNIT_MS, DYNAMIC, "0", -1, INT64_MAX,
-                  "Age of a segment at which it is copied to tiered storage."),
+                  "Age at which a segment is copied to tiered storage."),
      SYNONYM("log.remote.copy.lag.ms"), NO_TIERING},
     {CONFIG_BOOLEAN("remote.log.copy.disable", DYNAMIC, "false", "Stop copying to tiered storage."), {{0}}, NO_TIERING},
     {CONFIG_BOOLEAN("remote.log.delete.on.disable", DYNAMIC, "false",
-                    "Drop what is in tiered storage when tiering is switched off."),
+                    "Delete the data in tiered storage when tiering is disabled."),
      {{0}}, NO_TIERING},
     {CONFIG_BOOLEAN("remote.storage.enable", DYNAMIC, "false", "Copy old segments to tiered storage."), {{0}},
      NO_TIERING},
     {CONFIG_INT64("retention.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "-1", -1, INT64_MAX,
-                  "Bytes that a partition keeps; -1 for no limit."),
+                  "Size of a partition above which its oldest segments are deleted; -1 means no limit."),
      SYNONYM("log.retention.bytes"), NULL},
     {CONFIG_INT64("retention.ms", CONFIG_UNIT_MS, DYNAMIC, "604800000", -1, INT64_MAX,
-                  "How long records are kept; -1 for ever."),
+                  "Age at which a segment is deleted; -1 means no limit."),
      {{"log.retention.ms", 1}, {"log.retention.minutes", MS_PER_MINUTE}, {"log.retention.hours", MS_PER_HOUR}}, NULL},
     {CONFIG_INT32("segment.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "1073741824", 1048576, INT32_MAX,
-                  "Size at which a new segment file is begun."),
+                  "Size at which a new segment is rolled."),
      SYNONYM("log.segment.bytes"), NULL},
     {CONFIG_INT32("segment.index.bytes", CONFIG_UNIT_BYTES, DYNAMIC, "10485760", 4, INT32_MAX,
-                  "Largest size of an offset or time index file; less than 4096 count as that."),
+                  "Maximum size of an offset or time index file. Values below 4096 are treated as 4096."),
      SYNONYM("log.index.size.max.bytes"), NULL},
     {CONFIG_INT64("segment.jitter.ms", CONFIG_UNIT_MS, DYNAMIC, "0", 0, INT64_MAX,
-                  "Random part of segment.ms by which a segment is begun earlier, so that not all roll at once."),
+                  "Maximum random jitter subtracted from segment.ms, so that partitions do not all roll at once."),
      {{"log.roll.jitter.ms", 1}, {"log.roll.jitter.hours", MS_PER_HOUR}}, NULL},
     {CONFIG_INT64("segment.ms", CONFIG_UNIT_MS, DYNAMIC, "604800000", 1, INT64_MAX,
-                  "Age at which a new segment file is begun."),
+                  "Age at which a new segment is rolled."),
      {{"log.roll.ms", 1}, {"log.roll.hours", MS_PER_HOUR}}, NULL},
     {CONFIG_BOOLEAN("unclean.leader.election.enable", DYNAMIC, "false",
-                    "Whether a replica that is not in sync may lead when no other is left, at the price of data."),
+                    "Allow an out-of-sync replica to become leader if no other is available. This can lose "
+                    "acknowledged records."),
      SYNONYM("unclean.leader.election.enable"), NULL},
 };
 
@@ -237,7 +240,7 @@ enum status topic_config_check(struct string name, struct string value, struct a
         return status;
     }
     if (definition->only_default != NULL && !string_is(parsed.text, definition->definition.standard)) {
-        config_problem_set(problem, "%s: only the default \"%s\" is possible, because %s", definition->definition.name,
+        config_problem_set(problem, "%s: only the default \"%s\" is accepted, because %s", definition->definition.name,
                            definition->definition.standard, definition->only_default);
         return STATUS_INVALID;
     }

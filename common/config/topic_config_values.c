@@ -279,7 +279,8 @@ enum status topic_config_agree(const struct topic_config_sources *sources, struc
     if (least <= most) {
         return STATUS_OK;
     }
-    config_problem_set(problem, "min.compaction.lag.ms (%" PRId64 ") is more than max.compaction.lag.ms (%" PRId64 ")",
+    config_problem_set(problem,
+                       "min.compaction.lag.ms (%" PRId64 ") is greater than max.compaction.lag.ms (%" PRId64 ")",
                        least, most);
     return STATUS_INVALID;
 }

@@ -10,18 +10,18 @@
 
 static const struct config_definition rows[] = {
     CONFIG_INT32("transaction.max.timeout.ms", MS, NONE, "900000", 1, INT32_MAX,
-                 "The longest time that a producer may ask for before his transaction is aborted."),
+                 "Maximum transaction timeout that a producer may request."),
     CONFIG_INT64("transactional.id.expiration.ms", MS, NONE, "604800000", 1, INT64_MAX / 1000000,
-                 "How long a transactional id is remembered that nobody uses."),
+                 "Idle time after which a transactional ID expires."),
     CONFIG_INT32("transaction.state.log.num.partitions", PLAIN, NONE, "50", 1, 100000,
-                 "Partitions of __transaction_state when it is made, which is when the first transactional producer "
-                 "comes."),
+                 "Number of partitions of __transaction_state, which is created when the first transactional producer "
+                 "needs it."),
     CONFIG_INT16("transaction.state.log.replication.factor", NONE, "3", 1, 32,
-                 "Replicas of __transaction_state; with fewer nodes it grows as nodes join."),
+                 "Replication factor of __transaction_state. With fewer nodes, replicas are added as nodes join."),
     CONFIG_INT32("transaction.state.log.min.isr", PLAIN, NONE, "2", 1, 32,
-                 "min.insync.replicas of __transaction_state; no more than it has replicas."),
+                 "min.insync.replicas of __transaction_state, capped at its number of replicas."),
     CONFIG_INT32("transaction.state.log.segment.bytes", BYTES, NONE, "104857600", 1, INT32_MAX,
-                 "Size at which a segment of __transaction_state is closed."),
+                 "Segment size of __transaction_state."),
 };
 
 const struct config_table transaction_keys = {rows, ARRAY_COUNT(rows)};

@@ -117,7 +117,7 @@ static void listeners_that_clash_or_have_no_name_are_refused(void **state)
     } cases[] = {
         {"localhost:9092", "\"localhost:9092\" is not NAME://host:port"},
         {"://:9092", "\"://:9092\" is not NAME://host:port"},
-        {"a.b://:9092", "\"a.b\" is not a listener's name: letters, digits, _ and - only"},
+        {"a.b://:9092", "\"a.b\" is not a valid listener name: use only letters, digits, _ and -"},
         {"A://:1,A://:2", "two listeners are named A"},
         {"A://:1,B://:1", "two listeners have port 1"},
         {"A://host", "\"host\" has no port: expected host:port"},

@@ -179,7 +179,7 @@ static void a_bad_value_is_refused_where_it_stands(void **state)
     const char *no_value[] = {"num.loops"};
 
     assert_node_refused(fixture, "\nnum.loops=x", "f.properties: line 4: num.loops: \"x\" is not a whole number");
-    assert_node_refused(fixture, "node.id=2", "f.properties: line 3: node.id was given already in line 1");
+    assert_node_refused(fixture, "node.id=2", "f.properties: line 3: node.id is already set on line 1");
     fixture->inputs.environment = environment;
     assert_node_refused(fixture, "", "environment: num.loops: \"many\" is not a whole number");
     fixture->inputs.environment = NULL;
@@ -207,8 +207,8 @@ static void keys_whose_absence_would_surprise_are_refused(void **state)
     struct fixture *fixture = *state;
 
     assert_node_refused(fixture, "authorizer.class.name=x",
-                        "f.properties: line 3: authorizer.class.name: access control is not in this version: every "
-                        "client may do everything");
+                        "f.properties: line 3: authorizer.class.name: ACLs are not supported: every client has full "
+                        "access");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=delete,compact\n");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=\n");
     assert_node_refused(fixture, "broker.id=2", "broker.id: 2 differs from node.id, 1");
@@ -225,12 +225,12 @@ static void harmless_keys_are_accepted_with_one_warning(void **state)
                                    "broker.session.timeout.ms=5s\n");
     assert_int_equal(config_warning_count(fixture->config), 3);
     assert_string_equal(config_warning_at(fixture->config, 0),
-                        "keys of Kafka that have no effect here: num.network.threads, num.io.threads, "
+                        "Kafka keys that have no effect in Millrace: num.network.threads, num.io.threads, "
                         "transaction.remove.expired.transaction.cleanup.interval.ms");
     assert_string_equal(config_warning_at(fixture->config, 1),
-                        "keys of the other program, not used by this one: broker.session.timeout.ms");
+                        "ignored keys that belong to the other server role: broker.session.timeout.ms");
     assert_string_equal(config_warning_at(fixture->config, 2),
-                        "environment variables that name no key: MILLRACE_LOG_DRIS");
+                        "environment variables that match no key: MILLRACE_LOG_DRIS");
 }
 
 static void keys_of_the_other_program_are_checked_too(void **state)
@@ -255,17 +255,17 @@ static void listeners_need_a_protocol_and_a_role(void **state)
 
     /* Beside a listener that is secured nothing is plain by default. */
     assert_node_refused(fixture, "listeners=SSL://:9093",
-                        "listeners: CONTROLLER has no protocol: add CONTROLLER:PLAINTEXT or another one to "
+                        "listeners: CONTROLLER has no security protocol: add an entry such as CONTROLLER:PLAINTEXT to "
                         "listener.security.protocol.map");
     assert_node_refused(fixture, "listeners=IN://:9093",
-                        "listeners: IN has no protocol: add IN:PLAINTEXT or another one to "
+                        "listeners: IN has no security protocol: add an entry such as IN:PLAINTEXT to "
                         "listener.security.protocol.map");
     assert_node_refused(fixture, "listeners=IN://:9093\nlistener.security.protocol.map=IN:TLS",
-                        "listener.security.protocol.map: IN:TLS names no protocol: PLAINTEXT, SSL, SASL_PLAINTEXT and "
-                        "SASL_SSL are known");
+                        "listener.security.protocol.map: IN:TLS is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or "
+                        "SASL_SSL");
     assert_node_refused(fixture, "listeners=PLAINTEXT://:9092,CONTROLLER://:9093",
-                        "listeners: CONTROLLER is a controllers' listener (controller.listener.names)");
-    assert_node_refused(fixture, "listeners=", "listeners: at least one is needed");
+                        "listeners: CONTROLLER is reserved for controllers (controller.listener.names)");
+    assert_node_refused(fixture, "listeners=", "listeners: at least one listener is required");
     assert_node(fixture, NODE_FILE "listeners=IN://:9092\nlistener.security.protocol.map=IN:PLAINTEXT, OUT:SSL\n");
 }
 
@@ -281,10 +281,10 @@ static void the_way_between_nodes_is_one_listener(void **state)
     assert_node(fixture, NODE_FILE "security.inter.broker.protocol=PLAINTEXT\n");
     assert_true(string_is(node_config_inter_broker(fixture->config), "PLAINTEXT"));
     assert_node_refused(fixture, "security.inter.broker.protocol=SSL",
-                        "security.inter.broker.protocol: no listener is named SSL; name the one that nodes use by "
-                        "inter.broker.listener.name");
+                        "security.inter.broker.protocol: no listener is named SSL; set inter.broker.listener.name "
+                        "instead");
     assert_node_refused(fixture, "security.inter.broker.protocol=PLAINTEXT\ninter.broker.listener.name=PLAINTEXT",
-                        "security.inter.broker.protocol: give this or inter.broker.listener.name, not both");
+                        "security.inter.broker.protocol: set either this key or inter.broker.listener.name, not both");
 }
 
 #define SASL_FILE                                                                                                      \
@@ -338,15 +338,15 @@ static void broken_logins_are_refused(void **state)
                                "sasl.jaas.config=secret";
 
     assert_node_refused(*state, sasl,
-                        "sasl.jaas.config (for the listener A): the text must begin with "
+                        "sasl.jaas.config (listener A): the value must begin with "
                         "org.apache.kafka.common.security.plain.PlainLoginModule or "
                         "org.apache.kafka.common.security.scram.ScramLoginModule");
     assert_node_refused(*state, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL",
-                        "listener.name.CONTROLLER.scram-sha-512.sasl.jaas.config: needed, with username and password: "
-                        "as whom the members of the cluster sign in to each other");
+                        "listener.name.CONTROLLER.scram-sha-512.sasl.jaas.config: required, with the username and "
+                        "password that cluster members use to authenticate to each other");
     assert_node_refused(*state, "sasl.kerberos.service.name=kafka",
-                        "f.properties: line 3: sasl.kerberos.service.name: Kerberos (GSSAPI) is not in this version: "
-                        "use SCRAM");
+                        "f.properties: line 3: sasl.kerberos.service.name: Kerberos (GSSAPI) is not supported: use "
+                        "SCRAM");
 }
 
 static void advertised_listeners_belong_to_listeners(void **state)
@@ -384,14 +384,14 @@ static void roles_must_be_the_programs_own(void **state)
 
     assert_node(fixture, NODE_FILE "process.roles=broker\n");
     assert_node_refused(fixture, "process.roles=broker,controller",
-                        "process.roles: this program is a broker only; controllers run as millrace-controller and "
-                        "storage nodes as millrace-node, each with its own file");
+                        "process.roles: this program is a broker only; run controllers as millrace-controller and "
+                        "storage nodes as millrace-node, each with its own configuration file");
 }
 
 static void directories_must_differ(void **state)
 {
-    assert_node_refused(*state, "log.dirs=/a,/b,/a", "log.dirs: /a is given twice");
-    assert_node_refused(*state, "log.dir=", "log.dirs: a directory's name is empty or longer than 1024 bytes");
+    assert_node_refused(*state, "log.dirs=/a,/b,/a", "log.dirs: /a is listed twice");
+    assert_node_refused(*state, "log.dir=", "log.dirs: a path is empty or longer than 1024 bytes");
 }
 
 static void the_finer_unit_wins(void **state)
@@ -437,9 +437,9 @@ static void a_controller_must_be_one_of_the_voters(void **state)
     assert_int_equal(voters[1].id, 2);
     assert_string_equal(controller_config_directory(fixture->config), "/m");
     assert_controller_refused(fixture, "node.id=3\ncontroller.quorum.voters=1@a:9093,2@b:9093\n",
-                              "controller.quorum.voters: this controller, node.id 3, is not one of them");
+                              "controller.quorum.voters: this controller (node.id 3) is not listed");
     assert_controller_refused(fixture, "node.id=3\ncontroller.quorum.bootstrap.servers=a:9093\n",
-                              "controller.quorum.voters: this controller, node.id 3, is not one of them");
+                              "controller.quorum.voters: this controller (node.id 3) is not listed");
 }
 
 static void a_controllers_directory_has_three_names(void **state)
@@ -505,11 +505,11 @@ static void a_listener_may_have_keys_of_its_own(void **state)
     assert_node_refused(fixture, "listener.name.in.ssl.client.auth=maybe",
                         "f.properties: line 3: ssl.client.auth: \"maybe\" is not one of: none, requested, required");
     assert_node_refused(fixture, "listener.name.in.node.id=2",
-                        "f.properties: line 3: listener.name.in.node.id: this is no key that one listener can have, as "
-                        "listener.name.NAME.KEY");
+                        "f.properties: line 3: listener.name.in.node.id: not a key that can be set per listener "
+                        "(listener.name.NAME.KEY)");
     assert_node_refused(fixture, "listener.name.in=2",
-                        "f.properties: line 3: listener.name.in: this is no key that one listener can have, as "
-                        "listener.name.NAME.KEY");
+                        "f.properties: line 3: listener.name.in: not a key that can be set per listener "
+                        "(listener.name.NAME.KEY)");
 }
 
 static void printing_shows_no_secrets(void **state)

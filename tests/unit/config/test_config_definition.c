@@ -206,7 +206,7 @@ static void an_arena_that_is_nearly_full_is_no_reason_to_die(void **state)
     arena_init(&small, 4096);
     assert_int_equal(config_value_parse(&key, STRING("text"), &small, &fixture->value, &fixture->problem),
                      STATUS_INVALID);
-    assert_string_equal(fixture->problem.text, "k: no memory left for the value");
+    assert_string_equal(fixture->problem.text, "k: out of memory");
     arena_deinit(&small);
 }
 

@@ -186,12 +186,12 @@ static void all_problems_are_reported_without_their_consequences(void **state)
     ASSERT_CONTROLLER("node.id=x\ncontroller.quorum.voters=x\nlisteners=x\nadvertised.listeners=A://a:1\n",
                       "line 1: node.id", "line 2: controller.quorum.voters", "line 3: listeners", NULL);
     ASSERT_CONTROLLER("listeners=CONTROLLER://:1\nlistener.security.protocol.map=A:SSL\n", "node.id is required",
-                      "CONTROLLER has no protocol", "controller.quorum.voters is required", NULL);
+                      "CONTROLLER has no security protocol", "controller.quorum.voters is required", NULL);
     fixture->inputs.settings = settings;
     fixture->inputs.setting_count = 1;
     ASSERT_NODE(NODE "nonsense=1\nnum.partitions=0\nlisteners=A://:1,B://:2\ncluster.id=x\nlog.dirs=/a,/a\n",
-                "line 3: unknown key", "line 4: num.partitions", "--set", "A has no protocol", "B has no protocol",
-                "cluster.id", "log.dirs", NULL);
+                "line 3: unknown key", "line 4: num.partitions", "--set", "A has no security protocol",
+                "B has no security protocol", "cluster.id", "log.dirs", NULL);
 }
 
 static void a_check_opens_the_key_files(void **state)
@@ -232,7 +232,7 @@ static void a_node_without_a_certificate_cannot_call_controllers_by_ssl(void **s
     struct fixture *fixture = *state;
 
     fixture->inputs.open_keys = true;
-    ASSERT_NODE(NO_KEYSTORE, "ssl.keystore.location is needed", NULL);
+    ASSERT_NODE(NO_KEYSTORE, "ssl.keystore.location is required", NULL);
     ASSERT_NODE(NO_KEYSTORE "super.users=User:ANONYMOUS\n", NULL);
 }
 

@@ -132,28 +132,30 @@ static void escapes_stand_for_characters(void **state)
 
 static void escapes_that_are_no_character_are_refused(void **state)
 {
-    assert_refused(*state, "\nk=\\u00", "line 2: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\u00g0", "line 1: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\u0000", "line 1: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\ud83d", "line 1: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\ud83dxxxxxx", "line 1: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\ud83d\\u0041", "line 1: \\u needs four hexadecimal digits of a character");
-    assert_refused(*state, "k=\\ude00", "line 1: \\u needs four hexadecimal digits of a character");
+    assert_refused(*state, "\nk=\\u00", "line 2: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\u00g0", "line 1: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\u0000", "line 1: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\ud83d", "line 1: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\ud83dxxxxxx",
+                   "line 1: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\ud83d\\u0041",
+                   "line 1: \\u must be followed by the four hexadecimal digits of a character");
+    assert_refused(*state, "k=\\ude00", "line 1: \\u must be followed by the four hexadecimal digits of a character");
 }
 
 static void bytes_that_are_no_utf8_are_refused(void **state)
 {
     struct fixture *fixture = *state;
 
-    assert_refused(fixture, "a=1\nk=\xff", "line 2: byte 0xff does not belong into a UTF-8 text");
-    assert_refused(fixture, "k=\xc3", "line 1: byte 0xc3 does not belong into a UTF-8 text");
+    assert_refused(fixture, "a=1\nk=\xff", "line 2: byte 0xff is not valid in UTF-8 text");
+    assert_refused(fixture, "k=\xc3", "line 1: byte 0xc3 is not valid in UTF-8 text");
     assert_int_equal(parse(fixture, "k=\0x", 4), STATUS_INVALID);
-    assert_string_equal(fixture->problem.text, "line 1: byte 0x00 does not belong into a UTF-8 text");
+    assert_string_equal(fixture->problem.text, "line 1: byte 0x00 is not valid in UTF-8 text");
 }
 
 static void a_key_given_twice_is_refused_with_both_lines(void **state)
 {
-    assert_refused(*state, "a=1\nb=2\na = 3\n", "line 3: a was given already in line 1");
+    assert_refused(*state, "a=1\nb=2\na = 3\n", "line 3: a is already set on line 1");
 }
 
 static void an_empty_or_endless_key_is_refused(void **state)

@@ -1,4 +1,4 @@
-/* docs/settings.md is made from the tables of keys: this test makes the page and holds the file against it.
+/* docs/settings.md is generated from the tables of keys: this test generates the page and compares the file with it.
  *
  *     test_settings_page --write     writes the file instead */
 #include <setjmp.h>
@@ -10,6 +10,7 @@
 
 #include "common/base/buffer.h"
 #include "common/config/controller_config.h"
+#include "common/config/group_config.h"
 #include "common/config/node_config.h"
 #include "common/config/topic_config.h"
 
@@ -120,7 +121,7 @@ static void add_row(struct buffer *page, const struct config_definition *row, co
                          (row->flags & CONFIG_FLAG_LISTENER) != 0 ? " ◇" : "");
 }
 
-#define HEAD "\n| key | default | values | meaning |\n|---|---|---|---|\n"
+#define HEAD "\n| Key | Default | Values | Description |\n|---|---|---|---|\n"
 
 static bool has_table(const struct config_schema *schema, const struct config_table *table)
 {
@@ -148,22 +149,56 @@ static void add_tables(struct buffer *page, const char *title, const struct conf
     }
 }
 
+static void add_topics(struct buffer *page)
+{
+    add(page, "\n## Topics\n\nSet a topic config with `millrace topic set TOPIC KEY=VALUE`. A config that is not set "
+              "on the topic takes the value of the corresponding server key.\n" HEAD);
+    for (size_t i = 0; i < topic_config_count(); i++) {
+        if (topic_config_at(i)->only_default == NULL) {
+            add_row(page, &topic_config_at(i)->definition, "");
+        }
+    }
+    add(page, "\nThe following topic configs accept only their default value:\n\n");
+    for (size_t i = 0; i < topic_config_count(); i++) {
+        const struct topic_config_definition *topic = topic_config_at(i);
+
+        if (topic->only_default != NULL) {
+            buffer_append_format(page, "- `%s`: %s\n", topic->definition.name, topic->only_default);
+        }
+    }
+}
+
+static void add_groups(struct buffer *page)
+{
+    add(page, "\n## Groups\n\nSet a config of one consumer or streams group with `millrace config set group GROUP "
+              "KEY=VALUE`. If `KEY` is not set on the group, the storage node's `group.KEY` applies. A node rejects a "
+              "value outside its own limits, such as `group.consumer.min.session.timeout.ms` and "
+              "`group.consumer.max.session.timeout.ms`.\n" HEAD);
+    for (size_t i = 0; i < group_config_count(); i++) {
+        add_row(page, &group_config_at(i)->definition, "");
+    }
+}
+
+/* The patterns are only a fallback for keys that no table defines, so a defined key is not listed here. */
 static void add_foreign(struct buffer *page, const struct config_foreign_key *keys, const struct config_pair *harmless)
 {
-    add(page, "\n## Kafka's keys that are refused\n\n| key | why |\n|---|---|\n");
+    add(page, "\n## Kafka keys that are rejected\n\nA server does not start with one of these keys. A pattern does not "
+              "cover the keys in the tables above, which work, or those in the next section.\n\n"
+              "| Key | Reason |\n|---|---|\n");
     for (size_t i = 0; keys[i].pattern != NULL; i++) {
         if (keys[i].why != NULL) {
             buffer_append_format(page, "| `%s` | %s |\n", keys[i].pattern, keys[i].why);
         }
     }
-    add(page, "\nWith an empty value, or one of these, they ask for nothing and are accepted with a warning:\n\n");
+    add(page, "\nSuch a key is accepted with a warning if its value is empty or is one of the following:\n\n");
     for (; harmless->key != NULL; harmless++) {
         buffer_append_format(page, "- `%s=%s`\n", harmless->key, harmless->value);
     }
-    add(page, "\n## Kafka's keys without effect\n\nThey tune machinery that Millrace does not have, and are accepted "
-              "with a warning. Set while nodes run, they are kept and shown.\n\n");
+    add(page, "\n## Kafka keys that have no effect\n\nThese keys tune mechanisms that Millrace does not have, and are "
+              "accepted with a warning. If set dynamically, they are stored and described. A pattern does not cover "
+              "the keys in the tables above: `replica.lag.time.max.ms`, for example, works.\n\n");
     for (size_t i = 0; keys[i].pattern != NULL; i++) {
-        if (keys[i].why == NULL) {
+        if (keys[i].why == NULL && node_config_definition(string_of(keys[i].pattern)) == NULL) {
             buffer_append_format(page, "- `%s`\n", keys[i].pattern);
         }
     }
@@ -176,31 +211,19 @@ static void make_page(struct buffer *page)
 
     add(page,
         "# Settings\n\n"
-        "Every key of the servers' files and of topics, made from the tables that the programs read\n"
-        "(`test_settings_page --write`). How files, environment and flags go together is in\n"
-        "[configuration.md](configuration.md).\n\n"
-        "- ◆ is a key of Millrace's own, all others are Kafka's.\n"
-        "- ⟳ can be changed while the cluster runs: `millrace config set`, or any Kafka client.\n"
-        "- ◇ can be given for one listener: `listener.name.NAME.KEY`, the name in small letters.\n"
-        "- Sizes may be written as `64MiB`, times as `7d`.\n");
+        "This page lists every configuration key of servers, topics and groups. It is generated from the tables that\n"
+        "the programs use (`test_settings_page --write`). For the precedence of files, environment variables and\n"
+        "flags, see [Configuration](configuration.md). Defaults are Kafka's, apart from\n"
+        "[these differences](configuration.md#defaults-that-differ-from-kafkas).\n\n"
+        "- ◆ marks a key that is specific to Millrace; all others are Kafka's.\n"
+        "- ⟳ marks a dynamic key: `millrace config set` or any Kafka admin client can change it at run time.\n"
+        "- ◇ marks a key that can be set per listener, as `listener.name.NAME.KEY` with the name in lower case.\n"
+        "- Sizes and durations accept units, such as `64MiB` and `7d`.\n");
     add_tables(page, "Storage nodes and controllers", node, controller, true);
     add_tables(page, "Storage nodes", node, controller, false);
     add_tables(page, "Controllers", controller, node, false);
-    add(page, "\n## Topics\n\n`millrace topic set TOPIC KEY=VALUE`. What is not set on a topic has the value that "
-              "the servers' key gives it.\n" HEAD);
-    for (size_t i = 0; i < topic_config_count(); i++) {
-        if (topic_config_at(i)->only_default == NULL) {
-            add_row(page, &topic_config_at(i)->definition, "");
-        }
-    }
-    add(page, "\nOf these only the default is accepted:\n\n");
-    for (size_t i = 0; i < topic_config_count(); i++) {
-        const struct topic_config_definition *topic = topic_config_at(i);
-
-        if (topic->only_default != NULL) {
-            buffer_append_format(page, "- `%s`: %s\n", topic->definition.name, topic->only_default);
-        }
-    }
+    add_topics(page);
+    add_groups(page);
     add_foreign(page, node->foreign, node->harmless);
 }
 
@@ -219,7 +242,7 @@ static void the_page_says_what_the_tables_say(void **state)
 
     (void)fclose(file);
     if (size != page.size || memcmp(found, page.data, size) != 0) {
-        fail_msg("docs/settings.md is not what the tables say: run test_settings_page --write");
+        fail_msg("docs/settings.md is out of date: run test_settings_page --write");
     }
     free(found);
     buffer_deinit(&page);
