@@ -68,7 +68,7 @@ static void *raft_open(void *service, struct string principal, void (*close)(voi
 
     /* Controllers that speak TLS among themselves know each other by their certificates, or they have signed in. */
     if ((voter->tls != NULL || voter->identity != NULL) && principal.data == NULL) {
-        trace_warn("peer_refused", T_TEXT("why", "it speaks for a controller and has not shown who it is"));
+        trace_warn("peer_refused", T_TEXT("why", "the peer claims to be a controller but has not authenticated"));
         return NULL;
     }
     return machine->quorum == NULL ? NULL : quorum_inbound_open(machine->quorum, close, connection);
@@ -121,14 +121,15 @@ static enum status open_directory(struct controller *controller, struct config_p
 
     if (status != STATUS_OK) {
         config_problem_set(problem,
-                           "cannot use the directory %s: %s; set metadata.log.dir to one that this user may write to",
+                           "cannot use the directory %s: %s; set metadata.log.dir to a directory that this user can "
+                           "write to",
                            directory, status_text(status));
         return status;
     }
     snprintf(path, sizeof(path), "%s/.lock", directory);
     status = disk_lock(disk, path, &controller->lock);
     if (status == STATUS_LOCKED) {
-        config_problem_set(problem, "%s is used by another process: is this controller running already?", directory);
+        config_problem_set(problem, "%s is locked by another process: is this controller already running?", directory);
         return status;
     }
     if (status != STATUS_OK) {
@@ -138,7 +139,7 @@ static enum status open_directory(struct controller *controller, struct config_p
     status = disk_space(disk, directory, &space);
     if (status == STATUS_OK && space.usable < SPACE_MIN) {
         config_problem_set(problem,
-                           "%s has %llu MiB left on its disk, and %llu MiB are needed: make room, or set "
+                           "%s has %llu MiB of free disk space, but %llu MiB are required: free some space, or set "
                            "metadata.log.dir to another disk",
                            directory, (unsigned long long)(space.usable >> 20), (unsigned long long)(SPACE_MIN >> 20));
         return STATUS_NO_SPACE;

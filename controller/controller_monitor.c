@@ -82,12 +82,12 @@ static void controller_health(void *context, enum health_question question, stru
     monitor_ask(monitor);
     silent_ns = handout_owes_ns(&monitor->handout);
     health_add(health, "loop", silent_ns < HANGS_NS, "%s",
-               silent_ns < HANGS_NS ? "the event loop works" : "the event loop does not answer");
+               silent_ns < HANGS_NS ? "the event loop is responsive" : "the event loop is not responding");
     if (question == HEALTH_LIVE) {
         return;
     }
     health_add(health, "started", monitor->last->known, "%s",
-               monitor->last->known ? "its metadata is loaded" : "it has not begun to serve");
+               monitor->last->known ? "the metadata is loaded" : "the controller is still starting");
     if (question == HEALTH_READY) {
         const int32_t leader = monitor->last->known ? monitor->last->quorum.leader_id : QUORUM_ID_UNKNOWN;
         const bool caught_up = monitor->last->known && monitor->last->quorum.caught_up;
@@ -95,7 +95,8 @@ static void controller_health(void *context, enum health_question question, stru
         health_add(health, "quorum", leader >= 0, leader >= 0 ? "controller %d is active" : "no controller is active",
                    leader);
         health_add(health, "metadata", caught_up, "%s",
-                   caught_up ? "it has all committed metadata" : "it has not caught up with the active controller");
+                   caught_up ? "the controller has all committed metadata"
+                             : "the controller has not caught up with the active controller");
     }
 }
 

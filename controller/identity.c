@@ -33,23 +33,24 @@ static enum status compare(const struct properties *properties, const char *path
     struct uuid found;
 
     if (!string_is(version, "1") || node.data == NULL || uuid_parse(cluster, &found) != STATUS_OK) {
-        config_problem_set(problem, "%s is not a whole meta.properties of version 1: it must have version, node.id and "
-                                    "cluster.id; restore it, or use an empty directory",
+        config_problem_set(problem,
+                           "%s is not a valid meta.properties of version 1: it must contain version, node.id and "
+                           "cluster.id; restore it, or use an empty directory",
                            path);
         return STATUS_INVALID;
     }
     snprintf(id_text, sizeof(id_text), "%d", (int)node_id);
     if (!string_is(node, id_text)) {
         config_problem_set(problem,
-                           "%s says that the directory belongs to node.id %.*s, but this is node.id %s: set node.id "
-                           "or metadata.log.dir right",
+                           "%s shows that the directory belongs to node.id %.*s, but this is node.id %s: correct "
+                           "node.id or metadata.log.dir",
                            path, STRING_ARGS(node), id_text);
         return STATUS_INVALID;
     }
     if (!uuid_is_zero(*cluster_id) && !uuid_equal(*cluster_id, found)) {
         config_problem_set(problem,
-                           "%s says that the directory belongs to cluster %.*s, but cluster.id is %s: set cluster.id "
-                           "or metadata.log.dir right",
+                           "%s shows that the directory belongs to cluster %.*s, but cluster.id is %s: correct "
+                           "cluster.id or metadata.log.dir",
                            path, STRING_ARGS(cluster), uuid_format(*cluster_id, uuid_text));
         return STATUS_INVALID;
     }
@@ -128,8 +129,8 @@ enum status identity_settle(struct env *env, const char *directory, int32_t node
 
         if (!sole_voter) {
             config_problem_set(problem,
-                               "cluster.id is required at the first start of several controllers: give all of them, "
-                               "and the storage nodes, the same one, for instance cluster.id=%s",
+                               "cluster.id is required at the first start of a quorum of several controllers: set the "
+                               "same value on all controllers and storage nodes, for example cluster.id=%s",
                                uuid_format(made_up, text));
             return STATUS_INVALID;
         }

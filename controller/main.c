@@ -98,11 +98,11 @@ static int serve(struct program *program, struct controller_options *options, st
     runtime_fill_random(options->secret, sizeof(options->secret));
     options->fatal = on_fatal;
     if (descriptors < DESCRIPTORS_MIN) {
-        return complain("the limit of open files is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);
+        return complain("the open file limit is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);
     }
     if (options->connections_max > descriptors - DESCRIPTORS_OWN) {
         options->connections_max = (uint32_t)(descriptors - DESCRIPTORS_OWN);
-        options->connections_limit = "the open files that the process may have (ulimit -n, LimitNOFILE)";
+        options->connections_limit = "the open file limit (ulimit -n, LimitNOFILE)";
     }
     if (controller_create(runtime_loop_env(program->loop), options, &program->controller, problem) != STATUS_OK) {
         return complain(problem->text, EXIT_FAILURE);
@@ -210,7 +210,7 @@ int main(int count, char **texts)
     program.workers = runtime_workers_create(NULL);
     program.loop = runtime_loop_create(&(struct runtime_options){.workers = program.workers});
     if (program.loop == NULL) {
-        return complain("the system has no file descriptors left for an event loop", EXIT_FAILURE);
+        return complain("cannot create an event loop: out of file descriptors", EXIT_FAILURE);
     }
     code = start(&program, &arguments);
     runtime_loop_destroy(program.loop);

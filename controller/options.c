@@ -26,7 +26,7 @@ static enum status read_voters(const struct config *config, struct arena *arena,
     const struct config_voter *voters = server_config_voters(config, arena, &count);
 
     if (count == 0 || count > QUORUM_VOTERS_MAX) {
-        config_problem_set(problem, "controller.quorum.voters: %zu controllers are given; 1 to %d can be", count,
+        config_problem_set(problem, "controller.quorum.voters: %zu controllers are listed; expected 1 to %d", count,
                            QUORUM_VOTERS_MAX);
         return STATUS_INVALID;
     }
@@ -51,7 +51,8 @@ static enum status read_listeners(const struct config *config, struct arena *are
     const struct string *names = config_list(config, "controller.listener.names", &name_count);
 
     if (count > CONTROLLER_LISTENERS_MAX) {
-        config_problem_set(problem, "listeners: %zu are given; at most %d can be", count, CONTROLLER_LISTENERS_MAX);
+        config_problem_set(problem, "listeners: %zu listeners are listed; the maximum is %d",
+                           count, CONTROLLER_LISTENERS_MAX);
         return STATUS_INVALID;
     }
     options->listener_count = count;

@@ -192,8 +192,8 @@ static void node_registration_timeout(void *context)
     struct node *node = context;
 
     node->options.fatal(node->options.context,
-                        "no controller has registered this node within initial.broker.registration.timeout.ms: check "
-                        "that a majority of the controllers runs, and controller.quorum.voters");
+                        "the node could not register within initial.broker.registration.timeout.ms: check that a "
+                        "majority of the controllers is running, and check controller.quorum.voters");
 }
 
 static void node_refused(void *context, const char *why)
@@ -298,9 +298,9 @@ static void shard_partition_opened(void *context, struct partition *partition, e
         if (status == STATUS_UNSUPPORTED) {
             trace_error("partition_too_old", T_TEXT("topic", partition->topic->name),
                         T_INT("partition", partition->index),
-                        T_TEXT("why", "it has messages of the format that Kafka wrote before 0.11: its files are left "
-                                      "as they are"),
-                        T_TEXT("to_have_them", "read them with Kafka and write them to this topic anew"));
+                        T_TEXT("why", "the log has messages in the format of Kafka before 0.11; its files are left "
+                                      "unchanged"),
+                        T_TEXT("to_have_them", "consume the messages with Kafka and produce them to this topic again"));
         }
         if (status == STATUS_IO || status == STATUS_DENIED) {
             shard_directory_failed(shard, partition->directory, status);
@@ -495,8 +495,7 @@ void node_tune_gate(struct node *node, int64_t connections, int64_t connections_
 
     node->gate.places_max = (uint32_t)(connections < allowed ? connections : allowed);
     node->gate.places_limit =
-        connections <= allowed ? "max.connections"
-                               : "half of the open files that the process may have (ulimit -n, LimitNOFILE)";
+        connections <= allowed ? "max.connections" : "half of the open file limit (ulimit -n, LimitNOFILE)";
     node->gate.places_per_address_max =
         connections_per_address >= INT32_MAX ? UINT32_MAX : (uint32_t)connections_per_address;
 }
@@ -597,7 +596,7 @@ static enum status node_listen(struct node *node, char problem[NODE_PROBLEM_MAX]
             snprintf(problem, NODE_PROBLEM_MAX, "cannot listen on %.*s port %u: %s; %s",
                      STRING_ARGS(wanted[i].address.host),
                      wanted[i].address.port, status_text(status),
-                     status == STATUS_ADDRESS_IN_USE ? "another process has the port: stop it or change `listeners`"
+                     status == STATUS_ADDRESS_IN_USE ? "stop the process that uses the port, or change `listeners`"
                                                      : "check `listeners`");
             return status;
         }
@@ -613,8 +612,9 @@ static struct string node_advertise(const struct node *node, const struct config
     const char *host = node->options.host != NULL ? node->options.host : "localhost";
 
     trace_info("advertised_host", T_STRING("listener", listener->name), T_TEXT("host", host),
-               T_TEXT("why", node->options.host != NULL ? "open to every interface: the machine is reached by this"
-                                                        : "the machine has no address that others could reach"),
+               T_TEXT("why", node->options.host != NULL ? "the listener binds to all interfaces, and this is the "
+                                                          "machine's address"
+                                                        : "the machine has no externally reachable address"),
                T_TEXT("to_change", "set advertised.listeners"));
     return string_of(host);
 }
@@ -970,7 +970,7 @@ bool node_ready(const struct node *node)
 const char *node_doing(const struct node *node)
 {
     if (node->state >= NODE_STOPPING) {
-        return node->stop_round_started ? "writing its logs out" : "leaving its partitions to other nodes";
+        return node->stop_round_started ? "flushing its logs" : "transferring leadership to other nodes";
     }
     if (node->ready) {
         return "serving clients";

@@ -86,9 +86,9 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
         silent_ns = owes_ns > silent_ns ? owes_ns : silent_ns;
     }
     if (silent_ns < HANGS_NS) {
-        health_add(health, "loops", true, "all event loops work");
+        health_add(health, "loops", true, "all event loops are responsive");
     } else {
-        health_add(health, "loops", false, "an event loop has not answered for %llu seconds",
+        health_add(health, "loops", false, "an event loop has not responded for %llu seconds",
                    (unsigned long long)(silent_ns / NS_PER_SECOND));
     }
 }
@@ -98,9 +98,9 @@ static void check_replicas(const struct node_facts *facts, int32_t node_id, stru
     const size_t lagging = facts->image != NULL ? node_replicas_out_of_sync(facts->image, node_id) : 0;
 
     if (lagging == 0) {
-        health_add(health, "replicas", true, "it is in sync wherever a partition has a leader");
+        health_add(health, "replicas", true, "all replicas of partitions with a leader are in sync");
     } else {
-        health_add(health, "replicas", false, "%zu of its replicas %s not in sync yet", lagging,
+        health_add(health, "replicas", false, "%zu of the node's replicas %s not in sync yet", lagging,
                    lagging == 1 ? "is" : "are");
     }
 }
@@ -117,20 +117,20 @@ static void node_health(void *context, enum health_question question, struct hea
         return;
     }
     health_add(health, "started", facts->ready, "%s",
-               facts->ready ? "registered, with all metadata"
-                            : "it waits for the controllers, or opens its logs: its log tells more");
+               facts->ready ? "the node is registered and has all metadata"
+                            : "the node is waiting for the controllers or loading its logs: see the server log");
     if (question == HEALTH_STARTED) {
         return;
     }
     health_add(health, "serving", facts->ready && !facts->stopping && !facts->fenced && !facts->unheard, "%s",
-               facts->stopping  ? "it stops"
-               : facts->fenced  ? "the controllers have fenced it: they do not hear its heartbeats"
-               : facts->unheard ? "no controller accepts its heartbeats: it is fenced, or no controller is active"
-               : facts->ready   ? "clients are served"
-                                : "clients wait until it has started");
+               facts->stopping  ? "the node is shutting down"
+               : facts->fenced  ? "the node is fenced: the controllers do not receive its heartbeats"
+               : facts->unheard ? "no controller accepts heartbeats: the node is fenced, or no controller is active"
+               : facts->ready   ? "the node is serving clients"
+                                : "the node is still starting");
     check_replicas(facts, monitor->node->id, health);
     health_add(health, "disks", facts->failed == 0, "%s",
-               facts->failed == 0 ? "all log directories work" : "a log directory is out of service");
+               facts->failed == 0 ? "all log directories are online" : "a log directory is offline");
 }
 
 /* --- metrics --- */

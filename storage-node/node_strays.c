@@ -158,7 +158,8 @@ static void stray_drop(struct stray *stray)
 static void stray_log_unknown(const struct stray *stray)
 {
     trace_error("partition_unknown", T_TEXT("path", stray->path), T_UUID("topic_id", stray->identity.topic_id),
-                T_TEXT("why", "the metadata neither assigns it to this node nor records its removal: it is kept"),
+                T_TEXT("why", "the metadata neither assigns the partition to this node nor records its removal, so it "
+                              "is retained"),
                 T_TEXT("to_do", "restore the controllers' metadata, or remove the directory if it is not needed"));
 }
 
@@ -189,7 +190,8 @@ static void stray_settle(struct node *node, const struct stray *stray, enum stra
     directories_forget(node->service.directories, stray->entry.topic, stray->entry.partition);
     if (fate == STRAY_IS_NONE) {
         trace_warn("not_a_partition", T_TEXT("path", stray->path),
-                   T_TEXT("why", "it has a partition's name and other files: it is left alone, move it elsewhere"));
+                   T_TEXT("why", "the directory is named like a partition but contains other files; it is ignored: "
+                                 "move it elsewhere"));
         return;
     }
     stray_free_name(node, stray, fate);
@@ -299,7 +301,8 @@ void node_remove_strays(struct node *node)
         if (fate == STRAY_IS_UNKNOWN) {
             if (stray_was_reassigned(node, stray)) {
                 trace_warn("partition_stray", T_TEXT("path", stray->path),
-                           T_TEXT("why", "it was reassigned to other nodes, and is kept until one of them leads"));
+                           T_TEXT("why", "the partition was reassigned to other nodes and is retained until one of "
+                                         "them is its leader"));
             } else {
                 stray_log_unknown(stray);
             }

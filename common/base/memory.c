@@ -13,7 +13,7 @@ static _Thread_local struct memory_watch *memory_watch;
 
 NO_RETURN static void memory_exhausted(size_t size)
 {
-    fprintf(stderr, "fatal: out of memory: %zu bytes were refused by the system\n", size);
+    fprintf(stderr, "fatal: out of memory: cannot allocate %zu bytes\n", size);
     abort();
 }
 

@@ -7,10 +7,10 @@
     X(OK, "ok")                                                                                    \
     X(END, "end of data")                                                                          \
     X(NOT_FOUND, "not found")                                                                      \
-    X(EXISTS, "exists already")                                                                    \
+    X(EXISTS, "already exists")                                                                    \
     X(INVALID, "invalid")                                                                          \
     X(CORRUPT, "corrupt data")                                                                     \
-    X(TRUNCATED, "cut short")                                                                      \
+    X(TRUNCATED, "truncated")                                                                      \
     X(TOO_LARGE, "too large")                                                                      \
     X(OUT_OF_RANGE, "out of range")                                                                \
     X(FULL, "full")                                                                                \
@@ -31,14 +31,14 @@
     X(NOT_LEADER, "not the leader")                                                                \
     X(UNKNOWN_OUTCOME, "outcome unknown")                                                          \
     X(UNSUPPORTED, "not supported")                                                                \
-    X(NO_TLS, "the other side does not speak TLS")                                                 \
+    X(NO_TLS, "the peer does not use TLS")                                                         \
     X(TLS_FAILED, "TLS failed")                                                                    \
-    X(TLS_REFUSED, "the other side refuses our certificate or way of TLS")                         \
-    X(UNTRUSTED, "the certificate is from no authority that is trusted")                           \
-    X(EXPIRED, "the certificate has expired, or is not valid yet")                                 \
-    X(OTHER_HOST, "the certificate is for another host")                                           \
-    X(LOGIN_REFUSED, "user or password refused")                                                   \
-    X(LOGIN_UNKNOWN, "that way to sign in is not offered there")
+    X(TLS_REFUSED, "the peer rejected the certificate or the TLS parameters")                      \
+    X(UNTRUSTED, "the certificate is not signed by a trusted CA")                                  \
+    X(EXPIRED, "the certificate has expired or is not yet valid")                                  \
+    X(OTHER_HOST, "the certificate does not match the host name")                                  \
+    X(LOGIN_REFUSED, "invalid user name or password")                                              \
+    X(LOGIN_UNKNOWN, "the server does not offer the SASL mechanism")
 
 enum status {
 #define X(name, text) STATUS_##name,

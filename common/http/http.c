@@ -68,7 +68,7 @@ static enum MHD_Result http_handle(void *context, struct MHD_Connection *connect
     buffer_init(&body);
     if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
         answer.code = MHD_HTTP_METHOD_NOT_ALLOWED;
-        buffer_append_format(&body, "only GET and HEAD are answered here\n");
+        buffer_append_format(&body, "only GET and HEAD are supported\n");
     } else {
         server->options.handle(server->options.context, &request, &answer);
     }

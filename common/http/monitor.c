@@ -160,7 +160,7 @@ struct monitor *monitor_start(const struct config *config, const struct monitor_
     }
     if (options.port != 0) {
         trace_warn("http_not_listening", T_TEXT("host", host), T_UINT("port", options.port), T_STATUS("why", status),
-                   T_TEXT("then", "the server works, but without metrics and health"),
+                   T_TEXT("then", "the server runs without metrics and health probes"),
                    T_TEXT("to_change", "set http.port and http.host"));
     }
     memory_free(monitor);

@@ -383,7 +383,7 @@ static void rpc_request_decoded(struct rpc_request *request)
     if (!decoding->right && !connection->closing) {
         const struct request_header header = {.key = request->api->key, .version = request->version};
 
-        rpc_connection_reject(connection, "undecodable request, or one that names too much", &header);
+        rpc_connection_reject(connection, "the request is malformed or has too many elements", &header);
     }
     if (connection->closing) {
         rpc_request_complete_silently(request);
@@ -430,7 +430,7 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
     route = rpc_route_find(connection->server, header.key);
     request->api = route != NULL ? api_find(header.key) : NULL;
     if (!reader_ok(reader) || request->api == NULL) {
-        rpc_connection_reject(connection, reader_ok(reader) ? "unknown api" : "bad request header", &header);
+        rpc_connection_reject(connection, reader_ok(reader) ? "unknown API key" : "malformed request header", &header);
         return false;
     }
     refusal = connection->login != NULL
@@ -474,7 +474,7 @@ static bool rpc_request_unwrap(struct rpc_request *request, struct reader *reade
     header.version = request->version;
     /* These are about the connection, which is the forwarder's. */
     if (header.key == API_ENVELOPE || header.key == API_SASL_HANDSHAKE || header.key == API_SASL_AUTHENTICATE) {
-        rpc_connection_reject(request->connection, "a request that cannot be forwarded", &header);
+        rpc_connection_reject(request->connection, "the request cannot be forwarded", &header);
         return false;
     }
     return true;
@@ -524,7 +524,7 @@ static void rpc_connection_frame(struct rpc_connection *connection, const uint8_
     if (!right && small) {
         const struct request_header header = {.key = request->api->key, .version = request->version};
 
-        rpc_connection_reject(connection, "undecodable request, or one that names too much", &header);
+        rpc_connection_reject(connection, "the request is malformed or has too many elements", &header);
         rpc_request_release(request);
         return;
     }
@@ -550,7 +550,7 @@ static void rpc_connection_upgrade(struct rpc_connection *connection)
     if (connection->role < CALLER_PRESUMED_MEMBER) {
         trace_warn("peer_refused", T_TEXT("peer", stream_peer(connection->stream)),
                    T_STRING("principal", connection->principal),
-                   T_TEXT("why", "it speaks for a controller and is not a cluster member: see super.users"));
+                   T_TEXT("why", "the peer claims to be a controller but is not a cluster member: see super.users"));
         rpc_connection_close(connection);
         return;
     }
@@ -634,7 +634,7 @@ static const char *rpc_connection_size_problem(const struct rpc_connection *conn
 
     /* The first bytes of a TLS handshake (RFC 8446, 5.1), taken for a frame's size. */
     if (connection->frame_last == 0 && (uint32_t)size >> 16 == 0x1603) {
-        return "the client speaks TLS, which this listener does not have (security.protocol)";
+        return "the client uses TLS but the listener does not: check security.protocol";
     }
     if (size < (rpc_login_takes_tokens(connection->login) ? 0 : RPC_FRAME_SIZE_MIN) || (uint32_t)size > size_max) {
         return "frame size out of range";

@@ -150,7 +150,7 @@ static void worked(struct env_job *job)
     entrance->frame = NULL;
     entrance->got = 0;
     if (entrance->status != STATUS_OK) {
-        give_up(entrance, STATUS_LOGIN_REFUSED, STRING("the server does not know the password itself"));
+        give_up(entrance, STATUS_LOGIN_REFUSED, STRING("the server's SCRAM signature is invalid"));
         return;
     }
     if (entrance->message.data != NULL) {
@@ -184,14 +184,14 @@ static void handshake_answered(struct entrance *entrance, struct reader *reader)
     sasl_handshake_response_init(&response);
     sasl_handshake_response_read(&response, reader, VERSION);
     if (!reader_ok(reader)) {
-        give_up(entrance, STATUS_CORRUPT, STRING("it talks rubbish"));
+        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
         return;
     }
     if (response.error_code != ERROR_NONE) {
         give_up(entrance, STATUS_LOGIN_UNKNOWN,
                 response.error_code == ERROR_UNSUPPORTED_SASL_MECHANISM
-                    ? STRING("it does not offer this mechanism: see its sasl.enabled.mechanisms")
-                    : STRING("its listener does not want anybody to sign in"));
+                    ? STRING("the server does not offer this mechanism: see its sasl.enabled.mechanisms")
+                    : STRING("the server's listener does not use SASL"));
         return;
     }
     entrance->shaken = true;
@@ -216,7 +216,7 @@ static void authenticate_answered(struct entrance *entrance, struct reader *read
     sasl_authenticate_response_init(&response);
     sasl_authenticate_response_read(&response, reader, VERSION);
     if (!reader_ok(reader)) {
-        give_up(entrance, STATUS_CORRUPT, STRING("it talks rubbish"));
+        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
         return;
     }
     if (response.error_code != ERROR_NONE) {
@@ -235,7 +235,7 @@ static void frame_arrived(struct entrance *entrance)
     arena_reset(&entrance->arena);
     reader_init(&reader, bytes_of(entrance->frame, entrance->frame_size), &entrance->arena);
     if (response_header_read(key, VERSION, &reader) != entrance->correlation_id) {
-        give_up(entrance, STATUS_CORRUPT, STRING("it talks rubbish"));
+        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
     } else if (entrance->shaken) {
         authenticate_answered(entrance, &reader);
     } else {
@@ -258,7 +258,7 @@ static void received(void *context, size_t size)
         }
         entrance->frame_size = load_u32(entrance->size_bytes);
         if (entrance->frame_size < 4 || entrance->frame_size > ANSWER_MAX) {
-            give_up(entrance, STATUS_CORRUPT, STRING("it talks rubbish"));
+            give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
             return;
         }
         entrance->frame = memory_alloc(entrance->frame_size);

@@ -67,7 +67,7 @@ const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64
         return NULL;
     }
     if (login->state != LOGIN_DONE) {
-        return key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE ? NULL : "nobody has signed in";
+        return key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE ? NULL : "the client has not authenticated";
     }
     return login->expires_ns != 0 && now_ns > login->expires_ns ? "the session has expired" : NULL;
 }

@@ -65,7 +65,7 @@ static void listener_complain(struct tcp_listener *listener, int error)
     if (listener->complain_ns <= now_ns) {
         listener->complain_ns = now_ns + COMPLAIN_NS;
         trace_error("accept_failed", T_TEXT("why", strerror(error)),
-                    T_TEXT("to_do", "raise the limit of open files (ulimit -n, LimitNOFILE) and restart"));
+                    T_TEXT("to_do", "raise the open file limit (ulimit -n, LimitNOFILE) and restart"));
     }
 }
 

@@ -141,7 +141,7 @@ static void secure_lose_patience(void *context)
         stream_shut(secure->stream, secure->parting);
         return;
     }
-    secure_complain(secure, "the client did not end its handshake in time");
+    secure_complain(secure, "the TLS handshake timed out");
     stream_shut(secure->stream, STATUS_TIMEOUT);
 }
 
@@ -194,7 +194,7 @@ static void secure_stepped(struct env_job *job)
         break;
     case TLS_FAILED:
         secure_part(secure, secure->session != NULL ? tls_session_why(secure->session) : STATUS_TLS_FAILED,
-                    secure->session != NULL ? tls_session_problem(secure->session) : "no memory");
+                    secure->session != NULL ? tls_session_problem(secure->session) : "out of memory");
         break;
     }
 }
@@ -259,7 +259,8 @@ static bool secure_greeted(struct secure *secure)
         return false;
     }
     if (first != TLS_HANDSHAKE_RECORD) {
-        secure_part(secure, STATUS_NO_TLS, "the client speaks no TLS, which this listener needs (security.protocol)");
+        secure_part(secure, STATUS_NO_TLS,
+                    "the listener requires TLS but the client does not use it: check security.protocol");
         return false;
     }
     return true;

@@ -124,7 +124,7 @@ static enum status take_quoted(struct jaas_reader *reader, struct string *value)
     size_t size = 0;
 
     if (end == 0) {
-        return fail(reader, "has a quotation mark that is never closed");
+        return fail(reader, "has an unterminated quoted string");
     }
     if (out == NULL) {
         return fail(reader, "is too long");
@@ -166,7 +166,7 @@ static enum status add_user(struct jaas_reader *reader, struct string name, stru
             capacity <= 2 * JAAS_USERS_MAX ? arena_alloc_array(reader->arena, capacity, sizeof(*grown)) : NULL;
 
         if (grown == NULL) {
-            return fail(reader, "names too many users");
+            return fail(reader, "defines too many users");
         }
         if (jaas->user_count > 0) {
             memcpy(grown, jaas->users, jaas->user_count * sizeof(*grown));
@@ -226,7 +226,7 @@ static enum status read_module(struct jaas_reader *reader)
             return STATUS_OK;
         }
     }
-    return fail(reader, "must have \"required\" behind the login module");
+    return fail(reader, "must have \"required\" after the login module");
 }
 
 static enum status read_all(struct jaas_reader *reader)
@@ -250,7 +250,7 @@ static enum status read_all(struct jaas_reader *reader)
     }
     skip(reader, 1);
     skip_space(reader);
-    return reader->rest.size == 0 ? STATUS_OK : fail(reader, "must hold one login module only");
+    return reader->rest.size == 0 ? STATUS_OK : fail(reader, "must contain exactly one login module");
 }
 
 enum status jaas_read(struct string text, struct arena *arena, struct jaas *jaas, const char **why)

@@ -42,7 +42,7 @@ static const char *reason(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_error());
 
-    return text != NULL ? text : "it cannot be read";
+    return text != NULL ? text : "unknown error";
 }
 
 /* Never asks at the terminal. */
@@ -95,13 +95,13 @@ static EVP_PKEY *read_key(const struct tls_settings *settings, const struct tls_
     if (key != NULL) {
         ERR_clear_error();
     } else if (memmem(material->key, material->key_size, "PRIVATE KEY-----", 16) == NULL) {
-        (void)refuse(problem, &settings->key, "there is no private key in it (PEM)");
+        (void)refuse(problem, &settings->key, "no PEM private key found");
     } else if (encrypted && settings->key_password == NULL) {
         (void)refuse(problem, &settings->key, "the private key is encrypted: set ssl.key.password");
     } else if (encrypted) {
-        (void)refuse(problem, &settings->key, "ssl.key.password does not open the private key");
+        (void)refuse(problem, &settings->key, "ssl.key.password does not decrypt the private key");
     } else {
-        (void)refuse(problem, &settings->key, "the private key is damaged: %s", reason());
+        (void)refuse(problem, &settings->key, "the private key is malformed: %s", reason());
     }
     return key;
 }
@@ -122,13 +122,13 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
         return STATUS_INVALID;
     }
     if (own == NULL && ended_well()) {
-        (void)refuse(problem, &settings->certificates, "there is no certificate in it (PEM)");
+        (void)refuse(problem, &settings->certificates, "no PEM certificate found");
     } else if (own == NULL) {
-        (void)refuse(problem, &settings->certificates, "the certificate is damaged: %s", reason());
+        (void)refuse(problem, &settings->certificates, "the certificate is malformed: %s", reason());
     } else if (X509_check_private_key(own, key) != 1) {
-        (void)refuse(problem, &settings->certificates, "the first certificate does not belong to the private key");
+        (void)refuse(problem, &settings->certificates, "the first certificate does not match the private key");
     } else if (SSL_CTX_use_certificate(context, own) != 1 || SSL_CTX_use_PrivateKey(context, key) != 1) {
-        (void)refuse(problem, &settings->certificates, "OpenSSL refuses the certificate: %s", reason());
+        (void)refuse(problem, &settings->certificates, "OpenSSL rejected the certificate: %s", reason());
     } else {
         status = STATUS_OK;
         *expires_ms = end_of_certificate(own);
@@ -136,11 +136,11 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
     while (status == STATUS_OK && (next = next_certificate(pem)) != NULL) {
         if (SSL_CTX_add0_chain_cert(context, next) != 1) {
             X509_free(next);
-            status = refuse(problem, &settings->certificates, "OpenSSL refuses the chain: %s", reason());
+            status = refuse(problem, &settings->certificates, "OpenSSL rejected the certificate chain: %s", reason());
         }
     }
     if (status == STATUS_OK && !ended_well()) {
-        status = refuse(problem, &settings->certificates, "a certificate of the chain is damaged: %s", reason());
+        status = refuse(problem, &settings->certificates, "a certificate in the chain is malformed: %s", reason());
     }
     X509_free(own);
     EVP_PKEY_free(key);
@@ -161,7 +161,7 @@ static enum status use_authorities(SSL_CTX *context, const struct tls_settings *
     if (material->authorities == NULL) {
         return SSL_CTX_set_default_verify_paths(context) == 1
                    ? STATUS_OK
-                   : refuse(problem, &settings->authorities, "the system's authorities cannot be read: %s", reason());
+                   : refuse(problem, &settings->authorities, "cannot load the system's CA certificates: %s", reason());
     }
     /* As in Java, every certificate of a truststore is a trust anchor, whether or not it is a self-signed root. */
     (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
@@ -173,9 +173,9 @@ static enum status use_authorities(SSL_CTX *context, const struct tls_settings *
         X509_free(authority);
     }
     if (!ended_well()) {
-        status = refuse(problem, &settings->authorities, "a certificate is damaged: %s", reason());
+        status = refuse(problem, &settings->authorities, "a certificate is malformed: %s", reason());
     } else if (count == 0) {
-        status = refuse(problem, &settings->authorities, "there is no certificate in it (PEM)");
+        status = refuse(problem, &settings->authorities, "no PEM certificate found");
     }
     BIO_free(pem);
     return status;
@@ -199,10 +199,10 @@ static enum status use_versions(SSL_CTX *context, const struct tls_settings *set
     const bool new = settings->new_version && new_suites;
 
     if (!settings->old_version && !settings->new_version) {
-        return refuse(problem, &versions, "TLSv1.2 or TLSv1.3 is needed");
+        return refuse(problem, &versions, "TLSv1.2 or TLSv1.3 must be enabled");
     }
     if (!old && !new) {
-        return refuse(problem, &versions, "ssl.cipher.suites has no suite for these versions");
+        return refuse(problem, &versions, "ssl.cipher.suites has no suite for the enabled TLS versions");
     }
     (void)SSL_CTX_set_min_proto_version(context, old ? TLS1_2_VERSION : TLS1_3_VERSION);
     (void)SSL_CTX_set_max_proto_version(context, new ? TLS1_3_VERSION : TLS1_2_VERSION);
@@ -238,7 +238,7 @@ static enum status use_ciphers(SSL_CTX *context, const struct tls_settings *sett
         if (!fits || (strncmp(name, "TLS_", 4) == 0 && !standard) ||
             SSL_CTX_set_ciphersuites(context, new) != 1 ||
             (old[0] != '\0' && SSL_CTX_set_cipher_list(context, old) != 1)) {
-            return refuse(problem, &names, "%.100s is no cipher suite that OpenSSL knows", name);
+            return refuse(problem, &names, "%.100s is not a cipher suite known to OpenSSL", name);
         }
     }
     return use_versions(context, settings, old[0] != '\0', new[0] != '\0', problem);
@@ -295,7 +295,7 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
     int verify = SSL_VERIFY_PEER;
 
     if (context == NULL) {
-        snprintf(problem, TLS_PROBLEM_MAX, "OpenSSL cannot be used: %s", reason());
+        snprintf(problem, TLS_PROBLEM_MAX, "cannot initialize OpenSSL: %s", reason());
         return NULL;
     }
     /* In order of cost, without the finite-field groups that some systems prefer. With TLS 1.2 the curve of a
@@ -352,7 +352,7 @@ static enum status refuse_store(enum store_result result, const struct tls_sourc
     case STORE_WRONG_PASSWORD:
         return refuse(problem, source, "%s is wrong, or the store was modified", password);
     case STORE_WRONG_KEY_PASSWORD:
-        return refuse(problem, source, "neither ssl.key.password nor %s opens the private key", password);
+        return refuse(problem, source, "neither ssl.key.password nor %s decrypts the private key", password);
     case STORE_NO_KEY:
         return refuse(problem, source, "the store has no private key with a certificate");
     case STORE_NO_CERTIFICATE:
@@ -360,7 +360,7 @@ static enum status refuse_store(enum store_result result, const struct tls_sourc
     case STORE_DAMAGED:
         break;
     }
-    return refuse(problem, source, "the file is damaged, or is not PEM, PKCS12 or JKS");
+    return refuse(problem, source, "the file is corrupt, or is not PEM, PKCS12 or JKS");
 }
 
 /* If `*data` is a PKCS12 or JKS store, points it at the PEM that the store holds. `*pem` then owns that text, and the
@@ -393,10 +393,11 @@ static enum status build_from_pem(const struct tls_settings *settings, const str
     X509 *own;
 
     if (settings->accepts && material->certificates == NULL) {
-        return refuse(problem, &settings->certificates, "is needed: a listener with TLS has a key and a certificate");
+        return refuse(problem, &settings->certificates,
+                      "must be set: a TLS listener requires a private key and a certificate");
     }
     if (material->certificates != NULL && material->key == NULL) {
-        return refuse(problem, &settings->key, "is needed: the certificate is of no use without its key");
+        return refuse(problem, &settings->key, "must be set: a certificate requires its private key");
     }
     if (settings->accepts) {
         contexts->accepting = make(settings, material, true, &contexts->expires_ms, problem);

@@ -179,13 +179,13 @@ static void session_fail(struct tls_session *session, int error, int system_erro
         text = X509_verify_cert_error_string(verified);
     } else if (ERR_GET_LIB(first) == ERR_LIB_SSL && ERR_GET_REASON(first) > SSL_AD_REASON_OFFSET) {
         session->why = STATUS_TLS_REFUSED;
-        snprintf(session->problem, sizeof(session->problem), "the other side says: %s",
+        snprintf(session->problem, sizeof(session->problem), "the peer sent a TLS alert: %s",
                  SSL_alert_desc_string_long(ERR_GET_REASON(first) - SSL_AD_REASON_OFFSET));
         ERR_clear_error();
         return;
     } else if (error == SSL_ERROR_ZERO_RETURN || (error == SSL_ERROR_SYSCALL && system_error == 0)) {
         session->why = STATUS_END;
-        text = "the other side has closed the connection";
+        text = "the peer closed the connection";
     } else if (error == SSL_ERROR_SYSCALL) {
         session->why = status_from_errno(system_error);
         text = strerror(system_error);
@@ -285,7 +285,7 @@ static enum tls_progress session_check_keys(struct tls_session *session, enum tl
     }
     session->why = STATUS_TLS_FAILED;
     snprintf(session->problem, sizeof(session->problem),
-             "the peer requests new keys (KeyUpdate), which needs a new connection with kernel TLS: see "
+             "the peer requested new keys (KeyUpdate), which requires a new connection with kernel TLS: see "
              "ssl.kernel.enable");
     return TLS_FAILED;
 }

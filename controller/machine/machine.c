@@ -59,7 +59,7 @@ bool machine_apply(struct machine *machine, uint64_t index, uint64_t term, struc
     enum status status = batch_header_read(entry, &header);
 
     if (status != STATUS_OK) {
-        machine_fail(machine, "the metadata log holds an entry that is not a record batch", STATUS_CORRUPT);
+        machine_fail(machine, "the metadata log contains an entry that is not a record batch", STATUS_CORRUPT);
         return false;
     }
     if (header.base_offset != image_offset(machine->image) + 1 || header.partition_leader_epoch != (int32_t)term) {
@@ -139,7 +139,7 @@ static void on_restore(void *context, uint64_t index, uint64_t term, struct byte
 
     (void)term;
     if (status != STATUS_OK) {
-        machine_fail(machine, "the snapshot of the metadata cannot be replayed", status);
+        machine_fail(machine, "the metadata snapshot cannot be replayed", status);
         return;
     }
     trace_info("metadata_restored", T_UINT("index", index), T_INT("offset", image_offset(machine->image)),

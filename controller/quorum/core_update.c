@@ -45,7 +45,7 @@ struct raft_configuration core_configuration_decode(struct core *core, struct by
     raft_configuration_init(&configuration);
     /* Whoever stored it has checked it: from a peer at the edge, from the disk while loading. */
     if (raft_configuration_decode(&buffer, &configuration) != 0) {
-        core_fail(core, "a configuration does not decode");
+        core_fail(core, "a Raft configuration cannot be decoded");
     }
     return configuration;
 }
@@ -71,11 +71,11 @@ static void core_update_hard_state(struct core *core)
         return;
     }
     if (term < core->hard_term || (term == core->hard_term && core->hard_vote != 0)) {
-        core_fail(core, "the term went back or a vote was changed");
+        core_fail(core, "the term decreased or a vote changed within a term");
         return;
     }
     if (term > EDGE_INDEX_MAX) {
-        core_fail(core, "there are no more terms"); /* and the next start would not believe this one */
+        core_fail(core, "the term has reached its maximum"); /* and the next start would not believe this one */
         return;
     }
     core_hard_state(core, term, vote);
@@ -86,11 +86,11 @@ static void core_append_entries(struct core *core, const struct raft_update *upd
     const struct raft_entry *batch = update->entries.batch;
 
     if (update->entries.index <= core->applied_index || update->entries.index > log_last(&core->log) + 1) {
-        core_fail(core, "the log would lose an applied entry or get a gap");
+        core_fail(core, "the log would lose an applied entry or have a gap");
         return;
     }
     if (update->entries.index > EDGE_INDEX_MAX - update->entries.n) {
-        core_fail(core, "there are no more indexes");
+        core_fail(core, "the log index has reached its maximum");
         return;
     }
     log_truncate(&core->log, update->entries.index);
@@ -275,7 +275,7 @@ int core_step(struct core *core, struct raft_event *event)
     error = raft_step(&core->raft, event, &update);
     if (error != 0) {
         if (event->type != RAFT_SUBMIT && event->type != RAFT_TRANSFER) {
-            core_fail(core, "the Raft library refused an event: its state may be half changed");
+            core_fail(core, "the Raft library rejected an event: its state may be inconsistent");
         }
         return error;
     }
@@ -299,7 +299,7 @@ int core_step(struct core *core, struct raft_event *event)
     if (raft_commit_index(&core->raft) < core->commit_index) {
         core_fail(core, "the commit index moved backwards");
     } else if (raft_commit_index(&core->raft) > log_last(&core->log)) {
-        core_fail(core, "the commit index is behind the end of the log");
+        core_fail(core, "the commit index is beyond the end of the log");
     } else {
         core->commit_index = raft_commit_index(&core->raft);
     }

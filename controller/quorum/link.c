@@ -285,9 +285,9 @@ static void link_note_failure(struct link *link, enum status why)
     trace_warn("controller_unreachable", T_INT("controller", link->voter->id), T_TEXT("host", link->voter->host),
                T_UINT("port", link->voter->port), T_UINT("seconds", (now_ns - link->failing_ns) / NS_PER_SECOND),
                T_STATUS("why", why),
-               T_TEXT("to_do", connected ? "it accepts connections and does not respond: check its log, and that "
-                                           "cluster.id and controller.quorum.voters are the same there"
-                                         : "see whether it runs, and check controller.quorum.voters"));
+               T_TEXT("to_do", connected ? "the peer accepts connections but does not respond: check its log, and that "
+                                           "it has the same cluster.id and controller.quorum.voters"
+                                         : "check that the peer is running, and check controller.quorum.voters"));
     link->warn_ns = now_ns + LINK_WARN_AGAIN_NS;
 }
 

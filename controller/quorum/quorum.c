@@ -369,7 +369,7 @@ static void quorum_durable(void *context, uint64_t ticket)
 
 static void quorum_wal_failed(void *context, enum status why)
 {
-    quorum_fail(context, "writing the log of the quorum failed", why);
+    quorum_fail(context, "writing the Raft log failed", why);
 }
 
 /* No start would read it again and no voter take it, but the log would end where it begins. */
@@ -402,7 +402,7 @@ static void quorum_snapshot_saved(void *context, enum status status)
         return;
     }
     if (status != STATUS_OK) {
-        quorum_fail(quorum, "writing a snapshot of the quorum failed", status);
+        quorum_fail(quorum, "writing a Raft snapshot failed", status);
         return;
     }
     if (quorum->installing) {

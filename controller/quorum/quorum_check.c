@@ -15,7 +15,7 @@ static enum status quorum_check_terms(struct quorum *quorum, const struct wal_lo
     uint64_t term = load->base_term;
 
     if (load->term >= EDGE_INDEX_MAX || log_last(&load->log) >= EDGE_INDEX_MAX) {
-        snprintf(quorum->error, sizeof(quorum->error), "nothing can follow term %llu and entry %llu",
+        snprintf(quorum->error, sizeof(quorum->error), "term %llu or entry %llu has reached the maximum",
                  (unsigned long long)load->term, (unsigned long long)log_last(&load->log));
         return STATUS_CORRUPT;
     }
@@ -28,7 +28,8 @@ static enum status quorum_check_terms(struct quorum *quorum, const struct wal_lo
         term = quorum->snapshot->about.term;
     }
     if (term > load->term) {
-        snprintf(quorum->error, sizeof(quorum->error), "there is something of term %llu, but the log knows only %llu",
+        snprintf(quorum->error, sizeof(quorum->error),
+                 "an entry or snapshot has term %llu, but the stored current term is %llu",
                  (unsigned long long)term, (unsigned long long)load->term);
         return STATUS_CORRUPT;
     }
@@ -46,11 +47,11 @@ static enum status quorum_check_entries(struct quorum *quorum, const struct wal_
         const struct log_entry *entry = log_get(&load->log, i);
 
         if (entry->kind == LOG_CONFIGURATION && !quorum_is_ours(quorum, log_entry_bytes(entry))) {
-            snprintf(quorum->error, sizeof(quorum->error), "the voters differ from those that the log was made for");
+            snprintf(quorum->error, sizeof(quorum->error), "the configured voters differ from those stored in the log");
             return STATUS_INVALID;
         }
         if (i == 1 && entry->kind != LOG_CONFIGURATION) {
-            snprintf(quorum->error, sizeof(quorum->error), "the log does not begin with its voters");
+            snprintf(quorum->error, sizeof(quorum->error), "the log does not begin with a voter configuration");
             return STATUS_CORRUPT;
         }
     }
@@ -58,19 +59,20 @@ static enum status quorum_check_entries(struct quorum *quorum, const struct wal_
         /* Without any snapshot the whole log must be there; a damaged one is no loss then. */
         if (load->log.base > 0 || (load->pristine && damaged > 0)) {
             snprintf(quorum->error, sizeof(quorum->error),
-                     "the log begins behind entry %llu and no snapshot that covers it is whole",
+                     "the log begins after entry %llu, and no intact snapshot covers the earlier entries",
                      (unsigned long long)load->log.base);
             return STATUS_CORRUPT;
         }
         return STATUS_OK;
     }
     if (!quorum_is_ours(quorum, buffer_bytes(&snapshot->about.configuration))) {
-        snprintf(quorum->error, sizeof(quorum->error), "the voters differ from those that the snapshot was made for");
+        snprintf(quorum->error, sizeof(quorum->error),
+                 "the configured voters differ from those stored in the snapshot");
         return STATUS_INVALID;
     }
     if (load->pristine || load->log.base > snapshot->about.index) {
         snprintf(quorum->error, sizeof(quorum->error),
-                 "the log begins behind entry %llu, but the newest whole snapshot ends at %llu",
+                 "the log begins after entry %llu, but the newest intact snapshot ends at %llu",
                  (unsigned long long)load->log.base, (unsigned long long)snapshot->about.index);
         return STATUS_CORRUPT;
     }

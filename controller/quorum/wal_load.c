@@ -125,7 +125,7 @@ static enum status wal_take_segment(struct wal_walk *walk, const struct wal_reco
     }
     if (term != load->term || vote != load->vote || record->fresh != load->fresh ||
         record->index != log_last(&load->log)) {
-        return wal_broken(walk, record, "does not continue the segment before");
+        return wal_broken(walk, record, "does not continue the previous segment");
     }
     return STATUS_OK;
 }
@@ -142,7 +142,7 @@ static enum status wal_take_entry(struct wal_walk *walk, const struct wal_record
         walk->load->base_term = record->previous_term;
     }
     if (record->index <= log->base || record->index > log_last(log) + 1) {
-        snprintf(why, sizeof(why), "carries entry %llu, which does not fit a log of %llu to %llu",
+        snprintf(why, sizeof(why), "contains entry %llu, which does not fit a log of entries %llu to %llu",
                  (unsigned long long)record->index, (unsigned long long)log->base + 1,
                  (unsigned long long)log_last(log));
         return wal_broken(walk, record, why);
@@ -160,7 +160,7 @@ static enum status wal_take(struct wal_walk *walk, const struct wal_record *reco
     walk->load->pristine = false;
     walk->wal->chain = (struct wal_chain){record->sequence, record->checksum};
     if (!walk->started && record->kind != WAL_SEGMENT) {
-        return wal_broken(walk, record, "is not the first of a segment");
+        return wal_broken(walk, record, "is not valid as the first record of a segment");
     }
     switch (record->kind) {
     case WAL_SEGMENT:
@@ -169,7 +169,7 @@ static enum status wal_take(struct wal_walk *walk, const struct wal_record *reco
         return wal_take_entry(walk, record);
     case WAL_HARD_STATE:
         if (record->term < load->term) {
-            return wal_broken(walk, record, "takes the term back");
+            return wal_broken(walk, record, "decreases the term");
         }
         load->term = record->term;
         load->vote = record->index;
@@ -273,7 +273,7 @@ static enum status wal_write_again(const struct wal_walk *walk, const uint8_t *d
         file_unref(file);
     }
     if (status != STATUS_OK) {
-        snprintf(walk->error, WAL_ERROR_MAX, "cannot write the end of %.400s again: %s", path, status_text(status));
+        snprintf(walk->error, WAL_ERROR_MAX, "cannot rewrite the end of %.400s: %s", path, status_text(status));
     }
     return status;
 }
@@ -320,8 +320,8 @@ static enum status wal_check_tail(struct wal_walk *walk)
 
         wal_segment_path(wal, wal->segments[walk->segment].number, path);
         snprintf(walk->error, WAL_ERROR_MAX,
-                 "%.300s is damaged at byte %zu: record %llu was acknowledged and does not verify; restore the disk or "
-                 "replace this controller",
+                 "%.300s is corrupt at byte %zu: record %llu was acknowledged but fails verification; restore the disk "
+                 "or replace this controller",
                  path, walk->position, (unsigned long long)wal->chain.sequence + 1);
         return STATUS_CORRUPT;
     }
@@ -357,7 +357,8 @@ static enum status wal_cut_tail(struct wal_walk *walk)
         status = disk_sync_directory(disk, wal->options.directory);
     }
     if (status != STATUS_OK) {
-        snprintf(walk->error, WAL_ERROR_MAX, "cannot cut the torn end of %.300s: %s", path, status_text(status));
+        snprintf(walk->error, WAL_ERROR_MAX, "cannot truncate the torn write at the end of %.300s: %s",
+                 path, status_text(status));
     }
     return status;
 }
@@ -389,7 +390,7 @@ enum status wal_load(struct wal *wal, struct wal_load *load, char error[WAL_ERRO
         }
     }
     if (status == STATUS_OK && wal->chain.sequence > WAL_SEQUENCE_MAX) {
-        snprintf(error, WAL_ERROR_MAX, "%.400s: nothing can follow record %llu", wal->options.directory,
+        snprintf(error, WAL_ERROR_MAX, "%.400s: record number %llu has reached the maximum", wal->options.directory,
                  (unsigned long long)wal->chain.sequence);
         status = STATUS_CORRUPT;
     }

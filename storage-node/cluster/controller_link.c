@@ -126,7 +126,7 @@ static void link_complain(struct controller_link *link, enum status why)
         trace_warn("no_controller", T_UINT("seconds", (now_ns - link->alone_ns) / NS_PER_SECOND),
                    T_UINT("controllers", link->options.controller_count), T_STRING("last", last->host),
                    T_INT("port", last->port), T_STATUS("why", why),
-                   T_TEXT("to_do", "see whether the controllers run, and check controller.quorum.voters"));
+                   T_TEXT("to_do", "check that the controllers are running, and check controller.quorum.voters"));
         link->complaints = (link->complaints + 1) % link->options.controller_count;
         link->complain_ns = link->complaints == 0 ? now_ns + LINK_COMPLAIN_AGAIN_NS : link->complain_ns;
     }
@@ -357,7 +357,7 @@ static void link_follow(struct controller_link *link, int16_t error)
 
     if (differs && !link->history_differs) {
         trace_error("metadata_lost", T_INT("offset", image_offset(metadata_feed_image(link->feed))),
-                    T_TEXT("why", "the controllers lack metadata that this node has: it does not follow them"),
+                    T_TEXT("why", "the controllers lack metadata that this node has, so the node does not follow them"),
                     T_TEXT("to_do", "restore the controllers' volumes, or restart the node to accept the loss"));
     }
     link->history_differs = differs;
@@ -393,8 +393,8 @@ static void link_registered(struct rpc_call *call)
         return;
     case ERROR_INCONSISTENT_CLUSTER_ID:
         link->handler->refused(link->context,
-                               "the controllers belong to another cluster than this node's log directories: "
-                                              "check controller.quorum.voters and cluster.id");
+                               "the controllers belong to a different cluster than this node's log directories: check "
+                               "controller.quorum.voters and cluster.id");
         return;
     case ERROR_OFFSET_OUT_OF_RANGE:
     case ERROR_NOT_CONTROLLER:

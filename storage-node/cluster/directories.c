@@ -313,8 +313,8 @@ static enum status directory_check_identity(struct directories *directories, str
         directories->cluster_id != NULL ? string_of(directories->cluster_id) : cluster_id;
 
     if (meta->node_id != directories->node_id) {
-        directories_say(problem, "%s belongs to node %d, this is node %d: check node.id and log.dirs", directory->path,
-                 meta->node_id, directories->node_id);
+        directories_say(problem, "%s belongs to node %d, but this is node %d: check node.id and log.dirs",
+                        directory->path, meta->node_id, directories->node_id);
         return STATUS_INVALID;
     }
     if (known.data != NULL && !string_equal(known, string_of(meta->cluster_id))) {
@@ -325,7 +325,7 @@ static enum status directory_check_identity(struct directories *directories, str
     for (size_t i = 0; &directories->items[i] != directory; i++) {
         if (!uuid_is_zero(meta->directory_id) && uuid_equal(directories->items[i].id, meta->directory_id)) {
             directories_say(problem,
-                            "%s and %s have the same directory.id: one is a copy of the other, take it out of log.dirs",
+                            "%s and %s have the same directory.id: one is a copy of the other; remove it from log.dirs",
                             directories->items[i].path, directory->path);
             return STATUS_INVALID;
         }
@@ -343,13 +343,13 @@ static enum status directory_take(struct directories *directories, struct direct
     enum status status = disk_take_directory(directories->disk, directory->path);
 
     if (status != STATUS_OK) {
-        directories_say(problem, "cannot make log directory %s: %s", directory->path, status_text(status));
+        directories_say(problem, "cannot create log directory %s: %s", directory->path, status_text(status));
         return status;
     }
     status = log_directory_lock(directories->disk, directory->path, &directory->lock);
     if (status != STATUS_OK) {
         directories_say(problem, "cannot lock %s: %s; %s", directory->path, status_text(status),
-                 status == STATUS_LOCKED ? "another node runs on this directory, stop it or change log.dirs"
+                 status == STATUS_LOCKED ? "another node is using this directory; stop it or change log.dirs"
                                          : "check the directory's owner and file system");
     }
     return status;
@@ -388,7 +388,7 @@ static enum status directory_open(struct directories *directories, uint16_t inde
     status = log_directory_list(directories->disk, directory->path, directory_entry, &scan);
     if (status != STATUS_OK || scan.twice != NULL) {
         directories_say(problem, "cannot use %s: %s%s", directory->path,
-                 scan.twice != NULL ? "it has a partition that another directory has too: " : status_text(status),
+                 scan.twice != NULL ? "a partition also exists in another log directory: " : status_text(status),
                  scan.twice != NULL ? scan.twice : "");
         return status != STATUS_OK ? status : STATUS_INVALID;
     }
@@ -948,7 +948,7 @@ bool directories_fail(struct directories *directories, size_t index)
     status = log_directory_life_forget(directories->disk, directories->items[index].path);
     if (status != STATUS_OK) {
         trace_warn("log_directory_still_trusted", T_TEXT("path", directories->items[index].path),
-                   T_STATUS("why", status), T_TEXT("before_the_next_start", "mount its file system anew"));
+                   T_STATUS("why", status), T_TEXT("before_the_next_start", "remount the file system"));
     }
     return true;
 }

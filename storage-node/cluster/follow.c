@@ -105,7 +105,8 @@ static void follow_cut(struct follow *follow, int64_t offset, bool restart)
         trace_warn("committed_records_cut", T_TEXT("topic", partition->topic->name),
                    T_INT("partition", partition->index), T_INT("from", offset),
                    T_INT("high_watermark", partition->high_watermark),
-                   T_TEXT("why", "the leader does not have them: they were deleted there, or an election was unclean"));
+                   T_TEXT("why", "the leader does not have these records: it deleted them, or a leader election was "
+                                 "unclean"));
     } else {
         trace_info("log_cut", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
                    T_INT("from", offset), T_INT("end", partition_log_end_offset(partition->log)));
@@ -132,7 +133,7 @@ static void follow_diverged(struct follow *follow, int32_t epoch, int64_t end_of
         cut = end_offset;
     }
     if (cut >= partition_log_end_offset(log)) {
-        follow_complain(follow, "the leader says that the logs differ, but not where");
+        follow_complain(follow, "the leader reported a diverging log without a valid offset to truncate to");
         follow_pause(follow);
         return;
     }
@@ -178,7 +179,7 @@ static enum status follow_store(struct follow *follow, struct bytes batch, int32
         return STATUS_CORRUPT;
     }
     if (header.partition_leader_epoch > epoch_max || header.partition_leader_epoch < *epoch) {
-        follow_complain(follow, "a batch has a leader epoch that the leader's log cannot have had at this fetch");
+        follow_complain(follow, "a fetched batch has a leader epoch outside the range that is valid for this fetch");
         return STATUS_INVALID;
     }
     *epoch = header.partition_leader_epoch;

@@ -157,7 +157,7 @@ static void feed_connect(struct leader_feed *feed)
     if (endpoint == NULL) {
         if (broker != NULL) {
             trace_error("leader_unreachable", T_INT("leader", feed->node_id),
-                        T_TEXT("why", "the nodes have no listener of the same name: check listeners and "
+                        T_TEXT("why", "the two nodes have no listener name in common: check listeners and "
                                       "inter.broker.listener.name"));
         }
         return;
@@ -241,7 +241,7 @@ static void feed_answered(struct rpc_call *base)
         (feed->session_id != 0 && response->session_id != feed->session_id)) {
         trace_warn("leader_refuses_fetches", T_INT("leader", feed->node_id),
                    T_TEXT("why", response->error_code != ERROR_NONE ? kafka_error_name(response->error_code)
-                                                                    : "it keeps no session"));
+                                                                    : "the leader has no fetch session"));
         feed_close(feed);
         feed_call_free(call);
         return;

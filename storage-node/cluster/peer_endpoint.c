@@ -39,19 +39,19 @@ const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_
     const enum security_protocol protocol = (enum security_protocol)endpoint->security_protocol;
 
     if (endpoint->host.size > PEER_HOST_MAX) {
-        return "its host's name is too long";
+        return "the peer's host name is too long";
     }
     if (security_is_encrypted(protocol)) {
         client->tls = way->security != NULL ? security_of_listener(way->security, endpoint->name) : NULL;
         if (client->tls == NULL) {
-            return "its listener has TLS, and this node has no such listener with a certificate: check listeners and "
-                   "inter.broker.listener.name";
+            return "the peer's listener uses TLS, but this node has no listener of that name with a certificate: check "
+                   "listeners and inter.broker.listener.name";
         }
     }
     if (security_needs_sasl(protocol)) {
         client->identity = way->logins != NULL ? logins_identity(way->logins, endpoint->name) : NULL;
         if (client->identity == NULL) {
-            return "its listener wants nodes to sign in, and this node's sasl.jaas.config does not say as whom";
+            return "the peer's listener requires SASL, but this node has no credentials in sasl.jaas.config";
         }
     }
     memcpy(host, endpoint->host.data, endpoint->host.size);

@@ -16,6 +16,6 @@ void refusals_note(struct refusals *refusals, struct env *env, enum status statu
     refusals->told_ns = now_ns;
     trace_error("records_refused", T_STATUS("why", status), T_TEXT("path", path),
                 T_TEXT("to_do", status == STATUS_NO_SPACE
-                                    ? "free some space, or lower retention; writing goes on by itself"
-                                    : "raise the limit of open files (ulimit -n, LimitNOFILE) and restart"));
+                                    ? "free disk space or lower the retention; writes resume automatically"
+                                    : "raise the open file limit (ulimit -n, LimitNOFILE) and restart"));
 }

@@ -91,8 +91,8 @@ static void replica_set_swept(struct replica_walk *walk)
     const struct replica_set *set = CONTAINER_OF(walk, struct replica_set, sweep);
 
     trace_warn("producers_full", T_UINT("most", set->producers.max), T_UINT("left", set->producers.count),
-               T_TEXT("why", "more idempotent producers than can be remembered: new ones are refused until others were "
-                             "idle for five minutes"));
+               T_TEXT("why", "the limit of idempotent producers is reached: new producers are rejected until others "
+                             "have been idle for five minutes"));
 }
 
 /* Whoever makes up producers by the hundred thousand has the idle ones forgotten early, and new ones refused. */

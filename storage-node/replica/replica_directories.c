@@ -80,7 +80,8 @@ void replica_set_keep_directory(struct replica_set *set, const char *path)
 
     if (replica_set_retire(set, path, PARTITION_DIRECTORY_STRAY, renamed) == STATUS_OK) {
         trace_warn("partition_set_aside", T_TEXT("path", path), T_TEXT("now", renamed),
-                   T_TEXT("why", "what lies there does not name a topic that the metadata knows"),
-                   T_TEXT("to_take_it_back", "stop the node, rename it back, write partition.metadata"));
+                   T_TEXT("why", "the directory does not identify a topic that exists in the metadata"),
+                   T_TEXT("to_take_it_back", "stop the node, restore the directory's name, and write its "
+                                             "partition.metadata"));
     }
 }

@@ -98,7 +98,7 @@ static void a_directory_in_use_is_refused(void **state)
 
     cluster_start(cluster, 0);
     assert_int_equal(controller_create(cluster->env, &cluster->options[0], &second, &problem), STATUS_LOCKED);
-    assert_non_null(strstr(problem.text, "used by another process"));
+    assert_non_null(strstr(problem.text, "locked by another process"));
     assert_null(second);
 }
 
@@ -124,7 +124,7 @@ static void a_cut_meta_properties_is_refused(void **state)
     snprintf(path, sizeof(path), "%s/meta.properties", cluster->root);
     assert_int_equal(disk_replace_file(cluster->env->disk, path, bytes_of("version=1\nnode.id=1\n", 20)), STATUS_OK);
     assert_int_equal(identity_settle(cluster->env, cluster->root, 1, true, &id, &problem), STATUS_INVALID);
-    assert_non_null(strstr(problem.text, "not a whole"));
+    assert_non_null(strstr(problem.text, "not a valid"));
     assert_int_equal(disk_replace_file(cluster->env->disk, path, bytes_of("version=1\nversion=2\n", 20)), STATUS_OK);
     assert_int_equal(identity_settle(cluster->env, cluster->root, 1, true, &id, &problem), STATUS_INVALID);
 }

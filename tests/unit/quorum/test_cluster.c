@@ -864,7 +864,7 @@ static void a_damaged_log_keeps_a_node_from_starting(void **state)
     contents = memory_disk_contents(&world->nodes[0].disk, "/data/quorum/wal-00000000000000000001.log");
     contents->data[5000] ^= 1;
     assert_false(world_start(world, 0));
-    assert_non_null(strstr(world->nodes[0].fatal_text, "was acknowledged and does not verify"));
+    assert_non_null(strstr(world->nodes[0].fatal_text, "was acknowledged but fails verification"));
     end_world(world);
 }
 

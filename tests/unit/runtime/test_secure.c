@@ -160,7 +160,7 @@ static void assert_refused(struct room *room, struct side server, struct side cl
     }
 }
 
-#define REFUSES "closed(the other side refuses our certificate or way of TLS) "
+#define REFUSES "closed(the peer rejected the certificate or the TLS parameters) "
 
 static void both_versions_are_spoken(void **state)
 {
@@ -188,9 +188,9 @@ static void a_client_is_known_by_its_certificate(void **state)
     assert_refused(room, required, (struct side){0}, "closed(TLS failed) ", REFUSES);
     assert_refused(room, old, (struct side){0}, "closed(TLS failed) ", REFUSES);
     assert_refused(room, required, (struct side){.name = "mallory", .by = &room->stranger},
-                   "closed(the certificate is from no authority that is trusted) ", REFUSES);
+                   "closed(the certificate is not signed by a trusted CA) ", REFUSES);
     assert_refused(room, required, (struct side){.name = "alice", .until_s = room->now_s - DAY_S},
-                   "closed(the certificate has expired, or is not valid yet) ", REFUSES);
+                   "closed(the certificate has expired or is not yet valid) ", REFUSES);
 }
 
 static void a_client_trusts_no_certificate_that_is_not_right(void **state)
@@ -198,11 +198,11 @@ static void a_client_trusts_no_certificate_that_is_not_right(void **state)
     struct room *room = *state;
 
     assert_refused(room, (struct side){.until_s = room->now_s - DAY_S}, (struct side){0}, REFUSES,
-                   "closed(the certificate has expired, or is not valid yet) ");
+                   "closed(the certificate has expired or is not yet valid) ");
     assert_refused(room, (struct side){.host = "192.0.2.1"}, (struct side){0}, REFUSES,
-                   "closed(the certificate is for another host) ");
+                   "closed(the certificate does not match the host name) ");
     assert_refused(room, (struct side){.by = &room->stranger}, (struct side){0}, REFUSES,
-                   "closed(the certificate is from no authority that is trusted) ");
+                   "closed(the certificate is not signed by a trusted CA) ");
     assert_meets(room, (struct side){.host = "192.0.2.1"}, (struct side){.any_host = true}, "");
 }
 
@@ -223,7 +223,7 @@ static void who_speaks_no_tls_is_closed_without_a_word(void **state)
     raw = raw_connect(listener_port(listener));
     assert_int_equal(write(raw, "\0\0\0\x10", 4), 4);
     world_run(world);
-    assert_string_equal(end.log, "closed(the other side does not speak TLS) ");
+    assert_string_equal(end.log, "closed(the peer does not use TLS) ");
     /* A reset or an end, but no bytes that could be taken for an answer. */
     assert_true(read(raw, &byte, 1) <= 0);
     close(raw);
@@ -255,7 +255,7 @@ static void a_server_without_tls_is_told_as_such(void **state)
     ends[1].stream =
         net_connect_secured(world->env->net, "127.0.0.1", listener_port(listener), tls, &end_handler, &ends[1]);
     world_run(world);
-    assert_string_equal(ends[1].log, "closed(the other side does not speak TLS) ");
+    assert_string_equal(ends[1].log, "closed(the peer does not use TLS) ");
     runtime_loop_drain(world->loop);
     end_deinit(&ends[0]);
     end_deinit(&ends[1]);

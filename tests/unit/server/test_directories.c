@@ -196,7 +196,7 @@ static void directories_of_others_are_refused_with_a_sentence(void **state)
     must_open(fixture);
     close_all(fixture);
     fixture->options.node_id = 8;
-    assert_refused(fixture, STATUS_INVALID, "/a belongs to node 7, this is node 8");
+    assert_refused(fixture, STATUS_INVALID, "/a belongs to node 7, but this is node 8");
     fixture->options.node_id = 7;
     fixture->options.cluster_id = STRING("other");
     assert_refused(fixture, STATUS_INVALID, "/a belongs to cluster cluster-one, not other");
@@ -252,7 +252,7 @@ static void a_locked_directory_is_refused_and_nothing_stays_locked(void **state)
     make_partition(fixture, "/b/data");
     assert_int_equal(log_directory_lock(&fixture->disk.disk, "/b/data", &lock), STATUS_OK);
     assert_refused(fixture, STATUS_LOCKED, "cannot lock /b/data");
-    assert_non_null(strstr(fixture->problem, "another node runs on this directory"));
+    assert_non_null(strstr(fixture->problem, "another node is using this directory"));
     file_unref(lock);
     must_open(fixture);
 }

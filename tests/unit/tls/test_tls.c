@@ -111,19 +111,19 @@ static void what_is_wrong_is_named(void **state)
     assert_refused(fixture, "ssl.truststore.location: none.pem: not found");
     fixture->settings.authorities.path = "ca.pem";
     put_text(fixture, "server.pem", "these are no keys\n");
-    assert_refused(fixture, "ssl.keystore.location: server.pem: there is no private key in it (PEM)");
+    assert_refused(fixture, "ssl.keystore.location: server.pem: no PEM private key found");
     put(fixture, "server.pem", &fixture->server.key, NULL);
-    assert_refused(fixture, "ssl.keystore.location: server.pem: there is no certificate in it (PEM)");
+    assert_refused(fixture, "ssl.keystore.location: server.pem: no PEM certificate found");
     issue(&fixture->authority, "other", UNTIL_S, &other);
     put(fixture, "server.pem", &fixture->server.key, &other.certificate);
-    assert_refused(fixture, "ssl.keystore.location: server.pem: the first certificate does not belong to the private "
-                            "key");
+    assert_refused(fixture, "ssl.keystore.location: server.pem: the first certificate does not match the private key");
     authority_pair_deinit(&other);
     put(fixture, "server.pem", &fixture->server.key, &fixture->server.certificate);
     put_text(fixture, "ca.pem", "");
-    assert_refused(fixture, "ssl.truststore.location: ca.pem: there is no certificate in it (PEM)");
+    assert_refused(fixture, "ssl.truststore.location: ca.pem: no PEM certificate found");
     fixture->settings.certificates.path = NULL;
-    assert_refused(fixture, "ssl.keystore.location: is needed: a listener with TLS has a key and a certificate");
+    assert_refused(fixture,
+                   "ssl.keystore.location: must be set: a TLS listener requires a private key and a certificate");
 }
 
 static void cipher_suites_have_the_standards_names_or_openssls(void **state)
@@ -139,7 +139,7 @@ static void cipher_suites_have_the_standards_names_or_openssls(void **state)
     assert_non_null(tls);
     tls_destroy(tls);
     names[1] = STRING("TLS_ROT13");
-    assert_refused(fixture, "ssl.cipher.suites: TLS_ROT13 is no cipher suite that OpenSSL knows");
+    assert_refused(fixture, "ssl.cipher.suites: TLS_ROT13 is not a cipher suite known to OpenSSL");
 }
 
 /* As properties files have it: one line, with blanks where line breaks were. */
