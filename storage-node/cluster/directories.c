@@ -43,6 +43,7 @@ struct place {
     bool found; /* it was there at the start */
     bool asked; /* the metadata knows it */
     bool freed; /* a topic of that name was deleted since, and may have been the one that lay there */
+    bool obsolete; /* it was removed, but its directory has failed and still has the files */
     int64_t recovery_point;
     int64_t log_start_offset;
     int64_t high_watermark;
@@ -139,17 +140,13 @@ struct directory_scan {
 static bool directory_choose(const struct directory_scan *scan, struct place *there, const char *name)
 {
     struct directories *directories = scan->directories;
-    char old[DISK_PATH_MAX];
-    char new[DISK_PATH_MAX];
+    const struct directory *first = &directories->items[there->directory];
+    const struct directory *second = &directories->items[scan->index];
+    const struct copy_location copies[2] = {{first->path, first->id}, {second->path, second->id}};
+    const int kept = duplicate_resolve(directories->disk, copies, name);
 
-    snprintf(old, sizeof(old), "%s/%s", directories->items[there->directory].path, name);
-    snprintf(new, sizeof(new), "%s/%s", directories->items[scan->index].path, name);
-    if (directory_was_moved_to(directories->disk, old)) {
-        return partition_directory_remove(directories->disk, new) == STATUS_OK;
-    }
-    if (!directory_was_moved_to(directories->disk, new) ||
-        partition_directory_remove(directories->disk, old) != STATUS_OK) {
-        return false;
+    if (kept != 1) {
+        return kept == 0;
     }
     directories->items[there->directory].partitions--;
     directories->items[scan->index].partitions++;
@@ -760,23 +757,6 @@ static bool directories_choose(const struct directories *directories, struct uui
     return found;
 }
 
-static const char *place_path(const struct directories *directories, struct arena *arena, const struct place *place)
-{
-    const struct string directory = string_of(directories->items[place->directory].path);
-    const struct string name = string_of(place->name);
-    char *path = arena_need(arena, directory.size + 1 + name.size + 1, 1);
-
-    memcpy(path, directory.data, directory.size);
-    path[directory.size] = '/';
-    memcpy(path + directory.size + 1, name.data, name.size + 1);
-    return path;
-}
-
-static int64_t higher_of(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Of a log with followers what was committed: it may have given up what it had beyond that. */
 static int64_t place_known_end(const struct place *place)
 {
@@ -808,26 +788,32 @@ bool directories_place(struct directories *directories, struct arena *arena, str
     struct place *place = directories_find(directories, name);
     uint16_t index = 0;
 
-    *out = (struct directory_place){.exists = place != NULL};
-    if (place == NULL) {
+    *out = (struct directory_place){.exists = place != NULL && !place->obsolete};
+    if (place == NULL || place->obsolete) {
         if (!directories_choose(directories, assigned, &index)) {
             return false;
         }
-        place = directories_add(directories, name, index);
+        if (place != NULL) {
+            obsolete_copy_note(directories->disk, directories->items[index].path,
+                               directories->items[place->directory].id, place->name);
+            directories_move(directories, topic, partition, index);
+        }
+        place = place != NULL ? place : directories_add(directories, name, index);
+        place->obsolete = place->found = false;
     } else if (directories->items[place->directory].failed) {
         return false;
     }
     place->asked = true;
     out->directory = place->directory;
-    out->path = place_path(directories, arena, place);
+    out->path = place_path(arena, directories->items[place->directory].path, place->name);
     if (uuid_is_zero(place->owner) || uuid_equal(place->owner, topic_id)) {
         out->recovery_point = place->recovery_point;
         out->log_start_offset = place->log_start_offset;
         out->high_watermark = place->high_watermark;
     }
     out->known_end = missing_logs_take(&directories->missing, name, topic_id);
-    if (uuid_equal(place->owner, topic_id)) {
-        out->known_end = higher_of(out->known_end, place_known_end(place));
+    if (uuid_equal(place->owner, topic_id) && place_known_end(place) > out->known_end) {
+        out->known_end = place_known_end(place);
     }
     out->clean = directories->items[place->directory].clean;
     out->kept = directories->items[place->directory].kept;
@@ -867,6 +853,10 @@ bool directories_found(const struct directories *directories, struct string topi
 
 static void directories_remove(struct directories *directories, struct place *place)
 {
+    if (directories->items[place->directory].failed) {
+        *place = (struct place){.name = place->name, .directory = place->directory, .asked = true, .obsolete = true};
+        return;
+    }
     map_remove(&directories->places, place_hash(string_of(place->name)), place);
     directories->items[place->directory].partitions--;
     memory_free(place->name);
@@ -904,7 +894,7 @@ const char *directories_release(struct directories *directories, struct arena *a
     /* The log has changed since the start and is not shut down: whoever opens it next must recover all of it. */
     place_drop_offsets(place);
     directories->items[place->directory].clean = false;
-    return place_path(directories, arena, place);
+    return place_path(arena, directories->items[place->directory].path, place->name);
 }
 
 bool directories_unclaimed(const struct directories *directories, struct string topic, int32_t partition)

@@ -2,8 +2,12 @@
 #include "storage-node/cluster/place_paths.h"
 
 #include "common/base/assert.h"
+#include "common/base/crc32c.h"
+#include "common/trace/trace.h"
+#include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_copy.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition)
@@ -24,11 +28,92 @@ struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t 
     return (struct string){text, size + sizeof(digits) - at};
 }
 
-bool directory_was_moved_to(struct disk *disk, const char *path)
+const char *place_path(struct arena *arena, const char *log_directory, const char *name)
+{
+    const size_t directory_size = strlen(log_directory);
+    const size_t name_size = strlen(name);
+    char *path = arena_need(arena, directory_size + 1 + name_size + 1, 1);
+
+    memcpy(path, log_directory, directory_size + 1);
+    path[directory_size] = '/';
+    memcpy(path + directory_size + 1, name, name_size + 1);
+    return path;
+}
+
+/* The name of a partition may be as long as a file name can be, so the note is named by checksums. */
+static void obsolete_note_path(char path[DISK_PATH_MAX], const char *log_directory, struct uuid failed_id,
+                               const char *name)
+{
+    snprintf(path, DISK_PATH_MAX, "%s/.millrace_obsolete.%08" PRIx32 "%08" PRIx32, log_directory,
+             crc32c(failed_id.data, sizeof(failed_id.data)), crc32c(name, strlen(name)));
+}
+
+void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid failed_id, const char *name)
+{
+    char path[DISK_PATH_MAX];
+    enum status status;
+
+    obsolete_note_path(path, log_directory, failed_id, name);
+    status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE, bytes_of(name, strlen(name)));
+    if (status == STATUS_OK) {
+        status = disk_sync_parent(disk, path);
+    }
+    if (status != STATUS_OK) {
+        trace_warn("partition_retire_failed", T_TEXT("path", path), T_STATUS("why", status));
+    }
+}
+
+static bool directory_was_moved_to(struct disk *disk, const char *path)
 {
     char marker[DISK_PATH_MAX];
     uint64_t size;
 
     return snprintf(marker, sizeof(marker), "%s/%s", path, LOG_MOVED_NAME) < (int)sizeof(marker) &&
            disk_file_size(disk, marker, &size) == STATUS_OK;
+}
+
+/* Durably, because the note is deleted next. Strays of earlier failures may have the first names that are tried. */
+static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, struct uuid unique)
+{
+    char stray[DISK_PATH_MAX];
+    enum status status = STATUS_INVALID;
+
+    for (int attempt = 0; attempt <= UINT8_MAX && status != STATUS_OK; attempt++) {
+        unique.data[0] = (uint8_t)attempt;
+        status = partition_directory_retire(disk, path, unique, PARTITION_DIRECTORY_STRAY, stray);
+    }
+    if (status != STATUS_OK) {
+        return status;
+    }
+    trace_warn("partition_set_aside", T_TEXT("path", path), T_TEXT("now", stray),
+               T_TEXT("why", "the partition was created again in another log directory while this one was offline"));
+    return disk_sync_parent(disk, stray);
+}
+
+int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name)
+{
+    char paths[2][DISK_PATH_MAX];
+    char notes[2][DISK_PATH_MAX];
+    bool noted[2];
+    uint64_t size;
+    int kept;
+
+    for (int i = 0; i < 2; i++) {
+        snprintf(paths[i], sizeof(paths[i]), "%s/%s", copies[i].path, name);
+    }
+    for (int i = 0; i < 2; i++) {
+        if (directory_was_moved_to(disk, paths[i])) {
+            return partition_directory_remove(disk, paths[1 - i]) == STATUS_OK ? i : -1;
+        }
+    }
+    for (int i = 0; i < 2; i++) {
+        obsolete_note_path(notes[i], copies[i].path, copies[1 - i].id, name);
+        noted[i] = disk_file_size(disk, notes[i], &size) == STATUS_OK;
+    }
+    kept = noted[0] ? 0 : 1;
+    if (noted[0] == noted[1] || obsolete_copy_set_aside(disk, paths[1 - kept], copies[kept].id) != STATUS_OK) {
+        return -1;
+    }
+    (void)!disk_remove(disk, notes[kept]); /* it has no effect without a second copy */
+    return kept;
 }

@@ -2,14 +2,28 @@
 #ifndef CLUSTER_PLACE_PATHS_H
 #define CLUSTER_PLACE_PATHS_H
 
+#include "common/base/arena.h"
 #include "common/base/bytes.h"
+#include "common/base/uuid.h"
 #include "common/env/disk.h"
 
 /* The name of a partition's directory, "TOPIC-N", in `text`. A topic may have ten thousand partitions: this is what
  * placing them all takes longest for. */
 struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition);
-/* A partition was moved to another directory, and the process ended before the old one had gone. True if `path` is the
- * new one. */
-bool directory_was_moved_to(struct disk *disk, const char *path);
+/* The path of the partition `name` in a log directory, in the arena. */
+const char *place_path(struct arena *arena, const char *log_directory, const char *name);
+
+/* A log directory that has a copy of a partition. */
+struct copy_location {
+    const char *path;
+    struct uuid id;
+};
+
+/* Records durably in `log_directory`, where the partition `name` is about to be created, that the copy in the failed
+ * log directory `failed_id` is obsolete. Blocks. A failure is logged; the next start then cannot resolve the two. */
+void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid failed_id, const char *name);
+/* Decides which of two copies of the partition `name` is current, and returns its index. The source of a completed move
+ * is deleted, and an obsolete copy is set aside as a stray. -1: nothing tells them apart, or the disk fails. */
+int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name);
 
 #endif

@@ -376,6 +376,24 @@ static void failed_directories_get_no_partitions(void **state)
                                    UUID_ZERO, &place));
 }
 
+static void a_copy_left_in_a_failed_directory_yields_to_its_successor(void **state)
+{
+    struct fixture *fixture = *state;
+
+    make_partition(fixture, "/a/t-0");
+    must_open(fixture);
+    assert_int_equal(directories_set_cluster_id(fixture->directories, STRING("cluster")), STATUS_OK);
+    directories_caught_up(fixture->directories);
+    assert_true(directories_fail(fixture->directories, 0));
+    directories_forget(fixture->directories, STRING("t"), 0);
+    assert_false(place_of(fixture, "t", 0).exists);
+    make_partition(fixture, place_of(fixture, "t", 0).path);
+    directories_close(fixture->directories);
+    fixture->directories = NULL;
+    must_open(fixture);
+    assert_string_equal(place_of(fixture, "t", 0).path, "/b/data/t-0");
+}
+
 static void on_stray(void *context, const char *path)
 {
     struct fixture *fixture = context;
@@ -936,6 +954,7 @@ int main(void)
         TEST(a_partition_that_was_on_its_way_still_is),
         TEST(new_partitions_go_where_fewest_are),
         TEST(failed_directories_get_no_partitions),
+        TEST(a_copy_left_in_a_failed_directory_yields_to_its_successor),
         TEST(partitions_that_lay_there_and_nobody_asked_for_are_strays),
         TEST(a_topic_made_anew_finds_its_place_behind_its_predecessors_deletion),
         TEST(offsets_of_nobody_go_with_the_first_deletion),
