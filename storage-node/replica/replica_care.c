@@ -14,6 +14,9 @@
 /* A look at a log that needs nothing, and at one whose files were moved, closed or synced. */
 #define LOOK_COST 1
 #define WORK_COST 30
+/* What idempotent producers may take of the process's memory, and what one takes, its place in the map included. */
+#define PRODUCERS_MEMORY_PERCENT 20
+#define PRODUCER_SIZE 256
 
 /* Returns what it has cost beside the look. */
 static uint32_t partition_maintain(struct partition *partition, int64_t now_ms)
@@ -237,4 +240,11 @@ void replica_set_end_care(struct replica_set *set)
     env_timer_stop(set->env, &set->check_timer);
     env_timer_stop(set->env, &set->missing_timer);
     env_timer_stop(set->env, &set->resigned_timer);
+}
+
+size_t replica_producers_max(uint64_t memory, uint32_t loops)
+{
+    const uint64_t count = memory / 100 * PRODUCERS_MEMORY_PERCENT / PRODUCER_SIZE / loops;
+
+    return count > REPLICA_PRODUCERS_MAX ? (size_t)count : REPLICA_PRODUCERS_MAX;
 }

@@ -217,7 +217,8 @@ void replica_move_finished(struct partition *partition, const char *path, enum s
     }
     log_copy_settle(move->copy);
     move_drop(move);
-    if (set->options.moved != NULL) {
+    /* A replica that is being deleted has no directory to report: the partition may have a new replica by now. */
+    if (set->options.moved != NULL && !partition->remove) {
         set->options.moved(set->options.context, partition);
     }
 }

@@ -94,7 +94,7 @@ struct replica_set {
     struct replica_walk check;
     struct replica_walk sweep; /* for idle producers */
     size_t loading;               /* partitions whose open job is under way */
-    size_t closing;
+    struct map closing;           /* partitions that have left `partitions` and may still use their directories */
     size_t moving;                                             /* jobs of moves to other directories */
     size_t journaling;                                         /* jobs that write log journals */
     struct replica_journal *journals[REPLICA_DIRECTORIES_MAX]; /* NULL: nothing was written there */
@@ -149,7 +149,8 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
 void replica_set_deinit(struct replica_set *set);
 
 struct partition *replica_set_find(const struct replica_set *set, struct uuid topic_id, int32_t partition);
-/* Starts opening; the partition must not be in the set. */
+/* Starts opening; the partition must not be in the set. If an earlier replica of it is still closing, it stays in
+ * PARTITION_LOADING until that one has left its directory. */
 void replica_set_open(struct replica_set *set, const struct replica_options *options);
 /* The controllers' answer to options.records_lost. `noted`: the partition comes online when its role says so too. Else
  * there is nobody who has more: it does now. */

@@ -126,6 +126,30 @@ static void a_topic_made_anew_waits_until_the_old_one_has_left_its_directory(voi
     assert_int_equal(partition_log_end_offset(partition_of(fixture, 2)->log), 0);
 }
 
+static void a_replica_that_is_assigned_again_waits_for_the_removal_of_the_old_one(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *old = open_leader(fixture);
+    struct wait wait;
+
+    append(fixture, old, &wait, 0, true, NULL);
+    fixture->world.hold_jobs = true;
+    world_run(&fixture->world);
+    replica_set_close(&fixture->set, old, true);
+    begin_partition(fixture, 1);
+    replica_set_close(&fixture->set, partition_of(fixture, 1), true);
+    open_partition(fixture, 1, true, 6);
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    fixture->world.hold_jobs = false;
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_int_equal(partition_of(fixture, 1)->state, PARTITION_ONLINE);
+    assert_int_equal(partition_log_end_offset(partition_of(fixture, 1)->log), 0);
+    append(fixture, partition_of(fixture, 1), &wait, 1, true, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->waits_status[1], STATUS_OK);
+    assert_true(directory_is_there(fixture));
+}
+
 static void a_directory_of_another_topic_is_left_alone(void **state)
 {
     struct fixture *fixture = *state;
@@ -441,7 +465,7 @@ static void a_deletion_does_not_wait_for_a_sync_that_a_full_disk_holds_up(void *
     assert_true(partition->syncing);
     replica_set_close(&fixture->set, partition, true);
     world_run(&fixture->world);
-    assert_int_equal(fixture->set.closing, 0);
+    assert_int_equal(fixture->set.closing.count, 0);
     fixture->disk.fail_at = 0;
     world_run(&fixture->world);
 }
@@ -704,6 +728,7 @@ int main(void)
         TEST(closing_survives_a_sync_error_in_flight),
         TEST(a_partition_may_be_closed_while_it_is_loading),
         TEST(a_topic_made_anew_waits_until_the_old_one_has_left_its_directory),
+        TEST(a_replica_that_is_assigned_again_waits_for_the_removal_of_the_old_one),
         TEST(a_directory_of_another_topic_is_left_alone),
         TEST(an_open_that_failed_early_proves_no_ownership),
         TEST(a_deleted_topic_gives_its_room_back_although_it_could_not_be_opened),

@@ -313,6 +313,28 @@ static void a_partition_that_is_deleted_takes_its_copy_along(void **state)
     assert_false(is_there(fixture, OLD "/00000000000000000000.log"));
 }
 
+static void a_move_that_outlasts_its_replica_does_not_affect_the_next_one(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+
+    write_some(fixture, partition, 3);
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    fixture->world.hold_jobs = true;
+    run_for(fixture, NS_PER_SECOND);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    replica_set_close(&fixture->set, partition, true);
+    begin_partition(fixture, 1);
+    partition = partition_of(fixture, 1);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    fixture->world.hold_jobs = false;
+    run_for(fixture, NS_PER_SECOND);
+    write_some(fixture, partition, 1);
+    assert_readable(partition, 2);
+    assert_int_equal(fixture->moved, 0);
+    assert_false(is_there(fixture, NEW "/00000000000000000000.log"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -329,6 +351,7 @@ int main(void)
         TEST(a_disk_that_fails_leaves_the_partition_where_it_can_be),
         TEST(a_move_that_resumes_after_a_full_disk_copies_every_byte),
         TEST(a_partition_that_is_deleted_takes_its_copy_along),
+        TEST(a_move_that_outlasts_its_replica_does_not_affect_the_next_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
