@@ -308,6 +308,7 @@ enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *co
 struct copy_rest {
     const struct log_copy *copy;
     enum status status;
+    bool trimmed; /* the old directory has TRIMMED_FILE_NAME */
 };
 
 /* A name in the old directory, whose log rests: what is not copied with its segment. */
@@ -331,6 +332,7 @@ static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
                strcmp(name, TRIMMED_FILE_NAME) != 0) {
         return;
     }
+    rest->trimmed = rest->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
     rest->status = copy_whole(rest->copy, name);
 }
 
@@ -351,7 +353,28 @@ static void copy_drop_name(void *context, const char *name, enum disk_kind kind)
     }
 }
 
-static enum status copy_rest(struct log_copy *copy)
+/* Recovery must be able to tell that the first segments were deleted, not lost in a power cut. The other evidence, the
+ * .log.deleted files and the checkpoint, stays in the old log directory. copy_name makes the name durable. */
+static enum status copy_note_trimmed(const struct log_copy *copy, const struct partition_log *log)
+{
+    char path[DISK_PATH_MAX];
+    struct file *file;
+    enum status status;
+
+    if (log->config.durability != DURABILITY_FSYNC || log->head_doubtful || log->segments[0]->base_offset == 0) {
+        return STATUS_OK;
+    }
+    status = copy_path(copy->making, TRIMMED_FILE_NAME, path);
+    if (status == STATUS_OK) {
+        status = disk_open(copy->disk, path, FILE_WRITE | FILE_CREATE, &file);
+    }
+    if (status == STATUS_OK) {
+        file_unref(file);
+    }
+    return status;
+}
+
+static enum status copy_rest(struct log_copy *copy, const struct partition_log *log)
 {
     struct copy_rest rest = {.copy = copy};
     enum status status;
@@ -368,6 +391,9 @@ static enum status copy_rest(struct log_copy *copy)
     status = disk_list(copy->disk, copy->source, copy_rest_name, &rest);
     if (status == STATUS_OK && rest.status == STATUS_OK) {
         status = disk_list(copy->disk, copy->making, copy_drop_name, &rest);
+    }
+    if (status == STATUS_OK && rest.status == STATUS_OK && !rest.trimmed) {
+        status = copy_note_trimmed(copy, log);
     }
     return status == STATUS_OK ? rest.status : status;
 }
@@ -418,7 +444,7 @@ static enum status copy_finish(struct log_copy *copy, struct partition_log *log)
         status = copy_make(copy);
     }
     if (status == STATUS_OK) {
-        status = copy_rest(copy);
+        status = copy_rest(copy, log);
     }
     return status == STATUS_OK ? copy_name(copy) : status;
 }

@@ -2,6 +2,7 @@
 #include "tests/unit/storage-log/world.h"
 
 #include "storage-node/log/log_copy.h"
+#include "storage-node/log/log_state.h"
 
 #define TARGET "/other/events-3"
 #define FIRST_SEGMENT "00000000000000000000.log"
@@ -73,12 +74,38 @@ static void a_segment_whose_sync_fails_is_copied_again(void **state)
     assert_move_is_durable(world, copy);
 }
 
+/* The new log directory has no checkpoint of the log yet. A follower whose head is doubtful may discard its log. */
+static void a_trimmed_log_is_not_doubted_after_a_move(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = copy_and_seal(world);
+    const struct partition_log_options options = {.directory = TARGET,
+                                                  .topic = STRING("events"),
+                                                  .topic_id = world->log->topic_id,
+                                                  .partition = 3,
+                                                  .config = world->config,
+                                                  .now_ms = world->wall_ms};
+    struct partition_log *moved;
+
+    assert_int_equal(partition_log_delete_before(world->log, 4, 5), STATUS_OK);
+    world_work(world);
+    partition_log_detach(world->log);
+    assert_int_equal(log_copy_finish(copy, world->log), STATUS_OK);
+    log_copy_destroy(copy);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    assert_int_equal(partition_log_open(&world->faults.disk, &options, &moved), STATUS_OK);
+    assert_int_equal(partition_log_start_offset(moved), 4);
+    assert_false(partition_log_head_is_doubtful(moved));
+    partition_log_close(moved);
+}
+
 int test_move(void)
 {
 #define MOVE(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         MOVE(a_segment_that_was_copied_before_it_was_sealed_is_synced),
         MOVE(a_segment_whose_sync_fails_is_copied_again),
+        MOVE(a_trimmed_log_is_not_doubted_after_a_move),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
