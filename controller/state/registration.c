@@ -88,6 +88,17 @@ static bool id_taken(const struct broker_image *before, const struct heartbeat_t
            !(heartbeat_table_find(heartbeats, before->id)->assumed && shares_dir(before, request));
 }
 
+/* Whether the request may be a delayed one of a process that has been replaced since. Accepted, its older epoch would
+ * count as lost records and remove an intact replica from the ELR. Such a request cannot have seen the current
+ * registration. A live node whose disks have an older epoch fetches the metadata after the refusal and is accepted at a
+ * retry; a node that does not report its settings is of a release that does not report its offset either. */
+static bool may_be_superseded(const struct broker_image *before, const struct broker_registration_request *request)
+{
+    return before != NULL && !uuid_equal(before->incarnation_id, request->incarnation_id) &&
+           request->previous_broker_epoch >= 0 && request->previous_broker_epoch < before->epoch &&
+           request->settings_count >= 0 && request->metadata_offset < before->epoch;
+}
+
 /* Of request->listeners_count and features_count, which are checked. */
 static bool texts_fit(const struct broker_registration_request *request)
 {
@@ -140,6 +151,9 @@ static enum kafka_error registration_error(const struct decision *decision, stru
     }
     if (id_taken(before, heartbeats, now_ns, request)) {
         return ERROR_DUPLICATE_BROKER_REGISTRATION;
+    }
+    if (may_be_superseded(before, request)) {
+        return ERROR_STALE_BROKER_EPOCH;
     }
     if (before == NULL && image_broker_count(decision->image) >= BROKER_TABLE_NODES_MAX) {
         return ERROR_POLICY_VIOLATION;

@@ -120,6 +120,41 @@ static void the_class_in_the_file_that_a_node_ran_with_decides(void **state)
     assert_false(eligible_after_power_cut(fixture, 1));
 }
 
+/* Registers another process of node 1, which had the epoch `previous` and has the metadata up to `offset`. */
+static int16_t register_after(struct fixture *fixture, int64_t previous, int64_t offset)
+{
+    const struct decision *decision = decide(fixture);
+    struct broker_registration_request request = registration_of(fixture, 1, (uint8_t)fixture->seed);
+    struct broker_registration_response response;
+
+    request.settings_count = 0;
+    request.previous_broker_epoch = previous;
+    request.metadata_offset = offset;
+    heartbeat_table_remove(&fixture->heartbeats, 1);
+    broker_table_register(decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
+    commit(fixture);
+    return response.error_code;
+}
+
+static void a_delayed_registration_is_not_a_power_cut(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t old_epoch;
+    int64_t old_offset;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    old_epoch = image_broker(fixture->image, 1)->epoch;
+    old_offset = image_offset(fixture->image);
+    heartbeat(fixture, 1, true, false);
+    assert_int_equal(register_with(fixture, 1, AFTER_KILL, REPORTED_DURABILITY, "memory"), ERROR_NONE);
+    assert_int_equal(register_after(fixture, old_epoch, old_offset), ERROR_STALE_BROKER_EPOCH);
+    assert_true(is_eligible(fixture, 1));
+    /* A live node with that epoch, restored from a backup for example, has indeed lost records. */
+    assert_int_equal(register_after(fixture, old_epoch, image_offset(fixture->image)), ERROR_NONE);
+    assert_false(is_eligible(fixture, 1));
+}
+
 static void the_class_in_the_controllers_file_does_not_decide(void **state)
 {
     struct fixture *fixture = *state;
@@ -360,6 +395,7 @@ int run_node_setting_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(the_class_in_the_file_that_a_node_ran_with_decides, fixture_setup,
                                         fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_delayed_registration_is_not_a_power_cut, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_class_in_the_controllers_file_does_not_decide, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_dynamic_class_counts_for_its_node_only, fixture_setup, fixture_teardown),
