@@ -146,6 +146,20 @@ static void test_stands_still_below_min_isr(void **given)
     assert_false(followers_lack(state->followers, 5));
 }
 
+/* The controllers have completed a reassignment, which raised the minimum to 3, and then shrunk the ISR. The leader has
+ * the AlterPartition response, but not yet the metadata that ends the reassignment. */
+static void test_an_eligible_replica_stops_commits_despite_a_stale_reassignment(void **given)
+{
+    struct state *state = *given;
+
+    state->role.adding_count = 1;
+    take_role(state, 2, 2, REPLICAS, 0, 0);
+    assert_false(followers_lack(state->followers, 3));
+    state->role.has_eligible = true;
+    take_role(state, 3, 2, REPLICAS, 0, 0);
+    assert_true(followers_lack(state->followers, 3));
+}
+
 static void test_who_lags_leaves(void **given)
 {
     struct state *state = *given;
@@ -404,6 +418,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_position_of_an_earlier_process_is_ignored, setup, teardown),
         cmocka_unit_test_setup_teardown(test_high_watermark_never_goes_back, setup, teardown),
         cmocka_unit_test_setup_teardown(test_stands_still_below_min_isr, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_an_eligible_replica_stops_commits_despite_a_stale_reassignment, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_who_lags_leaves, setup, teardown),
         cmocka_unit_test_setup_teardown(test_silence_is_no_lag, setup, teardown),
         cmocka_unit_test_setup_teardown(test_steady_distance_is_no_lag, setup, teardown),
