@@ -79,7 +79,7 @@ struct produce_part {
     struct env_step step;      /* does that in a later turn */
     struct env_timer timer;
     struct env_step lapse;        /* the time is up: what still waits is given up by and by */
-    struct produce_item *lapsing; /* where that goes on; NULL: it is not under way */
+    struct produce_item *lapsing; /* where that goes on; NULL: no item is left */
     struct env_timer patience; /* with partitions that load */
     uint32_t pending; /* items that wait, and one each while the part is being started and given up */
     bool impatient;   /* partitions were not loaded in time */
@@ -419,7 +419,9 @@ static void produce_part_timeout(void *context)
 {
     struct produce_part *part = context;
 
-    if (part->lapsing != NULL) {
+    /* The step may also be queued after the last item, only to release the part. It runs once however often it is
+     * queued, so it must not be counted in `pending` twice. */
+    if (!list_empty(&part->lapse.link)) {
         part->lapsing = part->items; /* something was appended after its time */
         return;
     }

@@ -116,6 +116,34 @@ static void all_are_given_up_when_the_time_is_up(void **state)
     check_all(fixture, ERROR_REQUEST_TIMED_OUT);
 }
 
+/* Each batch that a worker has validated starts the timeout again. With some number of batches, giving them up uses
+ * the turn's budget exactly at the last one, and the next timeout comes before the rest of that step. */
+static void a_request_that_times_out_repeatedly_gets_its_response(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct space batch = batch_make(
+        &(struct batch_recipe){.records = 1, .timestamp = 1000, .value_size = 300000, .compression = COMPRESSION_GZIP});
+
+    fixture->request.timeout_ms = 0;
+    fixture->rows[0].records.data = batch.data;
+    fixture->rows[0].records.size = batch.size;
+    for (int32_t i = 0; i < BATCHES; i++) {
+        fixture->rows[i].index = 0;
+    }
+    for (int32_t count = ENV_TURN_PART / 2; count <= ENV_TURN_PART; count++) {
+        fixture->topic.partition_data_count = count;
+        box_send(&fixture->box, fixture->stream, API_PRODUCE, 9, &fixture->request);
+        for (int turn = 0; turn < 2 * count; turn++) {
+            fixture->box.world.now_ns += NS_PER_MS / 10;
+            world_turn(&fixture->box.world, 0);
+            world_turn(&fixture->box.world, 1);
+        }
+        world_sleep(&fixture->box.world, NS_PER_SECOND);
+        assert_true(box_take(fixture->stream, API_PRODUCE, 9, &fixture->arena, &fixture->response));
+    }
+    memory_free(batch.data);
+}
+
 static uint64_t appended(struct fixture *fixture)
 {
     uint64_t size = 0;
@@ -226,6 +254,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(all_are_stored_in_order),
         TEST(all_are_given_up_when_the_time_is_up),
+        TEST(a_request_that_times_out_repeatedly_gets_its_response),
         TEST(large_batches_take_turns_and_nothing_overtakes_them),
         TEST(a_megabyte_in_all_is_appended_at_once),
         TEST(those_that_waited_for_their_partition_take_turns_and_nothing_overtakes_them),
