@@ -4,6 +4,7 @@
  *     topic NAME   group NAME   node ID   cluster */
 #include "cli/client/cluster.h"
 #include "cli/commands.h"
+#include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/describe_configs.h"

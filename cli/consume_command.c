@@ -3,6 +3,7 @@
  *     positions -> offsets (ListOffsets) -> consume_fetch.c -> consumer -> format -> standard output */
 #include "cli/commands.h"
 #include "cli/consume_group.h"
+#include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 #include "common/wire/error.h"

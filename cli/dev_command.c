@@ -10,6 +10,7 @@
 #include "cli/dev/dev_files.h"
 #include "cli/dev_make.h"
 #include "cli/dev_report.h"
+#include "cli/text/text.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -2,6 +2,7 @@
  * those that Strimzi's dashboards choose by. */
 #include "cli/client/cluster.h"
 #include "cli/commands.h"
+#include "cli/text/text.h"
 #include "common/wire/error.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_quorum.h"

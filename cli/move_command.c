@@ -7,6 +7,7 @@
 #include "cli/move/move_log_dirs.h"
 #include "cli/move/move_progress.h"
 #include "cli/text/text.h"
+#include "common/base/encoding.h"
 #include "common/base/memory.h"
 
 #include <inttypes.h>

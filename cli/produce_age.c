@@ -2,6 +2,7 @@
  * later. */
 #include "cli/produce.h"
 
+#include "cli/text/text.h"
 #include "cli/text/times.h"
 #include "common/wire/error.h"
 #include "wire/describe_configs.h"

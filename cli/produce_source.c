@@ -2,6 +2,7 @@
 #include "cli/produce_source.h"
 
 #include "common/base/assert.h"
+#include "common/base/encoding.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,6 +1,7 @@
 /* See status_problems.h. */
 #include "cli/status_problems.h"
 
+#include "cli/text/text.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
 

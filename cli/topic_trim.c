@@ -2,6 +2,7 @@
 #include "cli/client/routes.h"
 #include "cli/commands.h"
 #include "cli/confirm.h"
+#include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/delete_records.h"

@@ -1,6 +1,7 @@
 /* See properties.h. Numbers are one table; the few words are handled one by one. */
 #include "cli/client/properties.h"
 
+#include "cli/text/text.h"
 #include "cli/text/times.h"
 #include "common/env/security.h"
 

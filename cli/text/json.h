@@ -4,7 +4,6 @@
 #ifndef CLI_JSON_H
 #define CLI_JSON_H
 
-#include "cli/text/text.h"
 #include "common/base/arena.h"
 #include "common/base/buffer.h"
 #include "common/base/status.h"

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/base64.h"
+#include "common/base/encoding.h"
 
 #include <inttypes.h>
 

@@ -183,3 +183,26 @@ void text_decoder_end(struct text_decoder *decoder, struct buffer *out)
     }
     decoder->held_size = 0;
 }
+
+bool utf8_valid(struct bytes text)
+{
+    size_t at = 0;
+
+    while (at < text.size) {
+        const size_t size = utf8_sequence(text.data + at, text.size - at);
+
+        if (size == 0) {
+            return false;
+        }
+        at += size;
+    }
+    return true;
+}
+
+int utf8_control(const uint8_t *at, size_t size)
+{
+    if (size == 1 && (at[0] < 0x20 || at[0] == 0x7f)) {
+        return at[0];
+    }
+    return size == 2 && at[0] == 0xc2 && at[1] < 0xa0 ? at[1] : -1;
+}

@@ -23,6 +23,10 @@ void text_decoder_end(struct text_decoder *decoder, struct buffer *out);
 
 /* Length of the well-formed UTF-8 sequence at `at`, 0 if there is none. `left` is at least 1. */
 size_t utf8_sequence(const uint8_t *at, size_t left);
+/* True if `text` is well-formed UTF-8. */
+bool utf8_valid(struct bytes text);
+/* The control character that a sequence of `size` bytes is; -1 if it is none. */
+int utf8_control(const uint8_t *at, size_t size);
 /* Writes a code point (below 0x110000) as UTF-8; returns how many bytes. */
 size_t utf8_encode(uint32_t code, char to[4]);
 

@@ -4,6 +4,7 @@
 #include "cli/text/json.h"
 #include "cli/text/produce_input.h"
 #include "common/base/base64.h"
+#include "common/base/encoding.h"
 #include "common/base/memory.h"
 #include "tests/fuzz/fuzz.h"
 
