@@ -1,6 +1,6 @@
 millrace_library(config
     SOURCES addresses.c config.c config_definition.c controller_config.c group_keys.c logins.c node_config.c
-            properties.c protocols.c security.c security_keys.c server_config.c server_keys.c transaction_keys.c
+            properties.c protocols.c sasl_config.c security.c tls_config.c security_keys.c server_config.c server_keys.c transaction_keys.c
     LINK tls sasl base env trace)
 target_sources(config PRIVATE group_config.c members.c)
 

@@ -4,92 +4,20 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/members.h"
+#include "common/config/sasl_config.h"
 #include "common/config/server_config.h"
 #include "common/env/env.h"
 #include "common/trace/trace.h"
 
-#define JAAS_KEY "sasl.jaas.config"
-
-/* The prefixed keys, by mechanism. */
-static const char *const jaas_keys[SASL_MECHANISMS] = {"plain." JAAS_KEY, "scram-sha-256." JAAS_KEY,
-                                                       "scram-sha-512." JAAS_KEY};
-
-/* What is known of a listener, ours or another's. */
-struct login {
-    struct string name;
-    struct sasl_identity identity; /* name null: none */
-    struct sasl_member member;
-    struct jaas plain;
-    struct sasl_rules rules;
-};
-
 struct logins {
     struct arena arena;
     uint8_t secret[SASL_SECRET_SIZE];
-    struct login *logins; /* of our listeners, and last of the controllers' */
+    struct sasl_listener *logins; /* of our listeners, and last of the controllers' */
     size_t count;
     const struct sasl_rules **rules;
     struct membership *members;
     bool to_controllers; /* they want it */
 };
-
-/* The text for this mechanism, or for any; an entry with a null value if there is none. */
-static const struct config_entry *jaas_entry(const struct config *config, struct string listener,
-                                             enum sasl_mechanism mechanism)
-{
-    const struct config_entry *entry = config_of_listener(config, listener, jaas_keys[mechanism]);
-
-    return entry->value.null ? config_of_listener(config, listener, JAAS_KEY) : entry;
-}
-
-/* Leaves *jaas without users and names if there is no text. */
-static enum status read_jaas(const struct config *config, struct string listener, enum sasl_mechanism mechanism,
-                             struct arena *arena, struct jaas *jaas, struct config_problem *problem)
-{
-    const struct config_entry *entry = jaas_entry(config, listener, mechanism);
-    const char *why;
-
-    *jaas = (struct jaas){0};
-    if (entry->value.null || jaas_read(entry->value.text, arena, jaas, &why) == STATUS_OK) {
-        return STATUS_OK;
-    }
-    config_problem_set(problem, "%s (listener %.*s): the value %s", entry->definition->name,
-                       STRING_ARGS(listener), why);
-    return STATUS_INVALID;
-}
-
-static bool is_controllers(const struct config *config, struct string listener)
-{
-    return string_equal(listener, server_config_controller_listener(config));
-}
-
-/* The mechanism by which members sign in at a listener of this name. */
-static enum sasl_mechanism mechanism_of(const struct config *config, struct string listener)
-{
-    const char *key = is_controllers(config, listener) ? "sasl.mechanism.controller.protocol"
-                                                       : "sasl.mechanism.inter.broker.protocol";
-    enum sasl_mechanism mechanism;
-    const bool known = sasl_mechanism_find(string_of(config_string(config, key)), &mechanism);
-
-    ASSERT(known);
-    return mechanism;
-}
-
-/* Identity and users of one listener. */
-static enum status read_login(const struct config *config, struct string listener, struct arena *arena,
-                              struct login *login, struct config_problem *problem)
-{
-    const enum sasl_mechanism mechanism = mechanism_of(config, listener);
-    struct jaas jaas;
-    enum status status = read_jaas(config, listener, mechanism, arena, &jaas, problem);
-
-    *login = (struct login){.name = listener, .identity = {.mechanism = mechanism}};
-    if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.data != NULL) {
-        login->identity.name = jaas.username;
-        login->identity.password = jaas.password;
-    }
-    return status == STATUS_OK ? read_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
-}
 
 static bool is_offered(const struct config *config, const struct config_listener *listener, int mechanism)
 {
@@ -108,51 +36,18 @@ static bool is_offered(const struct config *config, const struct config_listener
     return false;
 }
 
-/* Nodes and controllers have to know as whom they sign in to each other. */
-static enum status check_identity(const struct login *login, struct config_problem *problem)
-{
-    if (login->identity.name.data != NULL) {
-        return STATUS_OK;
-    }
-    config_problem_set(problem,
-                       "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
-                       "authenticate to each other",
-                       STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
-    return STATUS_INVALID;
-}
-
-enum status logins_check(const struct config *config, struct arena *arena, struct config_problem *problem)
-{
-    const struct string controllers = server_config_controller_listener(config);
-    size_t count;
-    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
-    struct login login;
-    enum status status = STATUS_OK;
-
-    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
-        if (security_needs_sasl(listeners[i].protocol)) {
-            status = read_login(config, listeners[i].name, arena, &login, problem);
-        }
-    }
-    if (status == STATUS_OK && security_needs_sasl(server_config_controller_protocol(config))) {
-        status = read_login(config, controllers, arena, &login, problem);
-        status = status == STATUS_OK ? check_identity(&login, problem) : status;
-    }
-    return status;
-}
-
 static void add_login(struct logins *logins, const struct config *config, struct string listener)
 {
-    struct login *login = &logins->logins[logins->count++];
+    struct sasl_listener *login = &logins->logins[logins->count++];
     struct config_problem problem;
-    const enum status status = read_login(config, listener, &logins->arena, login, &problem);
+    const enum status status = sasl_config_read(config, listener, &logins->arena, login, &problem);
 
-    ASSERT(status == STATUS_OK); /* logins_check has seen it */
+    ASSERT(status == STATUS_OK); /* sasl_config_check has seen it */
     login->identity.secret = logins->secret;
 }
 
 static void make_rules(const struct logins *logins, const struct config *config,
-                       const struct config_listener *listener, struct login *login)
+                       const struct config_listener *listener, struct sasl_listener *login)
 {
     struct sasl_rules *rules = &login->rules;
 

@@ -12,8 +12,6 @@
 
 struct logins;
 
-/* Whether logins_create will do, without its work. For the schemas' checks. */
-MUST_USE enum status logins_check(const struct config *config, struct arena *arena, struct config_problem *problem);
 /* Takes some milliseconds if there is a listener with SASL. Borrows `config`; never NULL. `secret`: random bytes that
  * nobody else knows. */
 struct logins *logins_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE]);

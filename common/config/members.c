@@ -1,8 +1,9 @@
 /* See members.h. */
 #include "common/config/members.h"
 
-#include "common/config/security.h"
 #include "common/config/server_config.h"
+#include "common/config/tls_config.h"
+#include "common/env/security.h"
 
 /* Only a node's schema has keys for replication. */
 static bool is_controller(const struct config *config)
@@ -24,7 +25,7 @@ struct membership members_of_listener(const struct config *config, const struct 
 {
     const bool controller =
         is_controller(config) || string_equal(listener->name, server_config_controller_listener(config));
-    const enum tls_client_auth auth = security_client_auth(config, listener);
+    const enum tls_client_auth auth = tls_config_client_auth(config, listener);
     const bool asks_for_certificate = listener->protocol == SECURITY_SSL && auth != TLS_CLIENT_AUTH_NONE;
     struct membership membership = {
         .user = user,

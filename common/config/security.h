@@ -14,11 +14,6 @@ struct security;
  * `problem` set. */
 MUST_USE enum status security_create(struct env *env, const struct config *config, struct security **security,
                                      struct config_problem *problem);
-/* For a schema's check: opens all keys and certificates that security_create would, and reports each distinct problem
- * to config_passes. The listeners must be valid. Blocks. */
-void security_check(struct config *config, struct disk *disk, struct arena *arena);
-/* Whether clients of `listener` are asked for a certificate. */
-enum tls_client_auth security_client_auth(const struct config *config, const struct config_listener *listener);
 /* From now on nothing is read again. */
 void security_stop(struct security *security);
 /* When the loop has been drained and no connection is left. NULL is allowed. */

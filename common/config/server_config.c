@@ -3,8 +3,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/uuid.h"
-#include "common/config/logins.h"
-#include "common/config/security.h"
+#include "common/config/sasl_config.h"
+#include "common/config/tls_config.h"
 
 /* For texts that the config's own reading has accepted already. */
 static void must_parse(enum status status)
@@ -259,13 +259,13 @@ bool server_config_check(struct config *config, struct arena *arena, const char 
     (void)config_passes(config, check_roles(config, role, &problem), &problem);
     has_listeners = check_protocols(config, arena);
     if (has_listeners) {
-        (void)config_passes(config, logins_check(config, arena, &problem), &problem);
+        (void)config_passes(config, sasl_config_check(config, arena, &problem), &problem);
         (void)config_passes(config, check_advertised(config, arena, &problem), &problem);
     }
     (void)config_passes(config, check_controllers(config, arena, &problem), &problem);
     (void)config_passes(config, check_cluster_id(config, &problem), &problem);
     if (has_listeners && config_keys_disk(config) != NULL) {
-        security_check(config, config_keys_disk(config), arena);
+        tls_config_check(config, config_keys_disk(config), arena);
     }
     return has_listeners;
 }

@@ -10,6 +10,7 @@
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/config/security.h"
+#include "common/config/tls_config.h"
 #include "tests/support/memory_disk.h"
 
 #include <stdio.h>
@@ -174,7 +175,7 @@ static void client_auth_applies_beside_sasl_only_by_the_listeners_own_key(void *
                 NULL);
     listeners = server_config_listeners(fixture->config, &fixture->arena, &count);
     for (size_t i = 0; i < ARRAY_COUNT(expected); i++) {
-        assert_int_equal(security_client_auth(fixture->config, &listeners[i]), expected[i]);
+        assert_int_equal(tls_config_client_auth(fixture->config, &listeners[i]), expected[i]);
     }
 }
 

@@ -1,0 +1,101 @@
+/* See sasl_config.h. */
+#include "common/config/sasl_config.h"
+
+#include "common/base/assert.h"
+#include "common/config/server_config.h"
+
+#define JAAS_KEY "sasl.jaas.config"
+
+/* The prefixed keys, by mechanism. */
+static const char *const jaas_keys[SASL_MECHANISMS] = {"plain." JAAS_KEY, "scram-sha-256." JAAS_KEY,
+                                                       "scram-sha-512." JAAS_KEY};
+
+/* The text for this mechanism, or for any; an entry with a null value if there is none. */
+static const struct config_entry *jaas_entry(const struct config *config, struct string listener,
+                                             enum sasl_mechanism mechanism)
+{
+    const struct config_entry *entry = config_of_listener(config, listener, jaas_keys[mechanism]);
+
+    return entry->value.null ? config_of_listener(config, listener, JAAS_KEY) : entry;
+}
+
+/* Leaves *jaas without users and names if there is no text. */
+static enum status read_jaas(const struct config *config, struct string listener, enum sasl_mechanism mechanism,
+                             struct arena *arena, struct jaas *jaas, struct config_problem *problem)
+{
+    const struct config_entry *entry = jaas_entry(config, listener, mechanism);
+    const char *why;
+
+    *jaas = (struct jaas){0};
+    if (entry->value.null || jaas_read(entry->value.text, arena, jaas, &why) == STATUS_OK) {
+        return STATUS_OK;
+    }
+    config_problem_set(problem, "%s (listener %.*s): the value %s", entry->definition->name,
+                       STRING_ARGS(listener), why);
+    return STATUS_INVALID;
+}
+
+static bool is_controllers(const struct config *config, struct string listener)
+{
+    return string_equal(listener, server_config_controller_listener(config));
+}
+
+/* The mechanism by which members sign in at a listener of this name. */
+static enum sasl_mechanism mechanism_of(const struct config *config, struct string listener)
+{
+    const char *key = is_controllers(config, listener) ? "sasl.mechanism.controller.protocol"
+                                                       : "sasl.mechanism.inter.broker.protocol";
+    enum sasl_mechanism mechanism;
+    const bool known = sasl_mechanism_find(string_of(config_string(config, key)), &mechanism);
+
+    ASSERT(known);
+    return mechanism;
+}
+
+enum status sasl_config_read(const struct config *config, struct string listener, struct arena *arena,
+                             struct sasl_listener *login, struct config_problem *problem)
+{
+    const enum sasl_mechanism mechanism = mechanism_of(config, listener);
+    struct jaas jaas;
+    enum status status = read_jaas(config, listener, mechanism, arena, &jaas, problem);
+
+    *login = (struct sasl_listener){.name = listener, .identity = {.mechanism = mechanism}};
+    if (status == STATUS_OK && jaas.username.size > 0 && jaas.password.data != NULL) {
+        login->identity.name = jaas.username;
+        login->identity.password = jaas.password;
+    }
+    return status == STATUS_OK ? read_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
+}
+
+/* Nodes and controllers have to know as whom they sign in to each other. */
+static enum status check_identity(const struct sasl_listener *login, struct config_problem *problem)
+{
+    if (login->identity.name.data != NULL) {
+        return STATUS_OK;
+    }
+    config_problem_set(problem,
+                       "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
+                       "authenticate to each other",
+                       STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
+    return STATUS_INVALID;
+}
+
+enum status sasl_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
+{
+    const struct string controllers = server_config_controller_listener(config);
+    size_t count;
+    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+    struct sasl_listener login;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        if (security_needs_sasl(listeners[i].protocol)) {
+            status = sasl_config_read(config, listeners[i].name, arena, &login, problem);
+        }
+    }
+    if (status == STATUS_OK && security_needs_sasl(server_config_controller_protocol(config))) {
+        status = sasl_config_read(config, controllers, arena, &login, problem);
+        status = status == STATUS_OK ? check_identity(&login, problem) : status;
+    }
+    return status;
+}
