@@ -4,7 +4,6 @@
 #include "common/base/assert.h"
 #include "common/rpc/connection.h"
 #include "common/rpc/failure.h"
-#include "common/rpc/forward.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 
@@ -26,6 +25,14 @@ enum rpc_class rpc_for_members(const struct rpc_request *request)
 {
     (void)request;
     return RPC_CLASS_MEMBERS;
+}
+
+bool rpc_request_claims_forwarding(const struct rpc_request *request)
+{
+    const struct string prefix = STRING(RPC_FORWARD_CONTROLLER_CLIENT_ID);
+
+    return string_is(request->client_id, RPC_FORWARD_NODE_CLIENT_ID) ||
+           (request->client_id.size >= prefix.size && memcmp(request->client_id.data, prefix.data, prefix.size) == 0);
 }
 
 static bool names_member(const struct rpc_server_options *options, struct string user)

@@ -24,6 +24,14 @@ static inline bool rpc_request_is_from_member(const struct rpc_request *request)
  * the request's own loop. */
 bool rpc_request_came_through_member(const struct rpc_request *request);
 
+/* The client id of the connection by which a node passes its clients' requests on to the active controller. */
+#define RPC_FORWARD_NODE_CLIENT_ID "node"
+/* What the client id of a controller's connection for the same purpose begins with. */
+#define RPC_FORWARD_CONTROLLER_CLIENT_ID "controller-"
+
+/* Whether the request has one of these client ids. Anybody can claim them: this proves nothing about the caller. */
+bool rpc_request_claims_forwarding(const struct rpc_request *request);
+
 /* Internal to rpc. */
 
 /* The role of `principal` on the connection's listener; `server_certificate` as for membership_decide. */

@@ -11,14 +11,6 @@ struct rpc_forwarded {
     void (*answered)(struct rpc_request *request);
 };
 
-bool rpc_request_claims_forwarding(const struct rpc_request *request)
-{
-    const struct string prefix = STRING(RPC_FORWARD_CONTROLLER_CLIENT_ID);
-
-    return string_is(request->client_id, RPC_FORWARD_NODE_CLIENT_ID) ||
-           (request->client_id.size >= prefix.size && memcmp(request->client_id.data, prefix.data, prefix.size) == 0);
-}
-
 static void rpc_forward_release(struct rpc_request *request)
 {
     struct rpc_forwarded *forwarded = request->release_context;

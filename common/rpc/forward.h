@@ -5,14 +5,6 @@
 #include "common/rpc/client.h"
 #include "common/rpc/server.h"
 
-/* The client id of the connection by which a node passes its clients' requests on to the active controller. */
-#define RPC_FORWARD_NODE_CLIENT_ID "node"
-/* What the client id of a controller's connection for the same purpose begins with. */
-#define RPC_FORWARD_CONTROLLER_CLIENT_ID "controller-"
-
-/* Whether the request has one of these client ids. Anybody can claim them: this proves nothing about the caller. */
-bool rpc_request_claims_forwarding(const struct rpc_request *request);
-
 /* Calls `client` with the body and the principal of `request` and completes the request with the answer. The answer's
  * memory lives with the request. If there is no answer `failed` is called with the request, still open, and why: it
  * fills an error and completes. Else `answered`, if it is not NULL, is called before the answer leaves. The client must

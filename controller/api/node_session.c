@@ -4,7 +4,6 @@
 
 #include "common/base/memory.h"
 #include "common/rpc/access.h"
-#include "common/rpc/forward.h"
 #include "common/tls/tls.h"
 
 struct node_session {

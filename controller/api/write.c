@@ -6,7 +6,6 @@
 
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
-#include "common/rpc/forward.h"
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
 

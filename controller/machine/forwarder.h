@@ -4,6 +4,7 @@
 #ifndef MACHINE_FORWARDER_H
 #define MACHINE_FORWARDER_H
 
+#include "common/rpc/access.h"
 #include "common/rpc/client.h"
 #include "common/rpc/forward.h"
 #include "common/rpc/server.h"
