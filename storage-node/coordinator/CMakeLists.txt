@@ -10,7 +10,7 @@ millrace_library(coordinator
 target_sources(coordinator PRIVATE gone_topics.c group_survey.c group_write.c)
 target_sources(coordinator PRIVATE classic_words.c consumer_classic.c consumer_describe.c group_migration.c
     group_patterns.c)
-target_sources(coordinator PRIVATE group_store.c group_streams.c record_writer.c streams_assign.c streams_describe.c
+target_sources(coordinator PRIVATE group_store.c group_streams.c record_writer.c streams_assign.c streams_describe.c streams_endpoints.c
     streams_group.c streams_members.c streams_plan.c streams_reconcile.c streams_records.c streams_replay.c
     streams_topology.c)
 target_link_libraries(coordinator PUBLIC topic_pattern)
