@@ -20,11 +20,15 @@
 #include "storage-node/cluster/place_reports.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node_private.h"
+#include "storage-node/server/conversion.h"
 #include "storage-node/server/features.h"
+#include "storage-node/server/fetch_session.h"
 #include "storage-node/server/handlers/access.h"
 #include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/produce_relay.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/topic_wish.h"
+#include "storage-node/server/wakes.h"
 
 #include <stdio.h>
 
@@ -439,19 +443,23 @@ static void node_create_shard(struct node *node, uint32_t index)
                             .node_id = node->id,
                             .image = image_create()};
     list_init(&shard->producer_ids.waiting);
-    conversions_init(&shard->conversions, shard->env);
-    wakes_init(&shard->wakes, shard->env);
+    shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
+    conversions_init(shard->conversions, shard->env);
+    shard->wakes = memory_alloc_zero(1, sizeof(*shard->wakes));
+    wakes_init(shard->wakes, shard->env);
     traffic_init(&shard->traffic);
     replica_set_init(&shard->replicas, &replica_options);
     shard->feeds = node_create_feeds(node, shard);
     shard->server = rpc_server_create(shard->env, &server_options);
-    fetch_session_cache_init(&shard->sessions, shard->env, slots / node->service.shard_count, env_random(shard->env));
+    shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
+    fetch_session_cache_init(shard->sessions, shard->env, slots / node->service.shard_count, env_random(shard->env));
     group_service_init(&shard->groups, config, shard->env, &shard->replicas, &shard->image);
     shard->markers = marker_sender_create(shard->env, node->id, &node->service.way);
     markers = marker_sender_way(shard->markers);
     transaction_service_init(&shard->transactions, config, shard->env, &shard->replicas, &markers);
     transaction_gate_init(&shard->gate, shard->env, node->id, &node->service.way, &shard->image);
-    produce_relay_init(&shard->relay, shard->env, node->id, &node->service.way);
+    shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
+    produce_relay_init(shard->relay, shard->env, node->id, &node->service.way);
 }
 
 static enum status node_open_directories(struct node *node, char problem[NODE_PROBLEM_MAX])
@@ -811,7 +819,7 @@ static void shard_wait_for_logs(void *context)
     if (!replica_set_settled(&stop->shard->replicas) || !leader_feeds_idle(stop->shard->feeds) ||
         !group_service_settled(&stop->shard->groups) || !transaction_service_settled(&stop->shard->transactions) ||
         !marker_sender_idle(stop->shard->markers) || !transaction_gate_idle(&stop->shard->gate) ||
-        !produce_relay_idle(&stop->shard->relay)) {
+        !produce_relay_idle(stop->shard->relay)) {
         env_timer_start(stop->shard->env, &stop->timer, 5 * NS_PER_MS);
         return;
     }
@@ -841,8 +849,8 @@ static void shard_stop(struct shard *shard, struct round *round)
     transaction_service_stop(&shard->transactions);
     marker_sender_stop(shard->markers);
     transaction_gate_stop(&shard->gate);
-    produce_relay_stop(&shard->relay);
-    fetch_session_cache_stop(&shard->sessions);
+    produce_relay_stop(shard->relay);
+    fetch_session_cache_stop(shard->sessions);
     rpc_server_stop(shard->server, shard_server_stopped, stop);
 }
 
@@ -932,16 +940,20 @@ void node_destroy(struct node *node)
         struct shard *shard = &node->service.shards[i];
 
         rpc_server_destroy(shard->server);
-        fetch_session_cache_deinit(&shard->sessions);
-        wakes_deinit(&shard->wakes);
+        fetch_session_cache_deinit(shard->sessions);
+        memory_free(shard->sessions);
+        wakes_deinit(shard->wakes);
+        memory_free(shard->wakes);
         traffic_deinit(&shard->traffic);
-        conversions_deinit(&shard->conversions);
+        conversions_deinit(shard->conversions);
+        memory_free(shard->conversions);
         leader_feeds_destroy(shard->feeds);
         group_service_deinit(&shard->groups);
         transaction_service_deinit(&shard->transactions);
         marker_sender_destroy(shard->markers);
         transaction_gate_deinit(&shard->gate);
-        produce_relay_deinit(&shard->relay);
+        produce_relay_deinit(shard->relay);
+        memory_free(shard->relay);
         replica_set_deinit(&shard->replicas);
         image_unref(shard->image);
     }

@@ -17,6 +17,7 @@
 #include "storage-node/cluster/place_reports.h"
 #include "storage-node/cluster/reconcile.h"
 #include "storage-node/node_private.h"
+#include "storage-node/server/produce_relay.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -180,7 +181,7 @@ static void shard_go_on(struct env_step *step)
         leader_feeds_set_image(shard->feeds, shard->image);
         marker_sender_set_image(shard->markers, shard->image);
         transaction_gate_set_image(&shard->gate);
-        produce_relay_set_image(&shard->relay, shard->image);
+        produce_relay_set_image(shard->relay, shard->image);
     }
     round_done(shard, share->round);
 }

@@ -12,17 +12,17 @@
 #include "storage-node/coordinator/group_coordinator.h"
 #include "storage-node/coordinator/transaction_coordinator.h"
 #include "storage-node/replica/replica_set.h"
-#include "storage-node/server/conversion.h"
-#include "storage-node/server/fetch_session.h"
-#include "storage-node/server/produce_relay.h"
 #include "storage-node/server/transaction_gate.h"
 #include "storage-node/server/traffic.h"
-#include "storage-node/server/wakes.h"
 
+struct conversions;
+struct fetch_session_cache;
 struct leader_feeds;
 struct marker_sender;
+struct produce_relay;
 struct service;
 struct round_visit;
+struct wakes;
 
 struct shard {
     struct service *service;
@@ -34,16 +34,16 @@ struct shard {
     struct replica_set replicas;
     struct leader_feeds *feeds; /* of partitions that others lead */
     struct rpc_server *server;
-    struct fetch_session_cache sessions;
-    struct conversions conversions;
-    struct wakes wakes;
+    struct fetch_session_cache *sessions;
+    struct conversions *conversions;
+    struct wakes *wakes;
     struct traffic traffic;
     uint32_t warmings; /* under way, for record_time */
     struct group_service groups;
     struct marker_sender *markers;
     struct transaction_service transactions;
     struct transaction_gate gate;
-    struct produce_relay relay;
+    struct produce_relay *relay;
     struct round_visit *rounds; /* those that wait until the first has done its share; NULL: none does */
     struct producer_id_block {
         int64_t next; /* first unused id */

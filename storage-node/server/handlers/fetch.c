@@ -21,6 +21,7 @@
 #include "storage-node/server/nearest.h"
 #include "storage-node/server/handlers/replica_fetch.h"
 #include "storage-node/server/service.h"
+#include "storage-node/server/wakes.h"
 #include "wire/fetch.h"
 
 static void fetch_read(struct fetch *fetch);
@@ -122,7 +123,7 @@ static void fetch_woken(struct wake *wake)
 static void fetch_wake(struct fetch *fetch)
 {
     if (fetch->state == FETCH_WATCHING && !fetch->home_wake && list_empty(&fetch->wake.link)) {
-        wakes_add(&fetch->home->wakes, &fetch->wake);
+        wakes_add(fetch->home->wakes, &fetch->wake);
     }
 }
 
@@ -322,7 +323,7 @@ static void fetch_update(struct rpc_request *request)
 {
     struct fetch *fetch = request->release_context;
 
-    switch (fetch_session_update(&fetch->home->sessions, fetch->session, request->body, &fetch->place)) {
+    switch (fetch_session_update(fetch->home->sessions, fetch->session, request->body, &fetch->place)) {
     case SESSION_UPDATED:
         if (!fetch->full && fetch_news_suits(request, fetch->session)) {
             fetch_news_serve(request, fetch->session);
@@ -369,7 +370,7 @@ void handle_fetch(struct rpc_request *request)
     /* Waiting for more than an answer may hold would only ever end with the time. */
     fetch->min_bytes = body->min_bytes < fetch->bytes_max ? body->min_bytes : (int32_t)fetch->bytes_max;
     fetch->deadline_ns = request->received_ns + (body->max_wait_ms > 0 ? (uint64_t)body->max_wait_ms * NS_PER_MS : 0);
-    response->error_code = fetch_session_begin(&home->sessions, body, request->version, env_now_ns(home->env),
+    response->error_code = fetch_session_begin(home->sessions, body, request->version, env_now_ns(home->env),
                                                &fetch->session, &fetch->full);
     if (response->error_code != ERROR_NONE) {
         rpc_request_complete(request);

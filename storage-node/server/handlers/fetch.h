@@ -5,6 +5,7 @@
 #include "common/base/threshold.h"
 #include "storage-node/server/fetch_session.h"
 #include "storage-node/server/shard.h"
+#include "storage-node/server/wakes.h"
 #include "wire/fetch.h"
 
 /* One aborted transaction, as an answer tells of it. */

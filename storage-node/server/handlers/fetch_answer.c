@@ -259,7 +259,7 @@ static void fetch_filled(struct rpc_request *request)
     fetch_count(fetch);
     if (fetch->session != NULL) {
         response->session_id = fetch->session->id;
-        fetch_session_end(&fetch->home->sessions, fetch->session);
+        fetch_session_end(fetch->home->sessions, fetch->session);
     }
     if (fetch->leaderless) {
         fetch_name_leaders(fetch->home, fetch->request);

@@ -248,7 +248,7 @@ static void news_answer(struct fetch_news *news, bool anyway)
     env_timer_stop(home->env, &news->timer);
     request->cancel = NULL;
     response->session_id = news->session->id;
-    fetch_session_end(&home->sessions, news->session);
+    fetch_session_end(home->sessions, news->session);
     if (answer.leaderless) {
         fetch_name_leaders(home, request);
     }

@@ -16,10 +16,12 @@
 #include "common/rpc/look.h"
 #include "common/rpc/access.h"
 #include "common/wire/error.h"
+#include "storage-node/server/conversion.h"
 #include "storage-node/server/convert.h"
 #include "storage-node/server/handlers/handlers.h"
 #include "storage-node/server/leader_hint.h"
 #include "storage-node/server/nearest.h"
+#include "storage-node/server/produce_relay.h"
 #include "storage-node/server/shard.h"
 #include "wire/produce.h"
 
@@ -226,7 +228,7 @@ static void produce_finish(struct produce *produce)
         leader = produce_next_leader(produce);
     }
     if (leader >= 0) {
-        produce_relay_pass(&produce->home->relay, request, produce->home->image, leader);
+        produce_relay_pass(produce->home->relay, request, produce->home->image, leader);
         return;
     }
     rpc_request_complete(request);
@@ -628,7 +630,7 @@ static void produce_item_convert(struct produce_item *item, const struct topic_c
     };
     item->conversion = conversion;
     item->part->pending++;
-    conversion_start(&item->part->shard->conversions, conversion);
+    conversion_start(item->part->shard->conversions, conversion);
 }
 
 static void produce_item_start(struct produce_item *item);
@@ -757,8 +759,8 @@ static void produce_item_start(struct produce_item *item)
     if (produce_item_enter(item, partition, &header)) {
         return;
     }
-    if (conversion_under_way(&shard->conversions, item->topic_id, answer->index) ||
-        !batch_convert_quickly(config, now_ms, &header, item->batch, &shard->conversions.lens, &error) ||
+    if (conversion_under_way(shard->conversions, item->topic_id, answer->index) ||
+        !batch_convert_quickly(config, now_ms, &header, item->batch, &shard->conversions->lens, &error) ||
         batch_error_is_of_records(error)) {
         produce_item_convert(item, config, now_ms, &header, BATCH_ERROR_NONE);
         return;

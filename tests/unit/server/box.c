@@ -12,9 +12,13 @@
 #include "storage-node/cluster/directories.h"
 #include "storage-node/cluster/marker_sender.h"
 #include "storage-node/replica/topic_log.h"
+#include "storage-node/server/conversion.h"
+#include "storage-node/server/fetch_session.h"
 #include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/produce_relay.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/topic_wish.h"
+#include "storage-node/server/wakes.h"
 #include "tests/unit/rpc/frames.h"
 
 #include <stdio.h>
@@ -111,17 +115,21 @@ static void box_init_shard(struct box *box, uint32_t index)
                             .node_id = BOX_NODE,
                             .image = image_ref(box->maker.image)};
     list_init(&shard->producer_ids.waiting);
-    conversions_init(&shard->conversions, env);
-    wakes_init(&shard->wakes, env);
+    shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
+    conversions_init(shard->conversions, env);
+    shard->wakes = memory_alloc_zero(1, sizeof(*shard->wakes));
+    wakes_init(shard->wakes, env);
     replica_set_init(&shard->replicas, &replicas);
     shard->server = rpc_server_create(env, &server);
-    fetch_session_cache_init(&shard->sessions, env, 10, index + 1);
+    shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
+    fetch_session_cache_init(shard->sessions, env, 10, index + 1);
     group_service_init(&shard->groups, box->config, env, &shard->replicas, &shard->image);
     shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_way){0});
     markers = marker_sender_way(shard->markers);
     transaction_service_init(&shard->transactions, box->config, env, &shard->replicas, &markers);
     transaction_gate_init(&shard->gate, env, BOX_NODE, &(struct peer_way){0}, &shard->image);
-    produce_relay_init(&shard->relay, env, BOX_NODE, &(struct peer_way){0});
+    shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
+    produce_relay_init(shard->relay, env, BOX_NODE, &(struct peer_way){0});
 }
 
 void box_init(struct box *box)
@@ -188,8 +196,8 @@ void box_deinit(struct box *box)
         transaction_service_stop(&box->shards[i].transactions);
         marker_sender_stop(box->shards[i].markers);
         transaction_gate_stop(&box->shards[i].gate);
-        produce_relay_stop(&box->shards[i].relay);
-        fetch_session_cache_stop(&box->shards[i].sessions);
+        produce_relay_stop(box->shards[i].relay);
+        fetch_session_cache_stop(box->shards[i].sessions);
         rpc_server_stop(box->shards[i].server, on_stopped, box);
     }
     controller_link_stop(box->service.link, on_stopped, box);
@@ -203,15 +211,19 @@ void box_deinit(struct box *box)
         replica_set_detach(&shard->replicas);
         replica_set_shutdown(&shard->replicas);
         rpc_server_destroy(shard->server);
-        fetch_session_cache_deinit(&shard->sessions);
-        wakes_deinit(&shard->wakes);
-        conversions_deinit(&shard->conversions);
+        fetch_session_cache_deinit(shard->sessions);
+        memory_free(shard->sessions);
+        wakes_deinit(shard->wakes);
+        memory_free(shard->wakes);
+        conversions_deinit(shard->conversions);
+        memory_free(shard->conversions);
         group_service_deinit(&shard->groups);
         transaction_service_deinit(&shard->transactions);
         traffic_deinit(&shard->traffic);
         marker_sender_destroy(shard->markers);
         transaction_gate_deinit(&shard->gate);
-        produce_relay_deinit(&shard->relay);
+        produce_relay_deinit(shard->relay);
+        memory_free(shard->relay);
         replica_set_deinit(&shard->replicas);
         image_unref(shard->image);
     }
@@ -266,7 +278,7 @@ void box_tell(struct box *box)
         box->shards[i].image = image_ref(box->maker.image);
         marker_sender_set_image(box->shards[i].markers, box->maker.image);
         transaction_gate_set_image(&box->shards[i].gate);
-        produce_relay_set_image(&box->shards[i].relay, box->maker.image);
+        produce_relay_set_image(box->shards[i].relay, box->maker.image);
     }
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
+#include "storage-node/server/fetch_session.h"
 #include "tests/unit/server/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"
@@ -76,7 +77,7 @@ static int teardown(void **state)
 static void a_session_can_go_when_its_client_has_gone(void **state)
 {
     struct fixture *fixture = *state;
-    const struct fetch_session_cache *sessions = &fixture->box.shards[0].sessions;
+    const struct fetch_session_cache *sessions = fixture->box.shards[0].sessions;
 
     fixture->request.session_epoch = 0;
     box_ask(&fixture->box, fixture->stream, API_FETCH, 12, &fixture->request, &fixture->arena, &fixture->response);
@@ -100,7 +101,7 @@ static void a_session_can_go_when_its_client_has_gone(void **state)
 static void a_session_that_finds_no_room_is_gone(void **state)
 {
     struct fixture *fixture = *state;
-    struct fetch_session_cache *sessions = &fixture->box.shards[0].sessions;
+    struct fetch_session_cache *sessions = fixture->box.shards[0].sessions;
     struct fake_stream *streams[2] = {fixture->stream, box_connect(&fixture->box, 0)};
     struct fetch_request_topics topics[2];
     /* Enough that the second comes before the first is through. */
