@@ -1,6 +1,6 @@
 /* AddOffsetsToTxn: the partition of __consumer_offsets that a group belongs to joins a transaction. */
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/transaction_visit.h"
 #include "wire/add_offsets_to_txn.h"
 

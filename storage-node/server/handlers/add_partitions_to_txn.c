@@ -2,7 +2,7 @@
  * themselves up to version 3, of one transaction; the leaders of partitions do it for them from version 4 on
  * (KIP-890), of many. */
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/transaction_visit.h"
 #include "wire/add_partitions_to_txn.h"
 

@@ -4,7 +4,7 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/directories.h"
 #include "storage-node/replica/replica_set.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"
 #include "storage-node/server/tour.h"
 #include "wire/alter_replica_log_dirs.h"

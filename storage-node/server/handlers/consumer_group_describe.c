@@ -2,7 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 static void describe_each(struct group_request *group, int16_t error)
 {

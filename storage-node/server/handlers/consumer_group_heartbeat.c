@@ -1,7 +1,7 @@
 /* ConsumerGroupHeartbeat: all that a member of a consumer group sends but its commits. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 /* From this version on members make up their ids themselves. */
 #define OWN_ID_VERSION 1

@@ -1,7 +1,7 @@
 /* DeleteGroups: groups without members, and all that they have committed. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "wire/delete_groups.h"
 
 static void delete_answered(struct group_wait *wait)

@@ -4,7 +4,7 @@
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/replica_set.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/tour.h"
 #include "wire/delete_records.h"
 

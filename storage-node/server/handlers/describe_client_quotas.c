@@ -1,6 +1,6 @@
 /* DescribeClientQuotas (KIP-546). There are none in this version, which is an answer: Kafka's tools ask for them before
  * they show a user's credentials. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "wire/describe_client_quotas.h"
 

@@ -1,5 +1,5 @@
 /* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"

@@ -2,7 +2,7 @@
 #include "common/config/config_describe.h"
 #include "common/rpc/look.h"
 #include "storage-node/server/describe.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"
 #include "wire/describe_configs.h"
 

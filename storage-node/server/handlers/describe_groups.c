@@ -2,7 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 /* From this version on a group that is not there is an error; before it is a dead one. */
 #define NOT_FOUND_VERSION 6

@@ -5,7 +5,7 @@
 #include "common/wire/error.h"
 #include "storage-node/cluster/directories.h"
 #include "storage-node/server/describe.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"
 #include "storage-node/server/tour.h"
 #include "wire/describe_log_dirs.h"

@@ -1,5 +1,5 @@
 /* DescribeProducers (KIP-664): whose sequences a partition remembers. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 
 #include "common/rpc/look.h"
 #include "common/wire/error.h"

@@ -1,5 +1,5 @@
 /* DescribeTopicPartitions (KIP-966): topics page by page. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/metadata/topic_name.h"
 #include "common/rpc/look.h"

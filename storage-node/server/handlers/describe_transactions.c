@@ -1,7 +1,7 @@
 /* DescribeTransactions (KIP-664): what the coordinator knows of transactional ids. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/transaction_visit.h"
 #include "wire/describe_transactions.h"
 

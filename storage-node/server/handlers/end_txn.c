@@ -1,6 +1,6 @@
 /* EndTxn: a producer commits or aborts. From version 5 on he gets a new epoch with it (KIP-890). */
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/transaction_visit.h"
 #include "wire/end_txn.h"
 

@@ -3,7 +3,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/topic_wish.h"
 #include "wire/find_coordinator.h"
 

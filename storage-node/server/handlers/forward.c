@@ -9,7 +9,7 @@
 #include "common/rpc/failure.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"
 
 #define FORWARD_TIMEOUT_MS 30000

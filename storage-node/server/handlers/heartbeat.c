@@ -1,7 +1,7 @@
 /* Heartbeat of a member of a classic group. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 static void heartbeat_answer(struct rpc_request *request, int16_t error)
 {

@@ -3,7 +3,7 @@
 #include "common/config/group_config.h"
 #include "common/metadata/image.h"
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"
 #include "wire/incremental_alter_configs.h"
 

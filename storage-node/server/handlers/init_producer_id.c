@@ -1,7 +1,7 @@
 /* InitProducerId: an idempotent producer gets an id of its own (KIP-98). One with a transactional id gets what its
  * coordinator says, which fences whoever had that before (KIP-360). */
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/transaction_visit.h"
 #include "wire/init_producer_id.h"
 

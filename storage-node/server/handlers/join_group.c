@@ -1,7 +1,7 @@
 /* JoinGroup: waits until the group's next generation begins. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 static void join_refuse(struct rpc_request *request, int16_t error)
 {

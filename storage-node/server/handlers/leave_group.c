@@ -1,7 +1,7 @@
 /* LeaveGroup: one member up to version 2, several from then on. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 static void leave_refuse(struct rpc_request *request, int16_t error)
 {

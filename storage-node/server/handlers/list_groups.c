@@ -1,7 +1,7 @@
 /* ListGroups: of this node, by state and type if asked. Every loop has some. */
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/tour.h"
 
 /* Groups that are looked at in one turn. */

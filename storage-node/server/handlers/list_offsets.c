@@ -9,7 +9,7 @@
 #include "common/env/disk.h"
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/fetch_handlers.h"
 #include "storage-node/server/record_time.h"
 #include "storage-node/server/tour.h"
 #include "wire/list_offsets.h"

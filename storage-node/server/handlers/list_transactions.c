@@ -2,7 +2,7 @@
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/topic_pattern.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/tour.h"
 
 /* Transactions that are looked at in one turn. */

@@ -1,6 +1,6 @@
 /* Metadata 0-13: brokers, topics, leaders. Answered from the loop's image; topics that do not exist may be created on
  * the way (auto.create.topics.enable), by the controller. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/metadata/topic_name.h"
 #include "common/rpc/look.h"

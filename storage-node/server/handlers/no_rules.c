@@ -1,6 +1,6 @@
 /* Access rules, of which there are none: the answers are those of a Kafka without an authorizer, so that consoles and
  * tools show that instead of failing. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/wire/error.h"
 #include "wire/create_acls.h"

@@ -1,5 +1,5 @@
 /* Delegation tokens, of which there are none: the answers are those of a Kafka that was given no key for them. */
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/wire/error.h"
 #include "wire/create_delegation_token.h"

@@ -2,7 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/handlers/offset_commit.h"
 
 static void commit_refuse(struct rpc_request *request, int16_t error)

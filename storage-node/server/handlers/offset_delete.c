@@ -1,7 +1,7 @@
 /* OffsetDelete (KIP-496). */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 static void delete_refuse(struct rpc_request *request, int16_t error)
 {

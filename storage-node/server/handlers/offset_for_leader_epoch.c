@@ -2,7 +2,7 @@
  * ours. */
 #include "common/rpc/look.h"
 #include "common/wire/error.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/fetch_handlers.h"
 #include "storage-node/server/tour.h"
 #include "wire/offset_for_leader_epoch.h"
 

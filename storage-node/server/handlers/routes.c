@@ -3,7 +3,12 @@
 #include "common/rpc/envelope.h"
 #include "common/rpc/login.h"
 #include "storage-node/server/handlers/access.h"
+#include "storage-node/server/handlers/admin_handlers.h"
+#include "storage-node/server/handlers/fetch_handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/produce_handlers.h"
+#include "storage-node/server/handlers/transaction_handlers.h"
 
 static const struct rpc_route ROUTES[] = {
     /* Told from 0 on although 0-2 are refused: librdkafka takes a row that starts later for a broker without

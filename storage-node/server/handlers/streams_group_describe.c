@@ -2,7 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 
 #include "wire/streams_group_describe.h"
 

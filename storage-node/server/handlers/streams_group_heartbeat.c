@@ -1,7 +1,7 @@
 /* StreamsGroupHeartbeat: all that a member of a Kafka Streams application sends but its commits. */
 #include "common/wire/error.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/topic_wish.h"
 
 #include "wire/streams_group_heartbeat.h"

@@ -2,7 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/group_request.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/group_handlers.h"
 #include "storage-node/server/handlers/offset_commit.h"
 #include "wire/txn_offset_commit.h"
 

@@ -7,7 +7,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/handlers/produce_handlers.h"
 #include "storage-node/server/shard.h"
 #include "wire/write_txn_markers.h"
 

@@ -1,0 +1,29 @@
+/* The handlers of the requests that describe or administer the cluster. routes.c lists them. */
+#ifndef SERVER_ADMIN_HANDLERS_H
+#define SERVER_ADMIN_HANDLERS_H
+
+#include "common/rpc/server.h"
+
+void handle_metadata(struct rpc_request *request);
+void handle_delete_records(struct rpc_request *request);
+void handle_alter_replica_log_dirs(struct rpc_request *request);
+void handle_describe_log_dirs(struct rpc_request *request);
+void handle_describe_cluster(struct rpc_request *request);
+void handle_describe_topic_partitions(struct rpc_request *request);
+void handle_describe_configs(struct rpc_request *request);
+void handle_describe_acls(struct rpc_request *request);
+void handle_create_acls(struct rpc_request *request);
+void handle_delete_acls(struct rpc_request *request);
+void handle_create_delegation_token(struct rpc_request *request);
+void handle_renew_delegation_token(struct rpc_request *request);
+void handle_expire_delegation_token(struct rpc_request *request);
+void handle_describe_delegation_token(struct rpc_request *request);
+void handle_describe_client_quotas(struct rpc_request *request);
+/* Passed on to the active controller: CreateTopics, DeleteTopics, CreatePartitions, AlterConfigs and so on. */
+void handle_forward(struct rpc_request *request);
+/* The same; `amend`, unless it is NULL, is called on the first loop with the response that is about to leave. */
+void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
+                       void *context);
+void handle_incremental_alter_configs(struct rpc_request *request);
+
+#endif

@@ -1,0 +1,11 @@
+/* The handlers of the requests that read partitions or look up their offsets. routes.c lists them. */
+#ifndef SERVER_FETCH_HANDLERS_H
+#define SERVER_FETCH_HANDLERS_H
+
+#include "common/rpc/server.h"
+
+void handle_fetch(struct rpc_request *request);
+void handle_list_offsets(struct rpc_request *request);
+void handle_offset_for_leader_epoch(struct rpc_request *request);
+
+#endif
