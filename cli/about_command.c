@@ -1,7 +1,7 @@
 /* millrace explain and version: what the program knows without a cluster. */
-#include "cli/commands.h"
 #include "cli/text/advice.h"
 #include "cli/text/text.h"
+#include "cli/tools_commands.h"
 #include "common/base/version.h"
 
 #include <stdio.h>

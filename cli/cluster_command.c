@@ -1,7 +1,7 @@
 /* millrace node ls, quorum, disk, api: tables of what servers say of themselves. */
 #include "cli/client/cluster.h"
 #include "cli/client/drained.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "common/base/memory.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"

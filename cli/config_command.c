@@ -3,7 +3,7 @@
  *
  *     topic NAME   group NAME   node ID   cluster */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"

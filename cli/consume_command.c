@@ -1,7 +1,7 @@
 /* millrace consume: reads a topic and prints its records. See consume.h.
  *
  *     positions -> offsets (ListOffsets) -> consume_fetch.c -> consumer -> format -> standard output */
-#include "cli/commands.h"
+#include "cli/consume_commands.h"
 #include "cli/consume_group.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"

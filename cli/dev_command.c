@@ -4,10 +4,10 @@
  *     up       plan (first time) -> write properties -> start what does not run -> wait until all nodes are listed
  *     restart  SIGTERM, wait, start, wait until the node is back
  *     kill     SIGKILL, as a power cut would                     down  SIGTERM to all, wait, report */
-#include "cli/commands.h"
 #include "cli/confirm.h"
 #include "cli/dev/dev_control.h"
 #include "cli/dev/dev_files.h"
+#include "cli/dev_commands.h"
 #include "cli/dev_make.h"
 #include "cli/dev_report.h"
 #include "cli/text/text.h"

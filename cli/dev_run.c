@@ -4,10 +4,10 @@
  *
  * Many may start at the same time: each port is bound here before its member is told of it, and stays bound, without
  * listening, so that nobody else gets it while the member is down. */
-#include "cli/commands.h"
 #include "cli/dev/dev_control.h"
 #include "cli/dev/dev_files.h"
 #include "cli/dev/dev_outlive.h"
+#include "cli/dev_commands.h"
 #include "cli/dev_make.h"
 #include "cli/dev_report.h"
 

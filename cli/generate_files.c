@@ -1,6 +1,6 @@
 /* millrace generate grafana and alerts: a dashboard, and rules that tell when something is wrong. Both ask for series
  * that /metrics has; docs/monitoring.md describes them. */
-#include "cli/commands.h"
+#include "cli/tools_commands.h"
 
 #include <stdio.h>
 

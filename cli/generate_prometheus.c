@@ -1,8 +1,8 @@
 /* millrace generate prometheus: where Prometheus finds the metrics of this cluster's members. Their labels are also
  * those that Strimzi's dashboards choose by. */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
 #include "cli/text/text.h"
+#include "cli/tools_commands.h"
 #include "common/wire/error.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_quorum.h"

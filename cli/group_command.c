@@ -1,8 +1,8 @@
 /* millrace group ls and delete. */
 #include "cli/client/cluster.h"
 #include "cli/client/groups.h"
-#include "cli/commands.h"
 #include "cli/confirm.h"
+#include "cli/group_commands.h"
 #include "cli/groups_each.h"
 #include "cli/text/text.h"
 #include "common/wire/error.h"

@@ -1,6 +1,6 @@
 /* millrace group describe. */
 #include "cli/client/groups.h"
-#include "cli/commands.h"
+#include "cli/group_commands.h"
 #include "cli/text/text.h"
 #include "common/wire/error.h"
 #include "common/wire/reader.h"

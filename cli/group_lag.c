@@ -1,7 +1,7 @@
 /* millrace group lag and watch: how far groups are behind, in records and in time. What is not known is shown as "-",
  * never as 0. */
 #include "cli/client/groups.h"
-#include "cli/commands.h"
+#include "cli/group_commands.h"
 #include "cli/groups_each.h"
 #include "common/base/memory.h"
 

@@ -1,8 +1,8 @@
 /* millrace group seek: has a group without members go on elsewhere. Shows what will change before it does it. */
 #include "cli/client/groups.h"
 #include "cli/client/offsets.h"
-#include "cli/commands.h"
 #include "cli/confirm.h"
+#include "cli/group_commands.h"
 #include "cli/text/position.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"

@@ -1,6 +1,6 @@
 /* millrace leader prefer: partitions go back to their preferred leaders, the first of their replicas. */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/elect_leaders.h"

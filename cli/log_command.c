@@ -1,7 +1,7 @@
 /* millrace log dump and verify: segment files, offline. See segment_file.h. */
-#include "cli/commands.h"
 #include "cli/segment_file.h"
 #include "cli/text/format.h"
+#include "cli/tools_commands.h"
 #include "common/base/memory.h"
 
 #include <inttypes.h>

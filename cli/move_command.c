@@ -2,7 +2,7 @@
  * kafka-reassign-partitions.sh reads and writes: {"version": 1, "partitions": [{"topic", "partition", "replicas"}]},
  * and optionally "log_dirs" beside "replicas". */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "cli/move/move_apply.h"
 #include "cli/move/move_log_dirs.h"
 #include "cli/move/move_progress.h"

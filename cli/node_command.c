@@ -1,7 +1,7 @@
 /* millrace node drain, undrain, remove: a node is emptied, filled again, forgotten. A drained node runs on and may be
  * stopped for good; it gets nothing new (cordoned.log.dirs, KIP-1066) until it is undrained. */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "cli/confirm.h"
 #include "cli/move/move_apply.h"
 #include "common/base/memory.h"

@@ -3,7 +3,7 @@
  *     produce_source.c -> records -> producer -> produce_send.c -> leaders
  *
  * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
-#include "cli/commands.h"
+#include "cli/produce_commands.h"
 #include "cli/produce_source.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"

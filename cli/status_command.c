@@ -2,7 +2,7 @@
  * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its copies in
  * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h). */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "cli/status_problems.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"

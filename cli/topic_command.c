@@ -2,8 +2,8 @@
  * topic_trim.c, settings config_command.c. */
 #include "cli/client/cluster.h"
 #include "cli/client/session.h"
-#include "cli/commands.h"
 #include "cli/confirm.h"
+#include "cli/topic_commands.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/create_partitions.h"

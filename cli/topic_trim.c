@@ -1,8 +1,8 @@
 /* millrace topic trim: moves the beginning of partitions forward (DeleteRecords), which their leaders do. */
 #include "cli/client/routes.h"
-#include "cli/commands.h"
 #include "cli/confirm.h"
 #include "cli/text/text.h"
+#include "cli/topic_commands.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/delete_records.h"

@@ -1,8 +1,8 @@
 /* millrace topic ls and describe: looking at topics. */
 #include "cli/client/cluster.h"
 #include "cli/client/offsets.h"
-#include "cli/commands.h"
 #include "cli/text/text.h"
+#include "cli/topic_commands.h"
 #include "cli/topic_health.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"

@@ -1,9 +1,9 @@
 /* millrace txn ls and abort: which transactions go on, and an end for those that hold readers up. */
 #include "cli/client/cluster.h"
 #include "cli/client/groups.h"
-#include "cli/commands.h"
 #include "cli/confirm.h"
 #include "cli/text/text.h"
+#include "cli/transaction_commands.h"
 #include "cli/txn_hanging.h"
 #include "common/wire/error.h"
 #include "wire/describe_transactions.h"

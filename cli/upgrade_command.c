@@ -2,7 +2,7 @@
  * know. The controllers see to nodes that cannot follow, but do not know of each other's versions: here each is
  * asked. */
 #include "cli/client/cluster.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "common/base/version.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"

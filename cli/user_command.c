@@ -1,6 +1,6 @@
 /* millrace user create, ls, delete: who may sign in, with a password. */
 #include "cli/client/session.h"
-#include "cli/commands.h"
+#include "cli/cluster_commands.h"
 #include "cli/confirm.h"
 #include "cli/password.h"
 #include "common/base/memory.h"

@@ -1,0 +1,14 @@
+/* Entry points of `millrace group`, for the command table. Each returns an exit code. */
+#ifndef CLI_GROUP_COMMANDS_H
+#define CLI_GROUP_COMMANDS_H
+
+#include "cli/client/cli.h"
+
+int group_ls_command(struct cli *cli);
+int group_describe_command(struct cli *cli);
+int group_lag_command(struct cli *cli);
+int group_watch_command(struct cli *cli);
+int group_seek_command(struct cli *cli);
+int group_delete_command(struct cli *cli);
+
+#endif

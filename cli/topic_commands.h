@@ -1,0 +1,14 @@
+/* Entry points of `millrace topic`, for the command table. Each returns an exit code. */
+#ifndef CLI_TOPIC_COMMANDS_H
+#define CLI_TOPIC_COMMANDS_H
+
+#include "cli/client/cli.h"
+
+int topic_create_command(struct cli *cli);
+int topic_ls_command(struct cli *cli);
+int topic_describe_command(struct cli *cli);
+int topic_delete_command(struct cli *cli);
+int topic_grow_command(struct cli *cli);
+int topic_trim_command(struct cli *cli);
+
+#endif
