@@ -138,10 +138,13 @@ endfunction()
 enable_testing()
 
 foreach(folder
-        common/base common/sasl common/wire common/batch common/metadata common/env common/tls common/runtime common/config common/trace common/rpc common/metrics common/http
+        common/base common/batch common/env common/json common/metrics common/sasl common/trace common/tls common/wire
+        common/metadata common/config common/http common/rpc common/runtime common/security
         controller/quorum controller/state controller/machine controller/api controller
-        storage-node/log storage-node/replica storage-node/cluster storage-node/coordinator storage-node/server storage-node/lag storage-node/monitor storage-node
-        cli tests/bench tests/hostile)
+        storage-node/log storage-node/replica storage-node/cluster storage-node/coordinator storage-node/server
+        storage-node/lag storage-node/monitor storage-node
+        cli
+        tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})
     endif()

@@ -2,7 +2,7 @@
 #ifndef CLI_STATUS_PROBLEMS_H
 #define CLI_STATUS_PROBLEMS_H
 
-#include "cli/text/json.h"
+#include "common/json/json.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_quorum.h"
 

@@ -4,7 +4,7 @@
 
 #include "common/metadata/image.h"
 #include "common/metrics/exposition.h"
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 #include "controller/machine/machine.h"
 
 struct controller_facts {

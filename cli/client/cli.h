@@ -9,8 +9,8 @@
 #include "cli/client/address.h"
 #include "cli/client/given.h"
 #include "cli/text/command.h"
-#include "cli/text/json.h"
 #include "cli/text/table.h"
+#include "common/json/json.h"
 
 struct session;
 

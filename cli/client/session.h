@@ -8,7 +8,7 @@
 #include "cli/client/cli.h"
 #include "common/base/list.h"
 #include "common/env/env.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 
 struct identity;
 

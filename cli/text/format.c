@@ -1,10 +1,10 @@
 /* See format.h. */
 #include "cli/text/format.h"
 
-#include "cli/text/json.h"
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/json/json.h"
 
 #include <inttypes.h>
 

@@ -1,6 +1,6 @@
 /* Help made from the command table: for people with examples, for programs as JSON. */
 #include "cli/text/command.h"
-#include "cli/text/json.h"
+#include "common/json/json.h"
 
 #define HELP_WIDTH 100
 /* Where the explanations of options begin. */

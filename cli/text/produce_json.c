@@ -1,10 +1,10 @@
 /* See produce_json.h. */
 #include "cli/text/produce_json.h"
 
-#include "cli/text/json.h"
 #include "cli/text/text.h"
 #include "cli/text/times.h"
 #include "common/base/base64.h"
+#include "common/json/json.h"
 
 #include <stdio.h>
 #include <strings.h>

@@ -1,8 +1,8 @@
 millrace_library(config
-    SOURCES addresses.c config.c config_definition.c controller_config.c group_keys.c logins.c node_config.c
-            properties.c protocols.c sasl_config.c security.c tls_config.c security_keys.c server_config.c server_keys.c transaction_keys.c
+    SOURCES addresses.c config.c config_definition.c controller_config.c group_config.c group_keys.c members.c
+        node_config.c properties.c protocols.c sasl_config.c security_keys.c server_config.c server_keys.c tls_config.c
+        transaction_keys.c
     LINK tls sasl base env trace)
-target_sources(config PRIVATE group_config.c members.c)
 
 # Configs of topics, whose values come from the metadata image too.
 millrace_library(topic_config

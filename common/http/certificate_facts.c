@@ -1,8 +1,8 @@
 /* Certificates as metrics: see certificate_facts.h. */
 #include "common/http/certificate_facts.h"
 
-#include "common/config/security.h"
 #include "common/config/server_config.h"
+#include "common/security/keystore.h"
 #include "common/tls/tls.h"
 
 void certificate_facts_write(const struct config *config, const struct security *security, struct exposition *out)

@@ -1,5 +1,5 @@
 /* AlterPartitionReassignments (KIP-455): moves begin, change their aim, or end. */
-#include "common/rpc/failure.h"
+#include "common/rpc/server/error_response.h"
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"
 #include "wire/alter_partition_reassignments.h"

@@ -1,5 +1,5 @@
 /* AlterUserScramCredentials (KIP-554). */
-#include "common/rpc/failure.h"
+#include "common/rpc/server/error_response.h"
 #include "controller/api/api.h"
 #include "controller/state/user_table.h"
 #include "wire/alter_user_scram_credentials.h"

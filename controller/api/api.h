@@ -7,7 +7,7 @@
 #define API_API_H
 
 #include "common/rpc/problems.h"
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 #include "controller/machine/machine.h"
 
 /* What one kind of write does. */

@@ -2,7 +2,7 @@
 #include "controller/api/api.h"
 
 #include "common/config/config_describe.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 
 static void look(struct rpc_request *request, const struct image *image)
 {

@@ -4,7 +4,7 @@
 
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "wire/describe_topic_partitions.h"
 

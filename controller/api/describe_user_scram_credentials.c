@@ -1,5 +1,5 @@
 /* DescribeUserScramCredentials (KIP-554): who has a password, never the password. */
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "controller/api/api.h"
 #include "controller/state/user_table.h"
 #include "wire/describe_user_scram_credentials.h"

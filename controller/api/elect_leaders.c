@@ -1,6 +1,6 @@
 /* ElectLeaders (KIP-460). */
-#include "common/rpc/failure.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/error_response.h"
+#include "common/rpc/server/image_request.h"
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"
 #include "wire/elect_leaders.h"

@@ -2,7 +2,7 @@
  * does, because they all have configs; of the other kinds those that have some set. */
 #include "controller/api/api.h"
 
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "wire/list_config_resources.h"
 

@@ -1,7 +1,7 @@
 /* ListPartitionReassignments (KIP-455): which partitions are being moved, and where. */
 #include "controller/api/api.h"
 
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "wire/list_partition_reassignments.h"
 
 static int32_t *copy_ids(struct arena *arena, const int32_t *ids, int16_t count)

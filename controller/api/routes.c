@@ -2,9 +2,9 @@
 #include "controller/api/api.h"
 
 #include "common/base/attributes.h"
-#include "common/rpc/access.h"
-#include "common/rpc/envelope.h"
-#include "common/rpc/login.h"
+#include "common/rpc/server/access.h"
+#include "common/rpc/server/envelope.h"
+#include "common/rpc/server/server_authenticator.h"
 
 const struct uuid metadata_topic_id = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
 

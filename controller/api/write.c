@@ -6,7 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 
 /* Decisions that are made anew on a worker so often; then the loop makes them, which nothing can come between. */

@@ -2,7 +2,7 @@
 #include "controller/machine/forwarder.h"
 
 #include "common/base/assert.h"
-#include "common/rpc/forward.h"
+#include "common/rpc/client/forward.h"
 #include "common/trace/trace.h"
 
 #include <stdio.h>

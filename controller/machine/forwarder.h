@@ -4,10 +4,10 @@
 #ifndef MACHINE_FORWARDER_H
 #define MACHINE_FORWARDER_H
 
-#include "common/rpc/access.h"
-#include "common/rpc/client.h"
-#include "common/rpc/forward.h"
-#include "common/rpc/server.h"
+#include "common/rpc/client/client.h"
+#include "common/rpc/client/forward.h"
+#include "common/rpc/server/access.h"
+#include "common/rpc/server/server.h"
 #include "controller/quorum/quorum.h"
 
 #define FORWARDER_CLIENT_ID RPC_FORWARD_CONTROLLER_CLIENT_ID

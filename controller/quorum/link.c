@@ -4,7 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/entrance.h"
+#include "common/rpc/client/client_authenticator.h"
 #include "common/trace/trace.h"
 
 /* So long the receiver of a snapshot has to write it before it gets another. */

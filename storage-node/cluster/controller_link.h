@@ -15,7 +15,7 @@
 #include "common/config/config.h"
 #include "common/env/security.h"
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "storage-node/cluster/told_ends.h"
 
 struct controller_link;

@@ -4,7 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 
 #define CONNECT_TIMEOUT_MS 3000

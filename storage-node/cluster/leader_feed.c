@@ -5,7 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/leader_feed_state.h"

@@ -8,7 +8,7 @@
 #define CLUSTER_METADATA_FEED_H
 
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 
 struct controller_link_listener;
 struct metadata_feed;

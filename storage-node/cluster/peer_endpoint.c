@@ -1,9 +1,9 @@
 /* See peer_endpoint.h. */
 #include "storage-node/cluster/peer_endpoint.h"
 
-#include "common/config/logins.h"
-#include "common/config/security.h"
 #include "common/env/security.h"
+#include "common/security/credentials.h"
+#include "common/security/keystore.h"
 
 static const struct endpoint_image *broker_endpoint(const struct broker_image *broker, struct string name)
 {

@@ -3,7 +3,7 @@
 #define CLUSTER_PEER_ENDPOINT_H
 
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 
 struct logins;
 struct security;

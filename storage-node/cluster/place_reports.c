@@ -7,7 +7,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"

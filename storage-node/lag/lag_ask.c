@@ -3,7 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "wire/list_offsets.h"
 

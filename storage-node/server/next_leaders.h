@@ -3,10 +3,10 @@
 #ifndef SERVER_NEXT_LEADERS_H
 #define SERVER_NEXT_LEADERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 /* Calls `look` once no node leads anything whose connection to this one broke a moment ago: mostly at once, and 150 ms
- * after the request came at the latest. On the request's own loop; `look` ends with what rpc/server.h wants. */
+ * after the request came at the latest. On the request's own loop; `look` ends with what rpc/server/server.h wants. */
 void next_leaders_await(struct rpc_request *request, void (*look)(struct rpc_request *request));
 
 #endif

@@ -5,7 +5,7 @@
 #define SERVER_PRODUCE_RELAY_H
 
 #include "common/metadata/image.h"
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 #include "storage-node/cluster/peer_endpoint.h"
 
 struct errands;

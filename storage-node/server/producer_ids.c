@@ -2,7 +2,7 @@
 #include "storage-node/server/producer_ids.h"
 
 #include "common/base/memory.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/server/service.h"

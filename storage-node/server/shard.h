@@ -7,8 +7,8 @@
 #define SERVER_SHARD_H
 
 #include "common/metadata/image.h"
-#include "common/rpc/api_versions.h"
-#include "common/rpc/server.h"
+#include "common/rpc/server/api_versions.h"
+#include "common/rpc/server/server.h"
 #include "storage-node/coordinator/group_coordinator.h"
 #include "storage-node/coordinator/transaction_coordinator.h"
 #include "storage-node/replica/replica_set.h"

@@ -2,7 +2,7 @@
 #include "storage-node/server/topic_wish.h"
 
 #include "common/base/memory.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"

@@ -1,11 +1,11 @@
 /* Texts that the CLI reads and writes: format strings, JSON, base64, what `produce` cuts into records. Byte 0
  * chooses. */
 #include "cli/text/format.h"
-#include "cli/text/json.h"
 #include "cli/text/produce_input.h"
 #include "common/base/base64.h"
 #include "common/base/encoding.h"
 #include "common/base/memory.h"
+#include "common/json/json.h"
 #include "tests/fuzz/fuzz.h"
 
 #define ARENA_LIMIT (16U << 20)

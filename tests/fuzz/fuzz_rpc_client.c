@@ -4,8 +4,8 @@
  *     byte 0   bit 0: bytes of the server come one by one; bit 1: calls are forwarded for a client, in Envelopes
  *     steps:   a byte of what happens, with its operands (step below) */
 #include "common/base/memory.h"
-#include "common/rpc/client.h"
-#include "common/rpc/server.h"
+#include "common/rpc/client/client.h"
+#include "common/rpc/server/server.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/loop.h"
 #include "tests/fuzz/net.h"

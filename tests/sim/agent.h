@@ -3,7 +3,7 @@
 #ifndef SIM_AGENT_H
 #define SIM_AGENT_H
 
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "tests/sim/ledger.h"
 
 #define AGENT_LINKS_MAX 16

@@ -12,7 +12,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "wire/create_topics.h"
 #include "wire/fetch.h"

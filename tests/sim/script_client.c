@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "wire/create_topics.h"
 #include "wire/delete_records.h"

@@ -1,7 +1,7 @@
 /* See access.h. */
 #include "storage-node/server/handlers/access.h"
 
-#include "common/config/security.h"
+#include "common/security/keystore.h"
 #include "common/tls/tls.h"
 #include "storage-node/server/service.h"
 #include "wire/fetch.h"

@@ -1,8 +1,8 @@
-/* `access` functions (common/rpc/access.h) of the node's routes whose class depends on the request. */
+/* `access` functions (common/rpc/server/access.h) of the node's routes whose class depends on the request. */
 #ifndef HANDLERS_ACCESS_H
 #define HANDLERS_ACCESS_H
 
-#include "common/rpc/access.h"
+#include "common/rpc/server/access.h"
 
 /* For members if the request has a replica id. */
 enum rpc_class fetch_access(const struct rpc_request *request);

@@ -2,7 +2,7 @@
 #ifndef SERVER_ADMIN_HANDLERS_H
 #define SERVER_ADMIN_HANDLERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 void handle_metadata(struct rpc_request *request);
 void handle_delete_records(struct rpc_request *request);

@@ -1,6 +1,6 @@
 /* AlterReplicaLogDirs (KIP-113): replicas go to other log directories of this node. Answered when the moves have begun.
  * The first loop knows the directories, then every loop is visited for its partitions. */
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/directories.h"
 #include "storage-node/replica/replica_set.h"

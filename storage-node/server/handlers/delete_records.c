@@ -1,7 +1,7 @@
 /* DeleteRecords (KIP-107): moves the beginning of partitions forward. */
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/server/handlers/admin_handlers.h"

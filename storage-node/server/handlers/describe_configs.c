@@ -1,6 +1,6 @@
 /* DescribeConfigs on a node: topics and the cluster from its image, itself from its own file. */
 #include "common/config/config_describe.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"

@@ -1,7 +1,7 @@
 /* DescribeLogDirs (KIP-113, KIP-827): what lies where, and how much room is left. Visits every loop for its partitions,
  * then the first, which knows the directories; the answer is put together where the request came in. */
 #include "common/env/disk.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/directories.h"
 #include "storage-node/server/describe.h"

@@ -1,7 +1,7 @@
 /* DescribeProducers (KIP-664): whose sequences a partition remembers. */
 #include "storage-node/server/handlers/transaction_handlers.h"
 
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/tour.h"
 #include "wire/describe_producers.h"

@@ -2,7 +2,7 @@
 #include "storage-node/server/handlers/admin_handlers.h"
 
 #include "common/metadata/topic_name.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/describe.h"

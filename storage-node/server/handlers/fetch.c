@@ -13,7 +13,7 @@
  * and watch is missed. Wake-ups that arrive while a READ is under way are ignored: that READ sees what they
  * announced. */
 #include "common/base/assert.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/handlers/fetch.h"
 #include "storage-node/server/handlers/fetch_handlers.h"

@@ -3,7 +3,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/handlers/fetch.h"
 #include "storage-node/server/leader_hint.h"

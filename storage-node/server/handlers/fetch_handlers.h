@@ -2,7 +2,7 @@
 #ifndef SERVER_FETCH_HANDLERS_H
 #define SERVER_FETCH_HANDLERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 void handle_fetch(struct rpc_request *request);
 void handle_list_offsets(struct rpc_request *request);

@@ -3,10 +3,10 @@
  *
  * A few at a time: the controllers have those of all nodes to decide, and answer in order. One of each connection:
  * others have their turn between them. */
-#include "common/rpc/forward.h"
+#include "common/rpc/client/forward.h"
 
 #include "common/base/threshold.h"
-#include "common/rpc/failure.h"
+#include "common/rpc/server/error_response.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/server/handlers/admin_handlers.h"

@@ -2,7 +2,7 @@
 #ifndef SERVER_GROUP_HANDLERS_H
 #define SERVER_GROUP_HANDLERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 void handle_find_coordinator(struct rpc_request *request);
 void handle_join_group(struct rpc_request *request);

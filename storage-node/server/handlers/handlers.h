@@ -2,7 +2,7 @@
 #ifndef HANDLERS_HANDLERS_H
 #define HANDLERS_HANDLERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 void handle_api_versions(struct rpc_request *request);
 

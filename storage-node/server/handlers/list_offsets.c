@@ -7,7 +7,7 @@
 #include "common/base/memory.h"
 #include "common/batch/record.h"
 #include "common/env/disk.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/handlers/fetch_handlers.h"
 #include "storage-node/server/record_time.h"

@@ -1,6 +1,6 @@
 /* OffsetForLeaderEpoch (KIP-101, KIP-320): where an epoch ended, so that a reader finds out what of its log is still
  * ours. */
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/handlers/fetch_handlers.h"
 #include "storage-node/server/tour.h"

@@ -1,7 +1,7 @@
 /* The APIs that a storage node offers, and who may call them. */
 #include "common/base/attributes.h"
-#include "common/rpc/envelope.h"
-#include "common/rpc/login.h"
+#include "common/rpc/server/envelope.h"
+#include "common/rpc/server/server_authenticator.h"
 #include "storage-node/server/handlers/access.h"
 #include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/handlers/fetch_handlers.h"

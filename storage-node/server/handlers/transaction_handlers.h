@@ -2,7 +2,7 @@
 #ifndef SERVER_TRANSACTION_HANDLERS_H
 #define SERVER_TRANSACTION_HANDLERS_H
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 
 void handle_init_producer_id(struct rpc_request *request);
 void handle_describe_producers(struct rpc_request *request);

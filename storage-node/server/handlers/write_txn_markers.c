@@ -3,7 +3,7 @@
  * end twice is one end. A copy that the network has delayed must not end the producer's next transaction: see
  * marker_check. */
 #include "common/batch/control_record.h"
-#include "common/rpc/access.h"
+#include "common/rpc/server/access.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"

@@ -1,6 +1,6 @@
 /* Command lines against the real table, and what help says of it. */
 #include "cli/commands.h"
-#include "cli/text/json.h"
+#include "common/json/json.h"
 #include "tests/unit/cli/tests.h"
 
 #define WORDS_MAX 16

@@ -1,6 +1,6 @@
 /* JSON out and in. */
-#include "cli/text/json.h"
 #include "common/base/base64.h"
+#include "common/json/json.h"
 #include "tests/unit/cli/tests.h"
 
 struct fixture {

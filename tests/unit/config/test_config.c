@@ -8,9 +8,9 @@
 
 #include "common/base/buffer.h"
 #include "common/config/controller_config.h"
-#include "common/config/logins.h"
 #include "common/config/node_config.h"
 #include "common/env/env.h"
+#include "common/security/credentials.h"
 #include "tests/unit/config/support.h"
 
 #include <stdio.h>

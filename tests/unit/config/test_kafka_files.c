@@ -9,8 +9,8 @@
 #include "common/base/buffer.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
-#include "common/config/security.h"
 #include "common/config/tls_config.h"
+#include "common/security/keystore.h"
 #include "tests/support/memory_disk.h"
 
 #include <stdio.h>

@@ -9,9 +9,9 @@
 #include <stdio.h>
 
 #include "common/config/controller_config.h"
-#include "common/config/logins.h"
 #include "common/config/members.h"
 #include "common/config/node_config.h"
+#include "common/security/credentials.h"
 #include "tests/unit/config/support.h"
 
 #define COMMON "node.id=1\ncontroller.quorum.voters=1@localhost:9093\nssl.keystore.location=/server.pem\n"

@@ -15,7 +15,7 @@
 
 #include "common/config/config.h"
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/runtime/runtime.h"
 #include "common/wire/error.h"
 #include "controller/controller.h"

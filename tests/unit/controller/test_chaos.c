@@ -16,7 +16,7 @@
 #include "common/base/memory.h"
 #include "common/config/controller_config.h"
 #include "common/metadata/image.h"
-#include "common/rpc/client.h"
+#include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "controller/controller.h"
 #include "controller/state/feature_table.h"

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "common/rpc/server.h"
+#include "common/rpc/server/server.h"
 #include "tests/unit/rpc/frames.h"
 #include "tests/unit/rpc/world.h"
 

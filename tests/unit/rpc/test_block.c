@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/rpc/block.h"
+#include "common/rpc/server/receive_block.h"
 
 #define MIB ((size_t)1024 * 1024)
 

@@ -8,10 +8,10 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
-#include "common/rpc/access.h"
-#include "common/rpc/api_versions.h"
-#include "common/rpc/client.h"
-#include "common/rpc/server.h"
+#include "common/rpc/client/client.h"
+#include "common/rpc/server/access.h"
+#include "common/rpc/server/api_versions.h"
+#include "common/rpc/server/server.h"
 #include "common/runtime/runtime.h"
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"

@@ -2,8 +2,8 @@
  * meanwhile leaves nothing behind. */
 #include "tests/unit/rpc/server_fixture.h"
 
-#include "common/rpc/connection.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/connection.h"
+#include "common/rpc/server/image_request.h"
 #include "wire/metadata.h"
 #include "wire/produce.h"
 

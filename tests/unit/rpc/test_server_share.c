@@ -1,7 +1,7 @@
 /* The answering side among many clients: a turn's work is bounded and shared, and who waits holds back only itself. */
 #include "tests/unit/rpc/server_fixture.h"
 
-#include "common/rpc/connection.h"
+#include "common/rpc/server/connection.h"
 
 #define GREEDY 100
 #define GREEDY_REQUESTS 400

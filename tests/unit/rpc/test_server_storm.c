@@ -4,7 +4,7 @@
 
 #include "common/base/memory.h"
 #include "common/base/prng.h"
-#include "common/rpc/connection.h"
+#include "common/rpc/server/connection.h"
 #include "wire/produce.h"
 
 #define STORMS 150

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
-#include "common/rpc/look.h"
+#include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch_session.h"
 #include "tests/unit/server/batches.h"

@@ -8,8 +8,8 @@
 
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
-#include "common/rpc/access.h"
-#include "common/rpc/api_versions.h"
+#include "common/rpc/server/access.h"
+#include "common/rpc/server/api_versions.h"
 #include "common/wire/error.h"
 #include "tests/unit/server/box.h"
 #include "wire/create_topics.h"

@@ -3,7 +3,7 @@
 #include "tests/unit/server/talk.h"
 
 #include "common/base/memory.h"
-#include "common/rpc/connection.h"
+#include "common/rpc/server/connection.h"
 #include "common/wire/error.h"
 #include "tests/unit/server/peer.h"
 #include "wire/add_partitions_to_txn.h"

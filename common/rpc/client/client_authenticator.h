@@ -1,0 +1,23 @@
+/* Streams to servers that want to know who calls: signs in, then hands the stream to its user as if nothing had
+ * been. */
+#ifndef RPC_CLIENT_AUTHENTICATOR_H
+#define RPC_CLIENT_AUTHENTICATOR_H
+
+#include "common/env/env.h"
+#include "common/env/net.h"
+#include "common/sasl/rules.h"
+
+/* As net_connect_secured. With `identity`, which is borrowed for the stream's life, `opened` comes when the server has
+ * let us in; if it does not, `closed` comes with STATUS_LOGIN_REFUSED or STATUS_LOGIN_UNKNOWN. The time for that is the
+ * user's to limit. */
+struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, struct tls *tls,
+                           const struct sasl_identity *identity, const struct stream_handler *handler, void *context);
+
+/* KIP-368: whether the session of a stream from rpc_connect is so old that it must be renewed before anything more is
+ * sent. Always false without an identity, or if the server named no lifetime. */
+bool rpc_session_is_due(const struct stream *stream);
+/* Authenticates again on such a stream; `opened` comes once more when that is done, or `closed`. No response may be
+ * outstanding, and the user sends nothing meanwhile. Servers accept this after the session has expired, too. */
+void rpc_reauthenticate(struct stream *stream);
+
+#endif

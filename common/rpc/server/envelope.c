@@ -1,0 +1,155 @@
+/* See envelope.h. */
+#include "common/rpc/server/envelope.h"
+
+#include "common/base/memory.h"
+#include "common/rpc/server/access.h"
+#include "common/wire/error.h"
+
+#include "wire/envelope.h"
+
+#define ENVELOPE_VERSION 0
+#define PRINCIPAL_VERSION 0
+#define PRINCIPAL_TYPE STRING("User")
+#define PREFIX_SIZE (sizeof(PRINCIPAL_PREFIX) - 1)
+/* Far above Kafka's own tags, as in our schemas. */
+#define TAG_MEMBER 10000
+#define FRAME_SIZE_BYTES 4
+
+static void write_principal(struct writer *writer, const struct rpc_request *sender)
+{
+    const struct string name = {sender->principal.data + PREFIX_SIZE, sender->principal.size - PREFIX_SIZE};
+
+    write_int16(writer, PRINCIPAL_VERSION);
+    write_string(writer, PRINCIPAL_TYPE, true);
+    write_string(writer, name, true);
+    write_bool(writer, false); /* authenticated by a delegation token */
+    write_uvarint(writer, 1);
+    write_uvarint(writer, TAG_MEMBER);
+    write_uvarint(writer, 1);
+    write_bool(writer, rpc_request_is_from_member(sender));
+}
+
+/* False if `data` is no principal of type User. */
+static bool read_principal(struct bytes data, struct string *name, bool *member)
+{
+    struct reader reader;
+    bool known;
+
+    if (data.data == NULL) {
+        return false;
+    }
+    reader_init(&reader, data, NULL);
+    known = read_int16(&reader) == PRINCIPAL_VERSION && string_equal(read_string(&reader, true), PRINCIPAL_TYPE);
+    *name = read_string(&reader, true);
+    *member = false;
+    (void)read_bool(&reader);
+    for (uint32_t left = read_uvarint(&reader); left > 0 && reader_ok(&reader); left--) {
+        const uint32_t tag = read_uvarint(&reader);
+        const struct bytes value = read_raw(&reader, read_uvarint(&reader));
+
+        *member = *member || (tag == TAG_MEMBER && value.size == 1 && value.data[0] != 0);
+    }
+    return known && reader_ok(&reader) && name->size > 0;
+}
+
+void rpc_handle_envelope(struct rpc_request *request)
+{
+    struct envelope_response *response = request->response;
+
+    response->error_code = ERROR_PRINCIPAL_DESERIALIZATION_FAILURE;
+    rpc_request_complete(request);
+}
+
+bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
+{
+    struct reader outer = *reader;
+    struct envelope_request envelope;
+    struct string name;
+    bool member;
+    char *principal;
+
+    envelope_request_init(&envelope);
+    envelope_request_read(&envelope, &outer, ENVELOPE_VERSION);
+    if (!reader_ok(&outer) || !read_principal(envelope.request_principal, &name, &member)) {
+        return false;
+    }
+    /* Not in the arena, which is reset when a large request is decoded again on a worker. */
+    principal = memory_alloc(PREFIX_SIZE + name.size);
+    memcpy(principal, PRINCIPAL_PREFIX, PREFIX_SIZE);
+    memcpy(principal + PREFIX_SIZE, name.data, name.size);
+    request->enveloped = true;
+    request->envelope_correlation_id = request->correlation_id;
+    request->principal = (struct string){principal, PREFIX_SIZE + name.size};
+    /* The forwarder has admitted the sender, so it is a client at least. It is a member only if both servers say so:
+     * the same name can be a member's here and an ordinary user's on the forwarder's listener, and a listener that
+     * presumes membership there must not open a stricter one here. */
+    request->role = member ? rpc_access_role(request->connection, request->principal, false) : CALLER_CLIENT;
+    request->role = request->role > CALLER_CLIENT ? request->role : CALLER_CLIENT;
+    reader_init(reader, envelope.request_data, reader->arena);
+    return true;
+}
+
+/* Puts `header`, and the length that makes the frame's content a compact bytes field, behind the frame's size. */
+static void nest(struct writer *writer, struct writer *header)
+{
+    struct buffer *buffer = &writer->buffer;
+    size_t shift;
+
+    write_uvarint(header, (uint32_t)(writer_size(writer) - FRAME_SIZE_BYTES + 1));
+    shift = header->buffer.size;
+    (void)buffer_reserve(buffer, shift);
+    memmove(buffer->data + FRAME_SIZE_BYTES + shift, buffer->data + FRAME_SIZE_BYTES, buffer->size - FRAME_SIZE_BYTES);
+    memcpy(buffer->data + FRAME_SIZE_BYTES, header->buffer.data, shift);
+    buffer->size += shift;
+    for (size_t i = 0; i < writer->splice_count; i++) {
+        writer->splices[i].at += shift;
+    }
+}
+
+void rpc_envelope_wrap_request(struct writer *writer, const struct request_header *header,
+                               const struct rpc_request *sender)
+{
+    struct request_header outer = *header;
+    struct writer scratch;
+
+    outer.key = API_ENVELOPE;
+    outer.version = ENVELOPE_VERSION;
+    writer_init(&scratch);
+    request_header_write(&outer, &scratch);
+    nest(writer, &scratch);
+    writer_clear(&scratch);
+    write_principal(&scratch, sender);
+    write_bytes(writer, buffer_bytes(&scratch.buffer), true);
+    write_bytes(writer, bytes_of("", 0), true);
+    write_tagged_fields_none(writer);
+    writer_deinit(&scratch);
+}
+
+void rpc_envelope_wrap_response(struct writer *writer, int32_t correlation_id)
+{
+    struct writer header;
+
+    writer_init(&header);
+    response_header_write(correlation_id, API_ENVELOPE, ENVELOPE_VERSION, &header);
+    nest(writer, &header);
+    write_int16(writer, ERROR_NONE);
+    write_tagged_fields_none(writer);
+    writer_deinit(&header);
+}
+
+int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id)
+{
+    const bool expected = response_header_read(API_ENVELOPE, ENVELOPE_VERSION, reader) == correlation_id;
+    struct envelope_response envelope;
+
+    envelope_response_init(&envelope);
+    envelope_response_read(&envelope, reader, ENVELOPE_VERSION);
+    if (!expected || !reader_ok(reader) || (envelope.error_code == ERROR_NONE && envelope.response_data.data == NULL)) {
+        reader_fail(reader);
+        return ERROR_NONE;
+    }
+    if (envelope.error_code == ERROR_NONE) {
+        reader_init(reader, envelope.response_data, reader->arena);
+    }
+    return envelope.error_code;
+}

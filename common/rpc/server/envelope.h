@@ -1,0 +1,29 @@
+/* Envelope (KIP-590): a request that a member forwards or relays, with the principal of the client that sent it.
+ *
+ * Handlers never see an envelope. The calling side wraps a call that has a `sender`; the serving side unwraps an
+ * envelope that came from a member, runs the inner request as its sender, and wraps the response. The principal is
+ * serialized as Kafka's DefaultPrincipalData, with one tagged field of ours: the forwarder took the sender for a
+ * member. The client's address is left empty. */
+#ifndef RPC_ENVELOPE_H
+#define RPC_ENVELOPE_H
+
+#include "common/rpc/server/server.h"
+
+/* The handler of the Envelope route. It only gets envelopes that could not be unwrapped, and responds with an error. */
+void rpc_handle_envelope(struct rpc_request *request);
+
+/* Internal to rpc. */
+
+/* `reader` stands behind the header of an Envelope from a member. True: the request now has the sender's principal and
+ * role, and `reader` covers the inner request from its header on. False: the envelope is malformed, nothing changed. */
+bool rpc_envelope_open(struct rpc_request *request, struct reader *reader);
+/* `writer` holds a whole frame, its size included. These turn it into the frame of an Envelope request, or response,
+ * that carries it; the caller stores the new size. `header` is that of the inner request. */
+void rpc_envelope_wrap_request(struct writer *writer, const struct request_header *header,
+                               const struct rpc_request *sender);
+void rpc_envelope_wrap_response(struct writer *writer, int32_t correlation_id);
+/* `reader` covers the response to an Envelope; afterwards it covers the inner response from its header on. Returns the
+ * envelope's error code, and fails the reader if the bytes are malformed. */
+int16_t rpc_envelope_open_response(struct reader *reader, int32_t correlation_id);
+
+#endif

@@ -1,0 +1,221 @@
+/* The answering side of the Kafka protocol on one loop: connections, frames, requests in order, answers in order.
+ *
+ *     bytes -> block -> frame -> header -> route -> decode -> handle ... rpc_request_complete -> encode -> send
+ *
+ * Requests that name thousands of things, and large answers, are decoded and encoded on a worker, so that the loop goes
+ * on with other clients meanwhile.
+ *
+ * A connection's requests are started in the order they came, as many as are in the buffer, unless one of them holds
+ * back the others; handlers may finish in any order, later; answers leave in the order of the requests. Handlers never
+ * see reader or writer. Decoded requests borrow from the receive block: record batches are stored from where the socket
+ * put them.
+ *
+ * Back-pressure: a connection with `requests_in_flight_max` unanswered requests, or with a megabyte of answers that its
+ * client does not take, or a server whose receive memory is used up, stops reading; nothing is dropped. */
+#ifndef RPC_SERVER_H
+#define RPC_SERVER_H
+
+#include "common/base/arena.h"
+#include "common/base/list.h"
+#include "common/base/status.h"
+#include "common/env/env.h"
+#include "common/env/net.h"
+#include "common/env/security.h"
+#include "common/rpc/server/connection_limiter.h"
+#include "common/rpc/server/order.h"
+#include "common/rpc/server/request_counters.h"
+#include "common/sasl/membership.h"
+#include "common/wire/api.h"
+
+struct rpc_server;
+struct rpc_connection;
+struct rpc_block;
+struct image;
+struct sasl_rules;
+
+/* Logins are not to wait behind large requests, nor for each other's hashes where they need none. */
+enum rpc_login_work { RPC_LOGIN_NONE, RPC_LOGIN_PROVES, RPC_LOGIN_HASHES };
+
+/* One request in flight. Owned by its connection's pipeline; valid for the handler until it completes it. */
+struct rpc_request {
+    const struct api *api;
+    int16_t version;
+    bool version_unknown; /* only ApiVersions: the client asked for a version we do not know; answer in version 0 */
+    int32_t correlation_id;
+    struct string client_id; /* null if none; borrowed from the frame */
+    struct arena arena;      /* the request's memory, for handlers too; lives until the answer is encoded, or sent */
+    void *body;              /* the decoded request */
+    void *response;          /* initialised response of api->response, for the handler to fill */
+    void *service;           /* of the server's options */
+    struct env *env;         /* of the connection's loop */
+    uint64_t received_ns;
+    size_t frame_size;       /* bytes of the request on the wire */
+    uint32_t listener;       /* of the connection, as given to rpc_server_adopt */
+    enum security_protocol protocol; /* of that listener */
+    struct string principal; /* who sent it, "User:alice"; RPC_ANONYMOUS if its connection has not signed in */
+    enum caller_role role;   /* of `principal` */
+    bool enveloped;          /* a member forwarded it: `principal` and `role` are its sender's, the rest the member's */
+    uint32_t named;          /* topics, partitions, settings... that the request names, together */
+    /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
+     * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
+     * response shows. May be NULL. */
+    void (*release)(struct rpc_request *request);
+    void *release_context;
+    size_t borrowed; /* bytes that the response has beside `arena`, or will have, where they may be many */
+    /* Called once if the connection closes while the handler still has the request, if requests that wait hold too much
+     * memory, or if it holds back others for longer than a connection may be idle: the handler must complete it soon,
+     * with what it has. */
+    void (*cancel)(struct rpc_request *request);
+    void *cancel_context;
+
+    /* Private to rpc. */
+    struct rpc_tally *tally;
+    int32_t envelope_correlation_id;
+    struct env_message message;
+    struct env_step step;
+    struct env_job job;
+    struct list work_link; /* in connection->works[...].requests, while it waits */
+    bool dropped;          /* set for a worker: nobody wants it any more */
+    struct env *at; /* the loop whose handler has it; NULL: a worker. Nobody else looks at it */
+    bool away;      /* home's: it is on another loop, at a worker, or on its way */
+    void (*run)(struct rpc_request *request);
+    void *aside;    /* for `run` on a worker */
+    void (*forget)(struct rpc_request *request); /* gives back what `aside` holds if `run` is never called, or NULL */
+    struct list link;
+    size_t held;    /* of the server's held_bytes */
+    bool answering; /* `held` is its answer's */
+    bool large;     /* it begins at a worker when there is room for it: it takes much memory, or will */
+    bool begun;
+    bool worked;    /* it was at a worker before */
+    struct rpc_connection *connection;
+    struct rpc_block *block;
+    struct writer writer;
+    struct send send;
+    bool holds_back; /* what comes behind it, until it is answered */
+    bool cancelled;  /* `cancel` was called */
+    bool completed;
+    bool encoded;
+    bool silent;
+    bool close_after;
+    enum rpc_login_work login; /* what a worker has to do with it */
+    bool bare; /* neither it nor its answer has a header: a message of SASL as such */
+};
+
+typedef void (*rpc_handler)(struct rpc_request *request);
+
+/* Who may send a request; see access.h. */
+enum rpc_class { RPC_CLASS_NOBODY, RPC_CLASS_MEMBERS, RPC_CLASS_CLIENTS, RPC_CLASS_ANYBODY };
+
+/* An API that this server offers. */
+struct rpc_route {
+    int16_t key;
+    int16_t version_min; /* as ApiVersions tells; older ones than the schema decodes close the connection */
+    int16_t version_max;
+    rpc_handler handle;
+    /* The class of a decoded request, on the connection's loop. There is no default: rpc_server_create aborts if it is
+     * NULL. */
+    enum rpc_class (*access)(const struct rpc_request *request);
+};
+
+/* Of connections that have shown neither certificate nor credentials. */
+#define RPC_ANONYMOUS PRINCIPAL_ANONYMOUS
+
+#define RPC_PREFACE_SIZE 8
+
+/* A connection that starts with `preface` is not Kafka's protocol: its bytes go elsewhere (raft peers on a controller's
+ * port), and do not wait for receive memory. Whoever takes them also bounds what he keeps of them and ends the
+ * connections that are of no use: it is never closed as idle. */
+struct rpc_upgrade {
+    struct bytes preface; /* RPC_PREFACE_SIZE; impossible as the start of a Kafka frame */
+    /* Called for members only; NULL: refuse. `principal`: who the connection is, null if its membership is merely
+     * presumed; borrowed for the call. */
+    void *(*open)(void *service, struct string principal, void (*close)(void *connection), void *connection);
+    bool (*bytes)(void *upgraded, struct bytes data);                                /* false: close */
+    void (*closed)(void *upgraded);
+};
+
+struct rpc_server_options {
+    const struct rpc_route *routes; /* ascending by key; borrowed */
+    size_t route_count;
+    void *service;
+    /* Of the listeners, by the numbers that rpc_server_adopt gets; borrowed. Those behind the last are PLAINTEXT. */
+    const enum security_protocol *protocols;
+    size_t protocol_count;
+    /* Of the same listeners: who is a member; borrowed. Those behind the last presume that everybody is. */
+    const struct membership *members;
+    /* Whether `subject` is that of this server's certificate on the listener, or of another voter's. May be NULL. */
+    bool (*is_server_certificate)(void *service, uint32_t listener, struct string subject);
+    /* Of the same listeners: who may sign in; borrowed. Needed for those with SASL, and then `image`, too. */
+    const struct sasl_rules *const *logins;
+    const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */
+    uint32_t frame_size_max;         /* socket.request.max.bytes */
+    uint32_t requests_in_flight_max; /* per connection */
+    size_t receive_bytes_max;        /* of all connections' blocks together */
+    size_t held_bytes_max;           /* of requests that wait, beside blocks; 0: as the blocks, but 32 MiB at least */
+    uint64_t idle_ns_max;            /* connections.max.idle.ms; 0: never */
+    enum rpc_order (*order)(const struct rpc_request *request); /* NULL: only handlers hold back later requests */
+    bool side_by_side;               /* a request at a worker does not hold back what comes behind it */
+    /* Side by side only if this is true of the request: its connection has those of many clients. NULL: all. */
+    bool (*is_shared)(const struct rpc_request *request);
+    const struct rpc_upgrade *upgrade; /* NULL: none */
+};
+
+struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_options *options);
+/* Closes all connections; `done` is called when the last is gone and every handler has completed its requests. */
+void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), void *context);
+/* After `done`. */
+void rpc_server_destroy(struct rpc_server *server);
+/* Makes an accepted connection one of this server's; on the server's loop. `listener`: the number that its requests
+ * will carry. Takes `place`, and leaves it when the connection is gone; NULL: the connection is not counted. */
+void rpc_server_adopt(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
+                      struct rpc_place *place);
+
+/* Somebody found no place (rpc_gate_wants_room): closes some connections that have been idle for ten seconds, so that
+ * he finds one when he comes again. Kafka's broker has him wait instead (KIP-402), behind whoever sits there. */
+void rpc_server_make_room(struct rpc_server *server);
+
+void rpc_server_stats_get(const struct rpc_server *server, struct rpc_server_stats *stats);
+/* One for each route, in their order. Borrowed for the turn. */
+const struct rpc_tally *rpc_server_tallies(const struct rpc_server *server);
+const struct rpc_route *rpc_server_routes(const struct rpc_server *server, size_t *count);
+
+/* Continues the request on another loop: `run` is called there with it, and may complete it there; answer and release
+ * happen at home. The handler must not touch the request afterwards. On its own loop `run` is called at once. */
+void rpc_request_run_on(struct rpc_request *request, struct env *env, void (*run)(struct rpc_request *request));
+/* Continues it on the same loop in a later turn, as a step of long work (env.h). */
+void rpc_request_run_later(struct rpc_request *request, void (*run)(struct rpc_request *request));
+/* Continues it on a worker: long work that needs nothing of a loop. `run` sees only what the request carries and what
+ * nobody changes; it ends with rpc_request_complete, which encodes the answer there, or with rpc_request_run_on for the
+ * request's own loop. To be called on that loop. What comes behind the request in its connection is not started
+ * meanwhile, unless the server does them side by side. A server has one request at a worker, its connections take
+ * turns. If the client goes before `run` began, the request ends without it, unless it has a `cancel` or was
+ * cancelled: then there is something to bring to an end. */
+void rpc_request_run_aside(struct rpc_request *request, void (*run)(struct rpc_request *request));
+/* For a request that may wait for long, or is worked on in several turns: until it is answered, nothing that comes
+ * behind it in its connection is started, as Kafka has it for all requests. To be called on its own loop before
+ * anything else could have been started. */
+void rpc_request_hold_back(struct rpc_request *request);
+/* Encodes request->response and sends it when its turn comes. The handler must not touch the request afterwards. May be
+ * called inside the handler, on any loop, and on a worker. */
+void rpc_request_complete(struct rpc_request *request);
+/* Finishes without an answer (Produce with acks=0). */
+void rpc_request_complete_silently(struct rpc_request *request);
+/* Sends the answer as rpc_request_complete does, and then closes the connection; what came behind the request is not
+ * read. On the request's own loop, after rpc_request_hold_back. */
+void rpc_request_complete_and_close(struct rpc_request *request);
+/* Finishes by closing the connection once the answers before it are sent, as Kafka does where there is no way to
+ * answer. */
+void rpc_request_complete_by_closing(struct rpc_request *request);
+/* Its client has gone: for a request that comes back from a worker, where it could not be cancelled. */
+bool rpc_request_is_deserted(const struct rpc_request *request);
+/* "address:port" of the client. */
+const char *rpc_request_peer(const struct rpc_request *request);
+/* The server numbers its connections from 1, in the order in which it accepts them. */
+uint64_t rpc_request_connection_serial(const struct rpc_request *request);
+/* From now on the connection is `principal`, "User:alice"; the request itself, too. Once: false if it is somebody else
+ * already. On the request's own loop. */
+bool rpc_request_sign_in(struct rpc_request *request, struct string principal);
+/* A place for a service to keep what belongs to a connection, NULL at first; `gone` is called when it closes. */
+void **rpc_request_session(struct rpc_request *request, void (*gone)(void *session));
+
+#endif

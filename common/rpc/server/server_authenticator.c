@@ -1,0 +1,314 @@
+/* The gate of a connection that has to sign in, with Kafka's answers. */
+#include "common/rpc/server/server_authenticator.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/metadata/image.h"
+#include "common/rpc/server/connection.h"
+#include "common/trace/trace.h"
+#include "common/wire/error.h"
+
+#include "wire/sasl_authenticate.h"
+#include "wire/sasl_handshake.h"
+
+/* Who signs in again more often than that is told that he is signed in. */
+#define AGAIN_MIN_NS NS_PER_SECOND
+
+enum login_state { LOGIN_HANDSHAKE, LOGIN_EXCHANGE, LOGIN_DONE, LOGIN_FAILED };
+
+struct rpc_login {
+    const struct sasl_rules *rules;
+    enum login_state state;
+    bool tokens; /* messages come without a header */
+    bool again;  /* somebody has signed in before */
+    enum sasl_mechanism mechanism;
+    struct sasl_server exchange; /* while EXCHANGE */
+    struct image *image;         /* that the worker looks at */
+    enum sasl_result result;
+    struct bytes answer;
+    uint64_t begun_ns;
+    uint64_t expires_ns; /* 0: never */
+    struct env_timer delay; /* of the answer to a failed login */
+    struct rpc_request *late;
+};
+
+static void answer_late(void *context);
+
+struct rpc_login *rpc_login_create(const struct sasl_rules *rules)
+{
+    struct rpc_login *login = memory_alloc_zero(1, sizeof(*login));
+
+    login->rules = rules;
+    env_timer_init(&login->delay, answer_late, login);
+    return login;
+}
+
+static void end_exchange(struct rpc_login *login)
+{
+    if (login->state == LOGIN_EXCHANGE) {
+        sasl_server_deinit(&login->exchange);
+    }
+    image_unref(login->image);
+    login->image = NULL;
+}
+
+void rpc_login_destroy(struct rpc_login *login)
+{
+    if (login != NULL) {
+        ASSERT(login->late == NULL);
+        end_exchange(login);
+        memory_free(login);
+    }
+}
+
+const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64_t now_ns)
+{
+    if (key == API_SASL_HANDSHAKE) {
+        return NULL;
+    }
+    if (login->state != LOGIN_DONE) {
+        return key == API_API_VERSIONS || key == API_SASL_AUTHENTICATE ? NULL : "the client has not authenticated";
+    }
+    return login->expires_ns != 0 && now_ns > login->expires_ns ? "the session has expired" : NULL;
+}
+
+bool rpc_login_takes_tokens(const struct rpc_login *login)
+{
+    return login != NULL && login->state == LOGIN_EXCHANGE && login->tokens;
+}
+
+bool rpc_login_is_done(const struct rpc_login *login)
+{
+    return login != NULL && login->state == LOGIN_DONE;
+}
+
+uint32_t rpc_login_frame_max(const struct rpc_login *login, uint32_t otherwise)
+{
+    return login == NULL || login->state == LOGIN_DONE || login->rules->message_size_max > otherwise
+               ? otherwise
+               : login->rules->message_size_max;
+}
+
+static struct rpc_login *login_of(const struct rpc_request *request)
+{
+    return request->connection->login;
+}
+
+/* --- failing --- */
+
+static void answer_late(void *context)
+{
+    struct rpc_login *login = context;
+    struct rpc_request *request = login->late;
+
+    login->late = NULL;
+    if (login->tokens) {
+        rpc_request_complete_by_closing(request); /* there is no way to say it */
+    } else {
+        rpc_request_complete_and_close(request);
+    }
+}
+
+/* The client has gone, or memory is short. */
+static void answer_now(struct rpc_request *request)
+{
+    struct rpc_login *login = login_of(request);
+
+    env_timer_stop(request->env, &login->delay);
+    answer_late(login);
+}
+
+/* The response is filled; it and the end of the connection follow after a while, so that guessing takes time. */
+static void fail(struct rpc_request *request)
+{
+    struct rpc_login *login = login_of(request);
+
+    end_exchange(login);
+    login->state = LOGIN_FAILED;
+    login->late = request;
+    if (rpc_request_is_deserted(request)) {
+        answer_late(login);
+        return;
+    }
+    request->cancel = answer_now;
+    env_timer_start(request->env, &login->delay, login->rules->failure_delay_ns);
+}
+
+/* --- SaslHandshake --- */
+
+static void list_mechanisms(struct rpc_request *request, const struct sasl_rules *rules)
+{
+    struct sasl_handshake_response *response = request->response;
+
+    response->mechanisms = arena_need(&request->arena, SASL_MECHANISMS, sizeof(*response->mechanisms));
+    for (int i = 0; i < SASL_MECHANISMS; i++) {
+        if (rules->offered[i]) {
+            response->mechanisms[response->mechanisms_count++] =
+                string_of(sasl_mechanism_name((enum sasl_mechanism)i));
+        }
+    }
+}
+
+/* Signed in already: again only where that is wanted, and not all the time. */
+static bool may_begin(const struct rpc_login *login, uint64_t now_ns)
+{
+    return login != NULL && (login->state == LOGIN_HANDSHAKE ||
+                             (login->state == LOGIN_DONE && login->expires_ns != 0 &&
+                              now_ns - login->begun_ns >= AGAIN_MIN_NS));
+}
+
+void rpc_handle_sasl_handshake(struct rpc_request *request)
+{
+    const struct sasl_handshake_request *body = request->body;
+    struct sasl_handshake_response *response = request->response;
+    struct rpc_login *login = login_of(request);
+    const uint64_t now_ns = env_now_ns(request->env);
+    enum sasl_mechanism mechanism;
+
+    if (!may_begin(login, now_ns)) {
+        response->error_code = ERROR_ILLEGAL_SASL_STATE;
+        if (login == NULL || login->state == LOGIN_DONE) {
+            rpc_request_complete(request);
+        } else {
+            rpc_request_hold_back(request);
+            fail(request);
+        }
+        return;
+    }
+    list_mechanisms(request, login->rules);
+    if (!sasl_mechanism_find(body->mechanism, &mechanism) || !login->rules->offered[mechanism]) {
+        response->error_code = ERROR_UNSUPPORTED_SASL_MECHANISM;
+        rpc_request_hold_back(request);
+        fail(request);
+        return;
+    }
+    login->again = login->state == LOGIN_DONE;
+    login->mechanism = mechanism;
+    login->tokens = request->version == 0;
+    login->begun_ns = now_ns;
+    login->state = LOGIN_EXCHANGE;
+    sasl_server_init(&login->exchange, mechanism, (uint64_t[2]){env_random(request->env), now_ns});
+    rpc_request_complete(request);
+}
+
+/* --- SaslAuthenticate --- */
+
+static void refuse(struct rpc_request *request, int16_t error, struct string text)
+{
+    struct sasl_authenticate_response *response = request->response;
+
+    response->error_code = error;
+    response->error_message = text;
+    response->auth_bytes = bytes_of("", 0);
+}
+
+static bool find_credential(const void *context, enum sasl_mechanism mechanism, struct string name,
+                            struct scram_credential *credential)
+{
+    const struct credential_image *kept = image_credential(context, name, (int8_t)mechanism);
+
+    if (kept == NULL) {
+        return false;
+    }
+    credential->salt = kept->salt;
+    credential->iterations = kept->iterations;
+    memcpy(credential->stored_key.data, kept->stored_key.data, kept->stored_key.size);
+    memcpy(credential->server_key.data, kept->server_key.data, kept->server_key.size);
+    return true;
+}
+
+static void tell_failure(struct rpc_request *request, struct string why)
+{
+    /* No name: people type their password there. */
+    trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
+               T_TEXT("mechanism", sasl_mechanism_name(login_of(request)->mechanism)));
+    refuse(request, ERROR_SASL_AUTHENTICATION_FAILED, why);
+    fail(request);
+}
+
+/* The right password. */
+static void succeed(struct rpc_request *request)
+{
+    struct rpc_login *login = login_of(request);
+    struct sasl_authenticate_response *response = request->response;
+    const struct sasl_rules *rules = login->rules;
+    const struct string user = login->exchange.user;
+    const struct string principal = arena_format(&request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(user));
+
+    if (!rpc_request_sign_in(request, principal)) {
+        tell_failure(request, arena_format(&request->arena,
+                                           "Cannot change principals during re-authentication from %.*s to %.*s",
+                                           STRING_ARGS(request->principal), STRING_ARGS(principal)));
+        return;
+    }
+    end_exchange(login);
+    login->state = LOGIN_DONE;
+    /* A member's password is in its configuration for good. */
+    login->expires_ns =
+        rules->session_ns == 0 || request->role == CALLER_MEMBER ? 0 : env_now_ns(request->env) + rules->session_ns;
+    response->session_lifetime_ms = login->expires_ns == 0 ? 0 : (int64_t)(rules->session_ns / NS_PER_MS);
+    rpc_request_complete(request);
+}
+
+static void stepped(struct rpc_request *request)
+{
+    struct rpc_login *login = login_of(request);
+    struct sasl_authenticate_response *response = request->response;
+
+    if (login->result == SASL_REFUSED) {
+        const char *why = login->exchange.why;
+
+        tell_failure(request, why != NULL ? arena_copy_string(&request->arena, string_of(why))
+                                          : arena_format(&request->arena,
+                                                         "Authentication failed during %s due to invalid credentials "
+                                                         "with SASL mechanism %s",
+                                                         login->again ? "re-authentication" : "authentication",
+                                                         sasl_mechanism_name(login->mechanism)));
+        return;
+    }
+    /* The exchange may be gone before the answer is encoded. */
+    response->auth_bytes = bytes_of_string(arena_copy_string(
+        &request->arena, (struct string){(const char *)login->answer.data, login->answer.size}));
+    if (login->result == SASL_DONE) {
+        succeed(request);
+    } else {
+        rpc_request_complete(request);
+    }
+}
+
+/* On a worker: nobody else looks at the exchange meanwhile. */
+static void step(struct rpc_request *request)
+{
+    struct rpc_login *login = request->aside;
+    const struct sasl_authenticate_request *body = request->body;
+    const struct sasl_users users = {.find = find_credential,
+                                     .context = login->image,
+                                     .plain = login->rules->plain,
+                                     .member = login->rules->member,
+                                     .secret = login->rules->secret};
+
+    login->result = sasl_server_step(&login->exchange, &users, body->auth_bytes, &login->answer);
+    rpc_request_run_on(request, request->env, stepped);
+}
+
+void rpc_handle_sasl_authenticate(struct rpc_request *request)
+{
+    struct rpc_login *login = login_of(request);
+
+    if (login == NULL || login->state == LOGIN_DONE) {
+        refuse(request, ERROR_ILLEGAL_SASL_STATE,
+               STRING("SaslAuthenticate request received after successful authentication"));
+        rpc_request_complete(request);
+        return;
+    }
+    rpc_request_hold_back(request);
+    if (login->state != LOGIN_EXCHANGE) {
+        rpc_request_complete_by_closing(request);
+        return;
+    }
+    image_unref(login->image);
+    login->image = image_ref(request->connection->server->options.image(request->service));
+    request->aside = login;
+    request->login = login->mechanism == SASL_PLAIN ? RPC_LOGIN_HASHES : RPC_LOGIN_PROVES;
+    rpc_request_run_aside(request, step);
+}
