@@ -5,7 +5,7 @@
 #   env < tls < runtime                           only tls knows sessions of OpenSSL
 #   base < config, trace, metrics < rpc, http     common/, servers' shared plumbing
 #   quorum < state < api                         controller/; only quorum knows the Raft library
-#   log < replica < cluster < server             storage-node/
+#   log < replica < cluster < server             storage-node/; tests/lint/tidy.py has every folder's layer
 cmake_minimum_required(VERSION 3.25)
 file(STRINGS common/base/version.h version REGEX "define MILLRACE_VERSION")
 string(REGEX MATCH "[0-9.]+" version "${version}")
@@ -139,10 +139,11 @@ enable_testing()
 
 foreach(folder
         common/base common/batch common/env common/json common/metrics common/sasl common/trace common/tls common/wire
-        common/metadata common/config common/http common/rpc common/runtime common/security
+        common/metadata common/config common/rpc common/runtime common/security common/http
         controller/quorum controller/state controller/machine controller/api controller
-        storage-node/log storage-node/replica storage-node/cluster storage-node/coordinator storage-node/server
-        storage-node/lag storage-node/monitor storage-node
+        storage-node/log storage-node/log_dirs storage-node/peer storage-node/replica storage-node/cluster
+        storage-node/fetcher storage-node/coordinator storage-node/server storage-node/lag storage-node/monitor
+        storage-node
         cli
         tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -12,10 +12,10 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/trace/trace.h"
-#include "storage-node/cluster/leader_feed.h"
+#include "storage-node/cluster/directory_assignments.h"
 #include "storage-node/cluster/marker_sender.h"
-#include "storage-node/cluster/place_reports.h"
 #include "storage-node/cluster/reconcile.h"
+#include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/node_private.h"
 #include "storage-node/server/produce_relay.h"
 

@@ -5,8 +5,8 @@
 
 #include "common/config/addresses.h"
 #include "storage-node/cluster/controller_link.h"
-#include "storage-node/cluster/directories.h"
 #include "storage-node/cluster/incarnation.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/node.h"
 #include "storage-node/server/round.h"
 #include "storage-node/server/service.h"

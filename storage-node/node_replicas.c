@@ -1,7 +1,7 @@
 /* What partitions ask of the cluster for their replicas, carried from their loops to the first one and back. */
 #include "common/base/memory.h"
-#include "storage-node/cluster/isr_reports.h"
-#include "storage-node/cluster/place_reports.h"
+#include "storage-node/cluster/alter_partition_sender.h"
+#include "storage-node/cluster/directory_assignments.h"
 #include "storage-node/node_private.h"
 
 static void shard_isr_answered(struct env_message *message)

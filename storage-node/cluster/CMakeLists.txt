@@ -1,5 +1,5 @@
+# A node and the controllers: registration, heartbeats, the metadata log, ISR changes.
 millrace_library(cluster
-    SOURCES controller_link.c directories.c errands.c follow.c incarnation.c isr_reports.c leader_feed.c lost_nodes.c
-        marker_sender.c metadata_feed.c missing_logs.c peer_endpoint.c place_paths.c place_reports.c reconcile.c
-        told_ends.c unfinished_moves.c
-    LINK security partition_log replica topic_config config rpc metadata batch trace wire env base)
+    SOURCES alter_partition_sender.c controller_link.c directory_assignments.c incarnation.c log_end_reports.c
+        marker_sender.c metadata_fetcher.c reconcile.c
+    LINK replica log_dirs peer partition_log rpc config topic_config metadata wire batch env trace base)

@@ -1,5 +1,5 @@
 /* A storage node's tie to the controllers: connections, registration, heartbeats. The metadata log is
- * metadata_feed.c's. */
+ * metadata_fetcher.c's. */
 #include "storage-node/cluster/controller_link.h"
 
 #include "common/base/arena.h"
@@ -11,7 +11,7 @@
 #include "common/rpc/server/api_versions.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/metadata_feed.h"
+#include "storage-node/cluster/metadata_fetcher.h"
 #include "wire/broker_heartbeat.h"
 #include "wire/broker_registration.h"
 #include "wire/describe_cluster.h"

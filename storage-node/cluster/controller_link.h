@@ -16,7 +16,7 @@
 #include "common/env/security.h"
 #include "common/metadata/image.h"
 #include "common/rpc/client/client.h"
-#include "storage-node/cluster/told_ends.h"
+#include "storage-node/cluster/log_end_reports.h"
 
 struct controller_link;
 

@@ -11,8 +11,8 @@
 #ifndef CLUSTER_INCARNATION_H
 #define CLUSTER_INCARNATION_H
 
-#include "storage-node/cluster/directories.h"
 #include "storage-node/log/directory/log_directory.h"
+#include "storage-node/log_dirs/directories.h"
 
 struct incarnation {
     struct pending_registration registration;

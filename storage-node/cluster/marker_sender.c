@@ -7,7 +7,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/errands.h"
+#include "storage-node/peer/peer_queue.h"
 #include "wire/write_txn_markers.h"
 
 #define MARKERS_PER_REQUEST THRESHOLD("transactions.markers_per_request", 512, 1, 2)

@@ -6,8 +6,8 @@
 #include "common/base/arena.h"
 #include "common/config/topic_config.h"
 #include "common/metadata/image.h"
-#include "storage-node/cluster/directories.h"
 #include "storage-node/log/log_config.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/replica/partition_role.h"
 
 enum replica_action_kind {

@@ -6,8 +6,8 @@
 #include "common/base/list.h"
 #include "common/env/env.h"
 #include "common/metadata/image.h"
-#include "storage-node/cluster/peer_endpoint.h"
 #include "storage-node/lag/lag_table.h"
+#include "storage-node/peer/peer_endpoint.h"
 
 struct lag_asker {
     struct env *env;

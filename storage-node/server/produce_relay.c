@@ -4,7 +4,7 @@
 #include "common/batch/record_batch.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/errands.h"
+#include "storage-node/peer/peer_queue.h"
 #include "wire/produce.h"
 
 /* A leader that does not answer within this is in trouble, and the producer has its own patience. */

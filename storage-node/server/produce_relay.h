@@ -6,7 +6,7 @@
 
 #include "common/metadata/image.h"
 #include "common/rpc/server/server.h"
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/peer_endpoint.h"
 
 struct errands;
 

@@ -5,8 +5,8 @@
 
 #include "common/base/map.h"
 #include "common/config/config.h"
-#include "storage-node/cluster/lost_nodes.h"
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/disconnected_nodes.h"
+#include "storage-node/peer/peer_endpoint.h"
 #include "storage-node/replica/throttle.h"
 #include "storage-node/server/shard.h"
 

@@ -6,9 +6,9 @@
 #include "common/base/threshold.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/errands.h"
 #include "storage-node/coordinator/transaction_coordinator.h"
 #include "storage-node/log/markers.h"
+#include "storage-node/peer/peer_queue.h"
 #include "storage-node/server/group_request.h"
 #include "wire/add_partitions_to_txn.h"
 

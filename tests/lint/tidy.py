@@ -45,8 +45,11 @@ LAYERS = {
     "storage-node/log": 11,
     "storage-node/log/compaction": 12,
     "storage-node/log/recovery": 12,
+    "storage-node/log_dirs": 14,
+    "storage-node/peer": 14,
     "storage-node/replica": 15,
     "storage-node/cluster": 16,
+    "storage-node/fetcher": 16,
     "storage-node/coordinator": 24,
     "storage-node/server": 27,
     "storage-node/lag": 28,
@@ -73,7 +76,8 @@ RUNTIME_USERS = ("controller", "storage-node", "cli", "cli/client")
 PURE = ("cli/text", "common/base", "common/batch", "common/config", "common/env", "common/json", "common/metadata",
         "common/metrics", "common/rpc", "common/sasl", "common/security", "common/wire", "controller/api",
         "controller/machine", "controller/quorum", "controller/state", "storage-node/cluster",
-        "storage-node/coordinator", "storage-node/log", "storage-node/replica", "storage-node/server")
+        "storage-node/coordinator", "storage-node/fetcher", "storage-node/log", "storage-node/log_dirs",
+        "storage-node/peer", "storage-node/replica", "storage-node/server")
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",
                   "dirent.h", "sys/socket.h", "sys/epoll.h", "sys/stat.h", "sys/mman.h", "sys/time.h", "sys/types.h",
                   "sys/sendfile.h", "sys/random.h", "netinet/in.h", "arpa/inet.h"}

@@ -2,7 +2,7 @@
  * The first loop knows the directories, then every loop is visited for its partitions. */
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/directories.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"

@@ -3,7 +3,7 @@
 #include "common/env/disk.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/directories.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/handlers/admin_handlers.h"
 #include "storage-node/server/service.h"

@@ -40,5 +40,5 @@ millrace_test(test_transaction_gate SOURCES ${world} ../rpc/frames.c images.c pe
 millrace_test(test_transaction_order SOURCES ${box} talk.c peer.c test_transaction_order.c LINK server)
 millrace_test(test_marker_sender SOURCES ${world} ../rpc/frames.c images.c peer.c test_marker_sender.c LINK cluster)
 millrace_test(test_isr_reports SOURCES ${world} ../rpc/frames.c peer.c test_isr_reports.c LINK cluster)
-millrace_test(test_leader_feed SOURCES ${world} ../rpc/frames.c images.c replicas.c test_leader_feed.c LINK cluster)
-millrace_test(test_peer_endpoint SOURCES test_peer_endpoint.c LINK cluster)
+millrace_test(test_leader_feed SOURCES ${world} ../rpc/frames.c images.c replicas.c test_leader_feed.c LINK fetcher)
+millrace_test(test_peer_endpoint SOURCES test_peer_endpoint.c LINK peer)

@@ -12,7 +12,7 @@
 #include "common/metadata/topic_name.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/directories.h"
+#include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/authorized.h"
 #include "storage-node/server/describe.h"
 #include "storage-node/server/handlers/handlers.h"

@@ -10,11 +10,11 @@
 #include "common/base/memory.h"
 #include "common/base/prng.h"
 #include "common/env/disk.h"
-#include "storage-node/cluster/directories.h"
 #include "storage-node/cluster/incarnation.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/log_dirs/directories.h"
 #include "tests/support/memory_disk.h"
 
 #include <inttypes.h>

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage-node/cluster/isr_reports.h"
+#include "storage-node/cluster/alter_partition_sender.h"
 
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"

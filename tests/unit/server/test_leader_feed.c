@@ -5,7 +5,7 @@
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/leader_feed.h"
+#include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/log_state.h"
 #include "tests/unit/rpc/frames.h"
 #include "tests/unit/server/images.h"

@@ -10,7 +10,7 @@
 
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/errands.h"
+#include "storage-node/peer/peer_queue.h"
 #include "tests/unit/server/images.h"
 #include "tests/unit/server/peer.h"
 #include "wire/write_txn_markers.h"

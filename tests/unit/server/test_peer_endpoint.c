@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/peer_endpoint.h"
 
 static void plaintext_is_the_default_wherever_it_is_listed(void **state)
 {

@@ -2,8 +2,8 @@
 #include "tests/unit/server/replicas.h"
 
 #include "common/wire/error.h"
-#include "storage-node/cluster/peer_endpoint.h"
 #include "storage-node/coordinator/transaction_coordinator.h"
+#include "storage-node/peer/peer_endpoint.h"
 #include "storage-node/server/transaction_gate.h"
 #include "tests/unit/server/images.h"
 #include "tests/unit/server/peer.h"

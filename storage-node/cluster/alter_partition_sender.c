@@ -1,5 +1,5 @@
 /* From wishes for other in-sync replicas to AlterPartition, and back. */
-#include "storage-node/cluster/isr_reports.h"
+#include "storage-node/cluster/alter_partition_sender.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"

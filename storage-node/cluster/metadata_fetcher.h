@@ -4,8 +4,8 @@
  *
  * The first image that the handler gets is the present one. The states that a start passes on its way there would undo
  * what has happened since: a replica that was once reassigned away, and later came back, would lose its files. */
-#ifndef CLUSTER_METADATA_FEED_H
-#define CLUSTER_METADATA_FEED_H
+#ifndef CLUSTER_METADATA_FETCHER_H
+#define CLUSTER_METADATA_FETCHER_H
 
 #include "common/metadata/image.h"
 #include "common/rpc/client/client.h"

@@ -1,5 +1,5 @@
 /* A list that is made at the start. */
-#include "storage-node/cluster/unfinished_moves.h"
+#include "storage-node/log_dirs/future_logs.h"
 
 #include "common/base/memory.h"
 

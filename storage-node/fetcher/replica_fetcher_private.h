@@ -1,11 +1,11 @@
-/* The inside of leader_feed.h, shared by two files:
+/* The inside of replica_fetcher.h, shared by two files:
  *
- *     leader_feed.c   connections, sessions, requests and answers
- *     follow.c        one partition that follows: what it does with its part of an answer */
-#ifndef CLUSTER_LEADER_FEED_STATE_H
-#define CLUSTER_LEADER_FEED_STATE_H
+ *     replica_fetcher.c  connections, sessions, requests and answers
+ *     fetch_state.c      one partition that follows: what it does with its part of an answer */
+#ifndef FETCHER_REPLICA_FETCHER_PRIVATE_H
+#define FETCHER_REPLICA_FETCHER_PRIVATE_H
 
-#include "storage-node/cluster/leader_feed.h"
+#include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/replica/replica_purge.h"
 
 struct fetch_response_responses_partitions;
@@ -91,7 +91,7 @@ struct leader_feeds {
     bool stopping;
 };
 
-/* leader_feed.c */
+/* replica_fetcher.c */
 void feed_join(struct leader_feeds *feeds, int32_t node_id, struct follow *follow);
 void feed_leave(struct follow *follow);
 /* So many bytes more, or less, are being kept in a log directory. While they are too many its feeds ask for nothing. */
@@ -99,7 +99,7 @@ void feeds_keep(struct leader_feeds *feeds, uint16_t directory, int64_t bytes);
 /* The follow is to be named. */
 void feed_add_due(struct follow *follow);
 
-/* follow.c */
+/* fetch_state.c */
 struct follow *follow_create(struct leader_feeds *feeds, struct partition *partition);
 struct follow *follow_find(const struct partition *partition);
 void follow_free(struct follow *follow);

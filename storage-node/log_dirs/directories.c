@@ -13,7 +13,7 @@
  *     DIR/TOPIC-N/                          a partition
  *
  * A missing or damaged checkpoint costs time, never data: recovery then reads the whole log. */
-#include "storage-node/cluster/directories.h"
+#include "storage-node/log_dirs/directories.h"
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
@@ -21,15 +21,15 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
-#include "storage-node/cluster/missing_logs.h"
-#include "storage-node/cluster/place_paths.h"
-#include "storage-node/cluster/unfinished_moves.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/partition_log.h"
+#include "storage-node/log_dirs/future_logs.h"
+#include "storage-node/log_dirs/missing_logs.h"
+#include "storage-node/log_dirs/partition_paths.h"
 
 #include <stdarg.h>
 #include <stdio.h>

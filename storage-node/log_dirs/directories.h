@@ -1,7 +1,7 @@
 /* The log directories of a node: identity, locks, what lies in them, and the checkpoints that say what a crash cannot
  * have touched. Belongs to the first loop. */
-#ifndef CLUSTER_DIRECTORIES_H
-#define CLUSTER_DIRECTORIES_H
+#ifndef LOG_DIRS_DIRECTORIES_H
+#define LOG_DIRS_DIRECTORIES_H
 
 #include "common/base/arena.h"
 #include "common/base/attributes.h"

@@ -3,8 +3,8 @@
  * there is none; those who were sent to the dead one would find out by themselves, and ask a second later.
  *
  * For all loops of a process. A place may be taken over by another node: that one's clients only ask later. */
-#ifndef CLUSTER_LOST_NODES_H
-#define CLUSTER_LOST_NODES_H
+#ifndef PEER_DISCONNECTED_NODES_H
+#define PEER_DISCONNECTED_NODES_H
 
 #include "common/env/env.h"
 

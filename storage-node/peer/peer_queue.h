@@ -1,13 +1,13 @@
 /* Requests of one API to other nodes, each of which carries what has gathered for its node: a few are under way, the
  * next takes what came meanwhile. This node is reached in the same way. For one loop; connections are opened when there
  * is something to send, and kept. */
-#ifndef CLUSTER_ERRANDS_H
-#define CLUSTER_ERRANDS_H
+#ifndef PEER_PEER_QUEUE_H
+#define PEER_PEER_QUEUE_H
 
 #include "common/base/arena.h"
 #include "common/env/env.h"
 #include "common/metadata/image.h"
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/peer_endpoint.h"
 
 /* Requests to a node that are under way at once: an answer may take a few syncs of a disk. */
 #define ERRANDS_REQUESTS 4

@@ -1,5 +1,5 @@
-/* See lost_nodes.h. */
-#include "storage-node/cluster/lost_nodes.h"
+/* See disconnected_nodes.h. */
+#include "storage-node/peer/disconnected_nodes.h"
 
 #define LOST_NS NS_PER_SECOND
 #define FENCED_LISTED_NS (3 * NS_PER_SECOND)

@@ -1,7 +1,7 @@
 /* Partitions that were on their way to another log directory of this node when it stopped: TOPIC-N.<id>-future is left
  * there, and says that the move is still wanted. It begins anew, with the same name. */
-#ifndef CLUSTER_UNFINISHED_MOVES_H
-#define CLUSTER_UNFINISHED_MOVES_H
+#ifndef LOG_DIRS_FUTURE_LOGS_H
+#define LOG_DIRS_FUTURE_LOGS_H
 
 #include "storage-node/log/directory/log_directory.h"
 

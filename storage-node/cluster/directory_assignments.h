@@ -1,7 +1,7 @@
 /* Tells the controllers in which log directories replicas lie (KIP-858) that they had not placed there themselves: who
  * leads in a directory that fails is known to them only by this. On the first loop. */
-#ifndef CLUSTER_PLACE_REPORTS_H
-#define CLUSTER_PLACE_REPORTS_H
+#ifndef CLUSTER_DIRECTORY_ASSIGNMENTS_H
+#define CLUSTER_DIRECTORY_ASSIGNMENTS_H
 
 #include "common/base/uuid.h"
 #include "common/env/env.h"

@@ -1,7 +1,7 @@
 /* What a node tells the controllers of its replicas that nobody leads: how long their logs are. Part of its heartbeats;
  * a controller that becomes active hears it again. */
-#ifndef CLUSTER_TOLD_ENDS_H
-#define CLUSTER_TOLD_ENDS_H
+#ifndef CLUSTER_LOG_END_REPORTS_H
+#define CLUSTER_LOG_END_REPORTS_H
 
 #include "common/base/uuid.h"
 

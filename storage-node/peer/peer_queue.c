@@ -1,5 +1,5 @@
 /* What has gathered for a node goes to it in one request. */
-#include "storage-node/cluster/errands.h"
+#include "storage-node/peer/peer_queue.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"

@@ -2,8 +2,8 @@
  * (KIP-497, KIP-903). They have a connection of their own to the active controller: producers may wait for the answer,
  * which is not to come behind a CreateTopics. One request is under way; what comes meanwhile goes with the next. On the
  * first loop. */
-#ifndef CLUSTER_ISR_REPORTS_H
-#define CLUSTER_ISR_REPORTS_H
+#ifndef CLUSTER_ALTER_PARTITION_SENDER_H
+#define CLUSTER_ALTER_PARTITION_SENDER_H
 
 #include "common/base/list.h"
 #include "common/base/uuid.h"

@@ -1,5 +1,5 @@
 /* Where replicas lie, for the controllers. */
-#include "storage-node/cluster/place_reports.h"
+#include "storage-node/cluster/directory_assignments.h"
 
 #include "common/base/arena.h"
 #include "common/base/assert.h"
@@ -10,8 +10,8 @@
 #include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/controller_link.h"
-#include "storage-node/cluster/isr_reports.h"
 #include "wire/assign_replicas_to_dirs.h"
 
 /* Replicas in one request. */

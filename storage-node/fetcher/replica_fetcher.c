@@ -1,5 +1,5 @@
 /* Connections to the nodes that lead, and the fetches on them. */
-#include "storage-node/cluster/leader_feed.h"
+#include "storage-node/fetcher/replica_fetcher.h"
 
 #include "common/base/arena.h"
 #include "common/base/assert.h"
@@ -8,7 +8,7 @@
 #include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/leader_feed_state.h"
+#include "storage-node/fetcher/replica_fetcher_private.h"
 #include "wire/fetch.h"
 
 #define FEED_CLIENT_ID "replica"

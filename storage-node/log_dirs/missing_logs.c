@@ -1,5 +1,5 @@
 /* Partitions that were there. */
-#include "storage-node/cluster/missing_logs.h"
+#include "storage-node/log_dirs/missing_logs.h"
 
 #include "common/base/hash.h"
 #include "common/base/memory.h"

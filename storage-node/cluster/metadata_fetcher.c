@@ -1,5 +1,5 @@
 /* Follows the metadata log (KIP-595, KIP-630). */
-#include "storage-node/cluster/metadata_feed.h"
+#include "storage-node/cluster/metadata_fetcher.h"
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"

@@ -3,7 +3,7 @@
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/cluster/leader_feed_state.h"
+#include "storage-node/fetcher/replica_fetcher_private.h"
 #include "wire/fetch.h"
 
 #define FOLLOW_PAUSE_MIN_MS 10

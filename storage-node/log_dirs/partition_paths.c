@@ -1,5 +1,5 @@
-/* See place_paths.h. */
-#include "storage-node/cluster/place_paths.h"
+/* See partition_paths.h. */
+#include "storage-node/log_dirs/partition_paths.h"
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"

@@ -1,5 +1,5 @@
 /* Ends of logs for the controllers. */
-#include "storage-node/cluster/told_ends.h"
+#include "storage-node/cluster/log_end_reports.h"
 
 #include "common/base/arena.h"
 #include "common/base/memory.h"

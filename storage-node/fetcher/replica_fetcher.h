@@ -9,13 +9,13 @@
  *
  * A partition that is named says by it that everything in front of its offset is kept, and is answered once. So one
  * whose disk is slow is not named for a while, and holds up no other. Batches are stored as the leader has them. */
-#ifndef CLUSTER_LEADER_FEED_H
-#define CLUSTER_LEADER_FEED_H
+#ifndef FETCHER_REPLICA_FETCHER_H
+#define FETCHER_REPLICA_FETCHER_H
 
 #include "common/env/env.h"
 #include "common/metadata/image.h"
-#include "storage-node/cluster/lost_nodes.h"
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/disconnected_nodes.h"
+#include "storage-node/peer/peer_endpoint.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/replica/throttle.h"
 

@@ -1,7 +1,7 @@
 /* Partitions that checkpoints of a log directory speak of although they do not lie there: somebody has deleted or moved
  * their directories, and what is opened in their place may have fewer records. */
-#ifndef CLUSTER_MISSING_LOGS_H
-#define CLUSTER_MISSING_LOGS_H
+#ifndef LOG_DIRS_MISSING_LOGS_H
+#define LOG_DIRS_MISSING_LOGS_H
 
 #include "common/base/bytes.h"
 #include "common/base/map.h"

@@ -1,6 +1,6 @@
 /* Where and how one storage node reaches another, as the metadata say. */
-#ifndef CLUSTER_PEER_ENDPOINT_H
-#define CLUSTER_PEER_ENDPOINT_H
+#ifndef PEER_PEER_ENDPOINT_H
+#define PEER_PEER_ENDPOINT_H
 
 #include "common/metadata/image.h"
 #include "common/rpc/client/client.h"

@@ -1,5 +1,5 @@
 /* See peer_endpoint.h. */
-#include "storage-node/cluster/peer_endpoint.h"
+#include "storage-node/peer/peer_endpoint.h"
 
 #include "common/env/security.h"
 #include "common/security/credentials.h"

@@ -1,6 +1,6 @@
 /* Names and markers of partition directories, for directories.c. */
-#ifndef CLUSTER_PLACE_PATHS_H
-#define CLUSTER_PLACE_PATHS_H
+#ifndef LOG_DIRS_PARTITION_PATHS_H
+#define LOG_DIRS_PARTITION_PATHS_H
 
 #include "common/base/arena.h"
 #include "common/base/bytes.h"
