@@ -14,7 +14,7 @@ project(millrace VERSION ${version} LANGUAGES C CXX)
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_CXX_STANDARD 17) # of one file: storage-node/coordinator/topic_pattern.cc
+set(CMAKE_CXX_STANDARD 17) # of one file: storage-node/coordinator/runtime/topic_pattern.cc
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
@@ -142,8 +142,11 @@ foreach(folder
         common/metadata common/config common/rpc common/runtime common/security common/http
         controller/quorum controller/state controller/machine controller/api controller
         storage-node/log storage-node/log_dirs storage-node/peer storage-node/replica storage-node/cluster
-        storage-node/fetcher storage-node/coordinator storage-node/server storage-node/lag storage-node/monitor
-        storage-node
+        storage-node/fetcher storage-node/coordinator/runtime storage-node/coordinator/group/base
+        storage-node/coordinator/group/assignor storage-node/coordinator/group/classic
+        storage-node/coordinator/group/consumer storage-node/coordinator/group/streams storage-node/coordinator/group
+        storage-node/coordinator/transaction storage-node/coordinator storage-node/server storage-node/lag
+        storage-node/monitor storage-node
         cli
         tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)

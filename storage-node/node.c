@@ -16,7 +16,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
-#include "storage-node/cluster/marker_sender.h"
+#include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node_private.h"

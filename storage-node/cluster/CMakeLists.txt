@@ -1,5 +1,5 @@
 # A node and the controllers: registration, heartbeats, the metadata log, ISR changes.
 millrace_library(cluster
     SOURCES alter_partition_sender.c controller_link.c directory_assignments.c incarnation.c log_end_reports.c
-        marker_sender.c metadata_fetcher.c reconcile.c
-    LINK replica log_dirs peer partition_log rpc config topic_config metadata wire batch env trace base)
+        metadata_fetcher.c reconcile.c
+    LINK replica log_dirs partition_log rpc config topic_config metadata wire batch env trace base)

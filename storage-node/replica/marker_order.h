@@ -1,5 +1,5 @@
 /* How a transaction ended, to be written into its partitions (KIP-98), whoever leads them. A coordinator gives the
- * order, cluster/marker_sender.h carries it out. */
+ * order, transaction/marker_sender.h carries it out. */
 #ifndef REPLICA_MARKER_ORDER_H
 #define REPLICA_MARKER_ORDER_H
 

@@ -15,4 +15,5 @@ millrace_library(server
         handlers/offset_fetch.c handlers/offset_for_leader_epoch.c handlers/produce.c handlers/replica_fetch.c
         handlers/routes.c handlers/streams_group_describe.c handlers/streams_group_heartbeat.c handlers/sync_group.c
         handlers/txn_offset_commit.c handlers/write_txn_markers.c
-    LINK log_dirs peer security cluster coordinator replica rpc metadata topic_config config batch trace wire env base)
+    LINK group_coordinator transaction_coordinator coordinator_runtime log_dirs peer security cluster coordinator
+        replica rpc metadata topic_config config batch trace wire env base)

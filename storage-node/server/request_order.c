@@ -1,7 +1,7 @@
 /* See request_order.h. An API that is not named here runs alone. */
 #include "storage-node/server/request_order.h"
 
-#include "storage-node/coordinator/group_coordinator.h"
+#include "storage-node/coordinator/group/group_coordinator.h"
 
 /* From this version on AddPartitionsToTxn comes from nodes, for many producers in one connection. */
 #define ADD_PARTITIONS_NODE_VERSION 4

@@ -6,7 +6,7 @@
 #include "common/base/threshold.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/transaction_coordinator.h"
+#include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/peer/peer_queue.h"
 #include "storage-node/server/group_request.h"

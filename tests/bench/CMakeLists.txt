@@ -3,11 +3,7 @@ millrace_program(millrace-null-broker SOURCES null_broker.c null_describe.c LINK
 millrace_program(millrace-load
     SOURCES load.c options.c link.c client.c batch.c engine.c producer.c fetcher.c spread.c storm.c group.c report.c histogram.c usage.c
     LINK wire batch base ${OPENSSL_LINK_LIBRARIES})
-set(assignors ${CMAKE_SOURCE_DIR}/storage-node/coordinator)
-millrace_program(millrace-micro
-    SOURCES micro.c batch.c deal.c ${assignors}/assign_member.c ${assignors}/assignor_mixed.c
-        ${assignors}/assignor_uniform.c ${assignors}/java_order.c
-    LINK wire batch base)
+millrace_program(millrace-micro SOURCES micro.c batch.c deal.c LINK group_assignor wire batch base)
 if(MILLRACE_TESTS)
     add_test(NAME bench_smoke COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/smoke.py ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
     # The generator ends with its measurement and leaves its memory to the system; other reports of the sanitizers count.

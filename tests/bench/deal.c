@@ -2,7 +2,7 @@
 #include "tests/bench/deal.h"
 
 #include "common/base/memory.h"
-#include "storage-node/coordinator/assignors.h"
+#include "storage-node/coordinator/group/assignor/assignors.h"
 
 #include <stdio.h>
 

@@ -1,10 +1,10 @@
 /* What reaches the coordinator of groups as bytes that only it understands: the words of classic consumers,
  * patterns, and the records of __consumer_offsets, which another program may have written. The first byte says
  * which. */
-#include "storage-node/coordinator/classic_words.h"
-#include "storage-node/coordinator/group_table.h"
-#include "storage-node/coordinator/subscription.h"
-#include "storage-node/coordinator/topic_pattern.h"
+#include "storage-node/coordinator/group/classic/consumer_protocol.h"
+#include "storage-node/coordinator/group/classic/subscription.h"
+#include "storage-node/coordinator/group/group_table.h"
+#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/server/images.h"
 

@@ -1,7 +1,7 @@
 /* Records of __transaction_state, and offsets that are committed in transactions: another program may have written
  * them. One behind the other, each with the sizes of key and value before it; 255: no value. */
-#include "storage-node/coordinator/pending_offsets.h"
-#include "storage-node/coordinator/transaction_table.h"
+#include "storage-node/coordinator/group/pending_offsets.h"
+#include "storage-node/coordinator/transaction/transaction_table.h"
 #include "tests/fuzz/fuzz.h"
 
 static void ignore(void *context, const struct record *record)

@@ -1,7 +1,7 @@
 /* ListTransactions (KIP-664, KIP-994, KIP-1152): those that this node coordinates. Every loop has some. */
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/topic_pattern.h"
+#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "storage-node/server/handlers/transaction_handlers.h"
 #include "storage-node/server/tour.h"
 

@@ -10,7 +10,7 @@
  * assignment_samples [GROUPS [MEMBERS]]; with `time` before them it prints how long an assignment takes instead. */
 #include "common/base/endian.h"
 #include "common/base/memory.h"
-#include "storage-node/coordinator/consumer_members.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "tests/unit/server/images.h"
 
 #include <inttypes.h>

@@ -1,7 +1,7 @@
 /* Rules of classic groups: members join, sync, go silent, come back. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/classic_group.h"
+#include "storage-node/coordinator/group/classic/classic_group.h"
 #include "tests/unit/coordinator/tests.h"
 
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* Groups belong where Kafka's clients and tools expect them. */
-#include "storage-node/coordinator/group_coordinator.h"
+#include "storage-node/coordinator/group/group_coordinator.h"
 #include "tests/unit/coordinator/tests.h"
 
 /* Expected: Utils.abs(id.hashCode()) % 50 in Java, where bytes that are no UTF-8 were decoded to U+FFFD. */

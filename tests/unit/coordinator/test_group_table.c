@@ -1,7 +1,7 @@
 /* Groups of a partition: what replaying their records gives. */
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group_table.h"
+#include "storage-node/coordinator/group/group_table.h"
 #include "tests/unit/coordinator/tests.h"
 
 static const struct classic_limits LIMITS = {

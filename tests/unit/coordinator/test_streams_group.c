@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 #include "common/base/prng.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/streams_records.h"
+#include "storage-node/coordinator/group/streams/streams_records.h"
 #include "tests/unit/coordinator/tests.h"
 #include "tests/unit/server/images.h"
 

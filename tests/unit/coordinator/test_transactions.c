@@ -1,7 +1,7 @@
 /* The rules of transactions, and the table that their records give. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/transaction_table.h"
+#include "storage-node/coordinator/transaction/transaction_table.h"
 #include "tests/unit/coordinator/tests.h"
 
 #define ID "payments"

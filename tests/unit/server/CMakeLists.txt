@@ -38,7 +38,9 @@ millrace_test(test_server_group_writes SOURCES ${box} test_group_writes.c LINK s
 millrace_test(test_transaction_gate SOURCES ${world} ../rpc/frames.c images.c peer.c replicas.c test_transaction_gate.c
               LINK server)
 millrace_test(test_transaction_order SOURCES ${box} talk.c peer.c test_transaction_order.c LINK server)
-millrace_test(test_marker_sender SOURCES ${world} ../rpc/frames.c images.c peer.c test_marker_sender.c LINK cluster)
+millrace_test(test_marker_sender
+    SOURCES ${world} ../rpc/frames.c images.c peer.c test_marker_sender.c
+    LINK transaction_coordinator)
 millrace_test(test_isr_reports SOURCES ${world} ../rpc/frames.c peer.c test_isr_reports.c LINK cluster)
 millrace_test(test_leader_feed SOURCES ${world} ../rpc/frames.c images.c replicas.c test_leader_feed.c LINK fetcher)
 millrace_test(test_peer_endpoint SOURCES test_peer_endpoint.c LINK peer)

@@ -9,7 +9,7 @@
 
 #include "common/base/memory.h"
 #include "common/config/node_config.h"
-#include "storage-node/cluster/marker_sender.h"
+#include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/replica/topic_log.h"
 #include "storage-node/server/conversion.h"

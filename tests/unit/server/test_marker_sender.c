@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage-node/cluster/marker_sender.h"
+#include "storage-node/coordinator/transaction/marker_sender.h"
 
 #include "common/trace/trace.h"
 #include "common/wire/error.h"

@@ -2,7 +2,7 @@
 #include "tests/unit/server/replicas.h"
 
 #include "common/wire/error.h"
-#include "storage-node/coordinator/transaction_coordinator.h"
+#include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/peer/peer_endpoint.h"
 #include "storage-node/server/transaction_gate.h"
 #include "tests/unit/server/images.h"

@@ -1,0 +1,138 @@
+/* The uniform assignor where all members read the same topics: members keep what they have up to their quota, and the
+ * rest goes to those who are below theirs. */
+#include "common/base/assert.h"
+#include "storage-node/coordinator/group/assignor/assignors.h"
+#include "storage-node/coordinator/group/base/java_hash_order.h"
+
+struct uniform {
+    struct assign_group *group;
+    /* Partitions that nobody has, in the order in which they are dealt out. */
+    int32_t *loose_topic;
+    int32_t *loose_partition;
+    int32_t loose_count;
+    int32_t *missing; /* by member: how many it is short of its quota */
+    int32_t extras;   /* members that may still get one more than the others */
+};
+
+static void loosen(struct uniform *uniform, int32_t topic, int32_t partition)
+{
+    uniform->loose_topic[uniform->loose_count] = topic;
+    uniform->loose_partition[uniform->loose_count++] = partition;
+}
+
+/* Returns how many partitions there are at all. */
+static int32_t find_loose(struct uniform *uniform)
+{
+    const struct assign_group *group = uniform->group;
+    int32_t total = 0;
+
+    for (int32_t i = 0; i < group->topic_count; i++) {
+        total += group->topics[i].partitions;
+    }
+    uniform->loose_topic = arena_need(group->arena, (size_t)total, sizeof(*uniform->loose_topic));
+    uniform->loose_partition = arena_need(group->arena, (size_t)total, sizeof(*uniform->loose_partition));
+    for (int32_t i = 0; i < group->topic_count; i++) {
+        for (int32_t p = 0; p < group->topics[i].partitions; p++) {
+            if (group->topics[i].owner[p] < 0) {
+                loosen(uniform, i, p);
+            }
+        }
+    }
+    return total;
+}
+
+/* Returns how much the member is short of its quota; what it has above it becomes loose. */
+static int32_t member_revoke(struct uniform *uniform, struct assign_member *member, int32_t quota)
+{
+    int32_t total = 0;
+    int32_t kept = 0;
+
+    for (int32_t i = 0; i < member->share_count; i++) {
+        total += member->shares[i].count;
+    }
+    if (total <= quota) {
+        return quota - total;
+    }
+    assign_member_own(uniform->group, member, 0);
+    member->changed = true;
+    for (int32_t i = 0; i < member->share_count; i++) {
+        struct assign_share share = member->shares[i];
+
+        for (int32_t k = quota; k < share.count; k++) {
+            loosen(uniform, share.topic, share.partitions[k]);
+        }
+        share.count = share.count < quota ? share.count : quota;
+        quota -= share.count;
+        if (share.count > 0) {
+            member->shares[kept++] = share;
+        }
+    }
+    member->share_count = kept;
+    assign_member_finish(uniform->group, member);
+    return 0;
+}
+
+/* Who has the quota with one more keeps it as long as there are such quotas; others get one when there are as many left
+ * as members. */
+static void revoke_all(struct uniform *uniform, int32_t least)
+{
+    const struct assign_group *group = uniform->group;
+
+    for (int32_t i = 0; i < group->member_count; i++) {
+        bool extra = uniform->extras > 0;
+        int32_t missing = member_revoke(uniform, &group->members[i], least + (extra ? 1 : 0));
+
+        if (missing > 0 && extra && group->member_count - i > uniform->extras) {
+            missing--;
+            extra = false;
+        }
+        uniform->extras -= extra ? 1 : 0;
+        uniform->missing[i] = missing;
+    }
+}
+
+/* Deals out `count` of the loose partitions, from `at` on. */
+static void member_fill(const struct uniform *uniform, struct assign_member *member, int32_t at, int32_t count)
+{
+    const int32_t end = at + count;
+
+    assign_member_own(uniform->group, member, count);
+    while (at < end) {
+        const int32_t topic = uniform->loose_topic[at];
+        int32_t same = 1;
+
+        while (at + same < end && uniform->loose_topic[at + same] == topic) {
+            same++;
+        }
+        assign_member_add(uniform->group, member, topic, &uniform->loose_partition[at], same,
+                          JAVA_PLACES_STANDARD);
+        at += same;
+    }
+    assign_member_finish(uniform->group, member);
+}
+
+void assign_uniform(struct assign_group *group)
+{
+    struct uniform uniform = {.group = group};
+    int32_t total;
+    int32_t at = 0;
+
+    if (!group->alike) {
+        assign_uniform_mixed(group);
+        return;
+    }
+    total = find_loose(&uniform);
+    uniform.missing = arena_need(group->arena, (size_t)group->member_count, sizeof(*uniform.missing));
+    uniform.extras = total % group->member_count;
+    revoke_all(&uniform, total / group->member_count);
+    for (int32_t i = 0; i < group->member_count; i++) {
+        const int32_t left = uniform.loose_count - at;
+        const int32_t count = uniform.missing[i] < left ? uniform.missing[i] : left;
+
+        if (count > 0) {
+            member_fill(&uniform, &group->members[i], at, count);
+            at += count;
+        }
+    }
+    ASSERT(at == uniform.loose_count);
+}

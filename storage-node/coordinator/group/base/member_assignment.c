@@ -1,0 +1,216 @@
+/* Partitions by topic. */
+#include "storage-node/coordinator/group/base/member_assignment.h"
+
+#include "common/base/memory.h"
+
+#include <stdlib.h>
+
+#define PARTITION_MAX (1 << 24)
+
+static size_t topic_size(const struct held_topic *topic)
+{
+    return (size_t)topic->count * sizeof(int32_t) * (topic->epochs != NULL ? 2 : 1);
+}
+
+/* Numbers lie behind the topics. */
+static void holdings_fill(struct holdings *holdings, const struct held_topic *topics, int32_t count, int32_t *at)
+{
+    for (int32_t i = 0; i < count; i++) {
+        struct held_topic *topic = &holdings->topics[holdings->count];
+        const size_t size = (size_t)topics[i].count * sizeof(int32_t);
+
+        if (topics[i].count == 0) {
+            continue;
+        }
+        *topic = (struct held_topic){.id = topics[i].id, .count = topics[i].count, .partitions = at};
+        memcpy(at, topics[i].partitions, size);
+        at += topics[i].count;
+        if (topics[i].epochs != NULL) {
+            topic->epochs = at;
+            memcpy(at, topics[i].epochs, size);
+            at += topics[i].count;
+        }
+        holdings->count++;
+    }
+}
+
+bool held_topic_possible(const struct held_topic *topic)
+{
+    for (int32_t i = 0; i < topic->count; i++) {
+        if (topic->partitions[i] < 0 || topic->partitions[i] >= PARTITION_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void held_topic_complete(struct held_topic *topic, int32_t count, int32_t epoch, struct arena *arena)
+{
+    if (count == topic->count) {
+        return;
+    }
+    topic->epochs = arena_need(arena, (size_t)topic->count, sizeof(*topic->epochs));
+    for (int32_t i = 0; i < topic->count; i++) {
+        topic->epochs[i] = epoch;
+    }
+}
+
+struct holdings *holdings_make(const struct held_topic *topics, int32_t count)
+{
+    struct holdings *holdings;
+    size_t size = 0;
+    int32_t filled = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        size += topic_size(&topics[i]);
+        filled += topics[i].count > 0 ? 1 : 0;
+    }
+    if (filled == 0) {
+        return NULL;
+    }
+    holdings = memory_alloc(sizeof(*holdings) + (size_t)filled * sizeof(holdings->topics[0]) + size);
+    holdings->count = 0;
+    holdings_fill(holdings, topics, count, (int32_t *)(holdings->topics + filled));
+    return holdings;
+}
+
+struct held_partition {
+    int32_t partition;
+    int32_t epoch;
+    int32_t number; /* as it came */
+};
+
+static int partition_compare(const void *left, const void *right)
+{
+    const struct held_partition *a = left;
+    const struct held_partition *b = right;
+
+    if (a->partition != b->partition) {
+        return a->partition < b->partition ? -1 : 1;
+    }
+    return (a->number > b->number) - (a->number < b->number);
+}
+
+static void topic_sort(struct held_topic *topic, struct arena *arena)
+{
+    struct held_partition *rows;
+    int32_t kept = 0;
+    bool sorted = true;
+
+    for (int32_t i = 1; i < topic->count; i++) {
+        sorted = sorted && topic->partitions[i - 1] < topic->partitions[i];
+    }
+    if (sorted) {
+        return;
+    }
+    rows = arena_need(arena, (size_t)topic->count, sizeof(*rows));
+    for (int32_t i = 0; i < topic->count; i++) {
+        rows[i] = (struct held_partition){topic->partitions[i], topic->epochs != NULL ? topic->epochs[i] : 0, i};
+    }
+    qsort(rows, (size_t)topic->count, sizeof(*rows), partition_compare);
+    for (int32_t i = 0; i < topic->count; i++) {
+        kept -= kept > 0 && topic->partitions[kept - 1] == rows[i].partition ? 1 : 0;
+        topic->partitions[kept] = rows[i].partition;
+        if (topic->epochs != NULL) {
+            topic->epochs[kept] = rows[i].epoch;
+        }
+        kept++;
+    }
+    topic->count = kept;
+}
+
+static int topic_compare(const void *left, const void *right)
+{
+    return uuid_compare(((const struct held_topic *)left)->id, ((const struct held_topic *)right)->id);
+}
+
+/* Of the same topic; both have epochs or neither has. */
+static struct held_topic topic_join(const struct held_topic *one, const struct held_topic *other, struct arena *arena)
+{
+    const size_t count = (size_t)one->count + (size_t)other->count;
+    const bool epochs = one->epochs != NULL && other->epochs != NULL;
+    const struct held_topic both = {.id = one->id,
+                                    .count = one->count + other->count,
+                                    .partitions = arena_need(arena, count, sizeof(int32_t)),
+                                    .epochs = epochs ? arena_need(arena, count, sizeof(int32_t)) : NULL};
+
+    memcpy(both.partitions, one->partitions, (size_t)one->count * sizeof(int32_t));
+    memcpy(both.partitions + one->count, other->partitions, (size_t)other->count * sizeof(int32_t));
+    if (epochs) {
+        memcpy(both.epochs, one->epochs, (size_t)one->count * sizeof(int32_t));
+        memcpy(both.epochs + one->count, other->epochs, (size_t)other->count * sizeof(int32_t));
+    }
+    return both;
+}
+
+struct holdings *holdings_sort(const struct held_topic *topics, int32_t count, struct arena *arena)
+{
+    struct holdings *copy;
+    size_t size = 0;
+    int32_t kept = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        size += topic_size(&topics[i]);
+    }
+    copy = arena_need(arena, 1, sizeof(*copy) + (size_t)count * sizeof(copy->topics[0]) + size);
+    holdings_fill(copy, topics, count, (int32_t *)(copy->topics + count));
+    qsort(copy->topics, (size_t)copy->count, sizeof(copy->topics[0]), topic_compare);
+    for (int32_t i = 0; i < copy->count; i++) {
+        if (kept > 0 && uuid_equal(copy->topics[kept - 1].id, copy->topics[i].id)) {
+            copy->topics[kept - 1] = topic_join(&copy->topics[kept - 1], &copy->topics[i], arena);
+        } else {
+            copy->topics[kept++] = copy->topics[i];
+        }
+    }
+    copy->count = kept;
+    for (int32_t i = 0; i < kept; i++) {
+        topic_sort(&copy->topics[i], arena);
+    }
+    return copy;
+}
+
+const struct held_topic *holdings_find(const struct holdings *holdings, struct uuid topic)
+{
+    const struct held_topic wanted = {.id = topic};
+
+    return holdings == NULL ? NULL
+                            : bsearch(&wanted, holdings->topics, (size_t)holdings->count, sizeof(wanted),
+                                      topic_compare);
+}
+
+int32_t held_topic_find(const struct held_topic *topic, int32_t partition)
+{
+    int32_t low = 0;
+    int32_t high = topic != NULL ? topic->count : 0;
+
+    while (low < high) {
+        const int32_t middle = low + (high - low) / 2;
+
+        if (topic->partitions[middle] == partition) {
+            return middle;
+        }
+        if (topic->partitions[middle] < partition) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return -1;
+}
+
+bool holdings_same(const struct holdings *a, const struct holdings *b)
+{
+    if (holdings_topic_count(a) != holdings_topic_count(b)) {
+        return false;
+    }
+    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
+        const struct held_topic *one = &a->topics[i];
+        const struct held_topic *other = &b->topics[i];
+
+        if (!uuid_equal(one->id, other->id) || one->count != other->count ||
+            memcmp(one->partitions, other->partitions, (size_t)one->count * sizeof(int32_t)) != 0) {
+            return false;
+        }
+    }
+    return true;
+}

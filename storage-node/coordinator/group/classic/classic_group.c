@@ -1,0 +1,392 @@
+/* A classic group: everything but how members come in (join.c) and meet (classic_rebalance.c). */
+#include "storage-node/coordinator/group/classic/classic_group.h"
+
+#include "common/base/assert.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_rebalance.h"
+#include "storage-node/coordinator/group/classic/subscription.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
+
+void classic_group_init(struct classic_group *group, const struct classic_limits *limits, int64_t wall_ms)
+{
+    *group = (struct classic_group){.limits = limits,
+                                    .state_ms = wall_ms,
+                                    .join_deadline_ms = GROUP_NEVER,
+                                    .sync_deadline_ms = GROUP_NEVER,
+                                    .next_ms = GROUP_NEVER};
+    list_init(&group->members);
+    list_init(&group->pending);
+    map_init(&group->by_id);
+    map_init(&group->by_instance);
+    map_init(&group->support);
+}
+
+static void remove_all(struct classic_group *group, struct list *members)
+{
+    while (!list_empty(members)) {
+        classic_member_remove(group, LIST_ENTRY(members->next, struct classic_member, link));
+    }
+}
+
+void classic_group_deinit(struct classic_group *group)
+{
+    remove_all(group, &group->members);
+    remove_all(group, &group->pending);
+    map_deinit(&group->by_id);
+    map_deinit(&group->by_instance);
+    map_deinit(&group->support);
+    free_string(group->protocol_type);
+    free_string(group->protocol);
+}
+
+int16_t classic_group_check_member(const struct classic_group *group, struct string id, struct string instance_id)
+{
+    const struct classic_member *member = classic_member_find(group, id);
+
+    if (instance_id.data != NULL) {
+        const struct classic_member *owner = classic_member_find_static(group, instance_id);
+
+        if (owner != member || owner == NULL) {
+            return owner == NULL ? ERROR_UNKNOWN_MEMBER_ID : ERROR_FENCED_INSTANCE_ID;
+        }
+    }
+    return member != NULL && !member->pending ? ERROR_NONE : ERROR_UNKNOWN_MEMBER_ID;
+}
+
+/* --- SyncGroup --- */
+
+static bool is_other(struct string told, struct string known)
+{
+    return told.data != NULL && !string_equal(told, known);
+}
+
+static int16_t sync_error(const struct classic_group *group, const struct sync_group_request *request)
+{
+    const int16_t error = group->state == CLASSIC_DEAD ? ERROR_COORDINATOR_NOT_AVAILABLE
+                                                       : classic_group_check_member(group, request->member_id,
+                                                                                    request->group_instance_id);
+
+    if (error != ERROR_NONE) {
+        return error;
+    }
+    if (request->generation_id != group->generation) {
+        return ERROR_ILLEGAL_GENERATION;
+    }
+    if (is_other(request->protocol_type, group->protocol_type) || is_other(request->protocol_name, group->protocol)) {
+        return ERROR_INCONSISTENT_GROUP_PROTOCOL;
+    }
+    return group->state == CLASSIC_PREPARING ? ERROR_REBALANCE_IN_PROGRESS : ERROR_NONE;
+}
+
+/* The leader's word. Members that it does not name get nothing. */
+static void take_assignments(struct classic_group *group, const struct sync_group_request *request,
+                             struct group_step *step)
+{
+    for (int32_t i = 0; i < request->assignments_count; i++) {
+        struct classic_member *member = classic_member_find(group, request->assignments[i].member_id);
+
+        if (member != NULL && !member->pending) {
+            classic_member_set_assignment(&member->proposed, request->assignments[i].assignment);
+        }
+    }
+    classic_group_store(group, step);
+    group->sync_store = group->store;
+}
+
+void classic_group_sync(struct classic_group *group, const struct sync_group_request *request, struct group_wait *wait,
+                        struct group_step *step)
+{
+    struct classic_member *member = classic_member_find(group, request->member_id);
+    const int16_t error = sync_error(group, request);
+
+    if (error != ERROR_NONE) {
+        classic_answer_sync(group, member, error, wait, step);
+        return;
+    }
+    group->owing_count -= member->owes_sync ? 1 : 0;
+    member->owes_sync = false;
+    if (group->state == CLASSIC_STABLE) {
+        classic_answer_sync(group, member, ERROR_NONE, wait, step);
+        return;
+    }
+    if (member->syncing != NULL) {
+        classic_answer_sync(group, member, ERROR_REBALANCE_IN_PROGRESS, member->syncing, step);
+    }
+    member->syncing = wait;
+    if (member == group->leader && group->sync_store == 0) {
+        take_assignments(group, request, step);
+    }
+}
+
+static void adopt_assignments(struct classic_group *group, struct group_step *step)
+{
+    LIST_EACH(link, &group->members)
+    {
+        struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
+
+        classic_member_set_assignment(&member->assignment, BYTES_NULL);
+        member->assignment = member->proposed;
+        member->proposed = BYTES_NULL;
+    }
+    group->state = CLASSIC_STABLE;
+    group->state_ms = step->wall_ms;
+    classic_group_tell(group, ERROR_NONE, step);
+}
+
+void classic_group_stored(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step)
+{
+    if (group->sync_store == store && group->state == CLASSIC_COMPLETING) {
+        group->sync_store = 0;
+        if (error == ERROR_NONE) {
+            adopt_assignments(group, step);
+        } else {
+            classic_group_tell(group, error, step);
+            classic_group_prepare(group, step);
+        }
+    }
+    classic_group_tell_successors(group, store, error, step);
+}
+
+/* --- signs of life --- */
+
+int16_t classic_group_heartbeat(struct classic_group *group, const struct heartbeat_request *request,
+                                const struct group_step *step)
+{
+    int16_t error;
+
+    if (group->state == CLASSIC_DEAD) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    error = classic_group_check_member(group, request->member_id, request->group_instance_id);
+    if (error != ERROR_NONE) {
+        return error;
+    }
+    if (request->generation_id != group->generation) {
+        return ERROR_ILLEGAL_GENERATION;
+    }
+    classic_member_heard(group, classic_member_find(group, request->member_id), step);
+    return group->state == CLASSIC_PREPARING ? ERROR_REBALANCE_IN_PROGRESS : ERROR_NONE;
+}
+
+int16_t classic_group_check_commit(struct classic_group *group, struct string member_id, struct string instance_id,
+                                   int32_t generation, const struct group_step *step)
+{
+    int16_t error;
+
+    if (group->state == CLASSIC_DEAD) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    if (group->state == CLASSIC_EMPTY && generation < 0) {
+        return ERROR_NONE; /* an administrator, or a consumer that assigns itself */
+    }
+    error = classic_group_check_member(group, member_id, instance_id);
+    if (error != ERROR_NONE) {
+        return error;
+    }
+    if (generation != group->generation) {
+        return ERROR_ILLEGAL_GENERATION;
+    }
+    if (group->state == CLASSIC_COMPLETING) {
+        return ERROR_REBALANCE_IN_PROGRESS;
+    }
+    classic_member_heard(group, classic_member_find(group, member_id), step);
+    return ERROR_NONE;
+}
+
+/* --- LeaveGroup --- */
+
+static int16_t leave_one(struct classic_group *group, struct string id, struct string instance_id,
+                         struct group_step *step)
+{
+    struct classic_member *member = classic_member_find(group, id);
+    int16_t error = ERROR_NONE;
+
+    if (id.size == 0) {
+        /* An administrator sends a static member away. */
+        member = instance_id.data != NULL ? classic_member_find_static(group, instance_id) : NULL;
+        error = member != NULL ? ERROR_NONE : ERROR_UNKNOWN_MEMBER_ID;
+    } else if (member == NULL || !member->pending) {
+        error = classic_group_check_member(group, id, instance_id);
+    }
+    if (error == ERROR_NONE) {
+        classic_group_expel(group, member, ERROR_UNKNOWN_MEMBER_ID, step);
+    }
+    return error;
+}
+
+void classic_group_leave(struct classic_group *group, const struct leave_group_request *request,
+                         struct leave_group_response *response, struct arena *arena, struct group_step *step)
+{
+    bool left = false;
+
+    if (group->state == CLASSIC_DEAD) {
+        response->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
+        return;
+    }
+    response->members_count = request->members_count;
+    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    for (int32_t i = 0; i < request->members_count; i++) {
+        const struct leave_group_request_members *member = &request->members[i];
+        struct leave_group_response_members *answer = &response->members[i];
+
+        leave_group_response_members_init(answer);
+        answer->member_id = member->member_id;
+        answer->group_instance_id = member->group_instance_id;
+        answer->error_code = leave_one(group, member->member_id, member->group_instance_id, step);
+        left = left || answer->error_code == ERROR_NONE;
+    }
+    if (left && group->state != CLASSIC_EMPTY) {
+        classic_group_changed(group, step);
+    }
+}
+
+/* --- the coordinator goes, or comes --- */
+
+void classic_group_abandon(struct classic_group *group, int16_t error, struct group_step *step)
+{
+    LIST_EACH(link, &group->members)
+    {
+        struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
+
+        if (member->joining != NULL) {
+            classic_answer_join(group, member, error, step);
+        }
+        if (member->syncing != NULL) {
+            classic_answer_sync(group, member, error, member->syncing, step);
+            member->syncing = NULL;
+        }
+    }
+}
+
+void classic_group_record(const struct classic_group *group, struct arena *arena, struct group_metadata_value *value)
+{
+    const bool proposed = group->state == CLASSIC_COMPLETING;
+    struct group_metadata_value_members *row =
+        arena_need(arena, (size_t)group->member_count, sizeof(*value->members));
+
+    group_metadata_value_init(value);
+    value->protocol_type = group->protocol_type;
+    value->generation = group->generation;
+    value->protocol = group->protocol;
+    value->leader = group->leader != NULL ? group->leader->id : STRING_NULL;
+    value->current_state_timestamp = group->state_ms;
+    value->members_count = group->member_count;
+    value->members = row;
+    LIST_EACH(link, &group->members)
+    {
+        const struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
+
+        *row++ = (struct group_metadata_value_members){
+            .member_id = member->id,
+            .group_instance_id = member->instance_id,
+            .client_id = member->client_id,
+            .client_host = member->client_host,
+            .rebalance_timeout = member->rebalance_timeout_ms,
+            .session_timeout = member->session_timeout_ms,
+            .subscription = classic_member_metadata(member, group->protocol),
+            .assignment = proposed ? member->proposed : member->assignment,
+        };
+    }
+}
+
+static void restore_member(struct classic_group *group, const struct group_metadata_value *value,
+                           const struct group_metadata_value_members *row)
+{
+    /* Of its protocols the chosen one alone is known. */
+    struct join_group_request_protocols protocol = {.name = value->protocol, .metadata = row->subscription};
+    const struct join_group_request request = {.session_timeout_ms = row->session_timeout,
+                                               .rebalance_timeout_ms = row->rebalance_timeout,
+                                               .group_instance_id = row->group_instance_id,
+                                               .protocol_type = value->protocol_type,
+                                               .protocols_count = value->protocol.data != NULL ? 1 : 0,
+                                               .protocols = &protocol};
+    const struct classic_client client = {.id = row->client_id, .host = row->client_host};
+    struct classic_member *member;
+
+    if (classic_member_find(group, row->member_id) != NULL ||
+        (row->group_instance_id.data != NULL && classic_member_find_static(group, row->group_instance_id) != NULL)) {
+        return;
+    }
+    member = classic_member_add(group, NULL, row->member_id, &request, &client);
+    classic_member_set_assignment(&member->assignment, row->assignment);
+    if (string_equal(row->member_id, value->leader)) {
+        group->leader = member;
+    }
+}
+
+void classic_group_restore(struct classic_group *group, const struct group_metadata_value *value)
+{
+    ASSERT(group->joining_count == 0);
+    remove_all(group, &group->members);
+    remove_all(group, &group->pending);
+    free_string(group->protocol);
+    free_string(group->protocol_type);
+    group->protocol = own_string(value->protocol);
+    group->protocol_type = value->protocol_type.size > 0 ? own_string(value->protocol_type) : STRING_NULL;
+    group->generation = value->generation;
+    group->state_ms = value->current_state_timestamp;
+    for (int32_t i = 0; i < value->members_count; i++) {
+        restore_member(group, value, &value->members[i]);
+    }
+    group->state = group->member_count > 0 ? CLASSIC_STABLE : CLASSIC_EMPTY;
+}
+
+void classic_group_begin(struct classic_group *group, int64_t now_ms)
+{
+    struct group_step step = {.now_ms = now_ms};
+
+    LIST_EACH(link, &group->members)
+    {
+        classic_member_heard(group, LIST_ENTRY(link, struct classic_member, link), &step);
+    }
+    if (group->member_count > group->limits->size_max) {
+        /* group.max.size is less than it was: they meet again, and those who come last are out. Nobody waits yet, so
+         * the step has no effects. */
+        classic_group_prepare(group, &step);
+    }
+}
+
+bool classic_group_reads(const struct classic_group *group, struct string topic)
+{
+    if (group->protocol_type.data == NULL || !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER)) {
+        return false;
+    }
+    LIST_EACH(link, &group->members)
+    {
+        const struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
+        struct bytes rest = classic_member_metadata(member, group->protocol);
+        struct string name;
+        int32_t left = -1;
+
+        while (subscription_next(&rest, &left, &name)) {
+            if (string_equal(name, topic)) {
+                return true;
+            }
+        }
+        if (left < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int16_t classic_group_check_delete(const struct classic_group *group)
+{
+    if (group->state == CLASSIC_DEAD) {
+        return ERROR_GROUP_ID_NOT_FOUND;
+    }
+    return group->state == CLASSIC_EMPTY ? ERROR_NONE : ERROR_NON_EMPTY_GROUP;
+}
+
+void classic_group_set_dead(struct classic_group *group, bool dead)
+{
+    ASSERT(group->member_count == 0);
+    group->state = dead ? CLASSIC_DEAD : CLASSIC_EMPTY;
+}
+
+const char *classic_group_state_name(const struct classic_group *group)
+{
+    static const char *const NAMES[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"};
+
+    return NAMES[group->state];
+}

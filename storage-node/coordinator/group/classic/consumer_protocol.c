@@ -1,0 +1,112 @@
+/* Subscriptions: version i16, names of topics, words of the assignor; from version 1 on what the member has, from 2
+ * on since which generation, from 3 on its rack. Assignments: version i16, topics with partitions, words of the
+ * assignor. */
+#include "storage-node/coordinator/group/classic/consumer_protocol.h"
+
+#include "common/wire/reader.h"
+#include "common/wire/writer.h"
+
+#define WORDS_TOPICS_MAX 1000000
+
+/* Topics by name with partitions; those that are not there any more are passed over. */
+static const struct holdings *read_partitions(struct reader *reader, const struct image *image, struct arena *arena)
+{
+    const int32_t count = read_array_count(reader, false, false, 6, WORDS_TOPICS_MAX);
+    struct held_topic *topics = read_array_alloc(reader, count, sizeof(*topics));
+    int32_t found = 0;
+
+    for (int32_t i = 0; i < count && reader_ok(reader); i++) {
+        const struct topic_image *topic = image_topic_by_name(image, read_string(reader, false));
+        const int32_t partitions = read_array_count(reader, false, false, 4, WORDS_TOPICS_MAX);
+        int32_t *numbers = read_array_alloc(reader, partitions, sizeof(*numbers));
+        int32_t good = 0;
+
+        for (int32_t k = 0; k < partitions && reader_ok(reader); k++) {
+            numbers[good] = read_int32(reader);
+            good += topic != NULL && numbers[good] >= 0 && numbers[good] < topic_image_partition_count(topic) ? 1 : 0;
+        }
+        if (topic != NULL && reader_ok(reader)) {
+            topics[found++] =
+                (struct held_topic){.id = topic_image_id(topic), .count = good, .partitions = numbers};
+        }
+    }
+    return holdings_sort(topics, reader_ok(reader) ? found : 0, arena);
+}
+
+bool classic_subscription_read(struct bytes metadata, const struct image *image, struct arena *arena,
+                               struct classic_subscription *subscription)
+{
+    struct reader reader;
+
+    reader_init(&reader, metadata, arena);
+    *subscription = (struct classic_subscription){.version = read_int16(&reader), .rack_id = STRING_NULL};
+    subscription->topic_count = read_array_count(&reader, false, false, 2, WORDS_TOPICS_MAX);
+    subscription->topics = read_array_alloc(&reader, subscription->topic_count, sizeof(struct string));
+    for (int32_t i = 0; i < subscription->topic_count && reader_ok(&reader); i++) {
+        subscription->topics[i] = read_string(&reader, false);
+    }
+    (void)read_nullable_bytes(&reader, false);
+    subscription->owned = subscription->version >= 1 ? read_partitions(&reader, image, arena)
+                                                     : holdings_sort(NULL, 0, arena);
+    if (subscription->version >= 2) {
+        (void)read_int32(&reader);
+    }
+    if (subscription->version >= 3) {
+        subscription->rack_id = read_nullable_string(&reader, false);
+    }
+    return reader_ok(&reader) && subscription->version >= 0;
+}
+
+/* What these add to an assignment, as librdkafka's cooperative-sticky does, they can do without. */
+static bool is_known_assignor(struct string protocol)
+{
+    return string_is(protocol, "range") || string_is(protocol, "roundrobin") || string_is(protocol, "sticky") ||
+           string_is(protocol, "cooperative-sticky");
+}
+
+bool classic_assignment_read(struct bytes assignment, struct string protocol, const struct image *image,
+                             struct arena *arena, const struct holdings **holdings)
+{
+    struct reader reader;
+
+    if (assignment.size == 0) {
+        *holdings = holdings_sort(NULL, 0, arena);
+        return true;
+    }
+    reader_init(&reader, assignment, arena);
+    (void)read_int16(&reader);
+    *holdings = read_partitions(&reader, image, arena);
+    return (read_nullable_bytes(&reader, false).size == 0 || is_known_assignor(protocol)) && reader_ok(&reader);
+}
+
+struct bytes classic_assignment_write(const struct holdings *holdings, int16_t version, const struct image *image,
+                                      struct arena *arena)
+{
+    struct writer writer;
+    struct string copy;
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
+        count += image_topic_by_id(image, holdings->topics[i].id) != NULL ? 1 : 0;
+    }
+    writer_init(&writer);
+    write_int16(&writer, version);
+    write_int32(&writer, count);
+    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
+        const struct held_topic *held = &holdings->topics[i];
+        const struct topic_image *topic = image_topic_by_id(image, held->id);
+
+        if (topic == NULL) {
+            continue;
+        }
+        write_string(&writer, topic_image_name(topic), false);
+        write_int32(&writer, held->count);
+        for (int32_t k = 0; k < held->count; k++) {
+            write_int32(&writer, held->partitions[k]);
+        }
+    }
+    write_int32(&writer, -1); /* an assignor has nothing to add */
+    copy = arena_copy_string(arena, (struct string){(const char *)writer.buffer.data, writer.buffer.size});
+    writer_deinit(&writer);
+    return bytes_of_string(copy);
+}

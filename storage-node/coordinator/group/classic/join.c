@@ -1,0 +1,243 @@
+/* JoinGroup at a classic group: who may take part, and whether his coming begins a new generation. */
+#include "common/base/assert.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_rebalance.h"
+#include "storage-node/coordinator/group/classic/subscription.h"
+
+/* From this version on a member that has no id gets one first and comes back with it, so that one who gives up and
+ * tries again is not two (KIP-394). */
+#define ID_FIRST_VERSION 4
+/* From this one on a leader can be told not to assign again (KIP-814). */
+#define SKIP_ASSIGNMENT_VERSION 9
+
+/* A client's id or a member's instance id, and something that nobody else has. */
+static struct string new_member_id(const struct join_group_request *request, const struct classic_client *client,
+                                   struct arena *arena, const struct group_step *step)
+{
+    const struct string name = request->group_instance_id.data != NULL ? request->group_instance_id : client->id;
+    const uint8_t *u = step->unique.data;
+
+    return arena_format(arena, "%.*s-%02x%02x%02x%02x-%02x%02x-%02x%02x-%02x%02x-%02x%02x%02x%02x%02x%02x",
+                        STRING_ARGS(name), u[0], u[1], u[2], u[3], u[4], u[5], u[6], u[7], u[8], u[9], u[10], u[11],
+                        u[12], u[13], u[14], u[15]);
+}
+
+static void member_wait(struct classic_group *group, struct classic_member *member, struct group_wait *wait,
+                        struct group_step *step)
+{
+    if (member->joining != NULL) {
+        /* It has given up on its last request, or there are two with the same id. */
+        classic_answer_join(group, member, ERROR_REBALANCE_IN_PROGRESS, step);
+    }
+    member->joining = wait;
+    group->joining_count++;
+}
+
+static void join_as_new(struct classic_group *group, struct classic_member *pending, struct string id,
+                        const struct join_group_request *request, const struct classic_client *client,
+                        struct group_wait *wait, struct group_step *step)
+{
+    struct classic_member *member = classic_member_add(group, pending, id, request, client);
+
+    member->fresh = true;
+    group->initial_newcomer = true;
+    member_wait(group, member, wait, step);
+    classic_member_heard(group, member, step);
+    classic_group_changed(group, step);
+}
+
+static void join_again(struct classic_group *group, struct classic_member *member,
+                       const struct join_group_request *request, struct group_wait *wait, struct group_step *step)
+{
+    classic_member_update(group, member, request);
+    member_wait(group, member, wait, step);
+    classic_group_changed(group, step);
+}
+
+/* Whether a consumer of a stable group subscribes to other topics than before. The rest of its metadata, such as the
+ * partitions that it owns, differs after every restart and is no reason to rebalance. */
+static bool subscription_changes(const struct classic_group *group, const struct classic_member *member,
+                                 const struct join_group_request *request)
+{
+    if (group->state != CLASSIC_STABLE || !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER)) {
+        return false;
+    }
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        if (string_equal(request->protocols[i].name, group->protocol)) {
+            return !subscription_same_topics(classic_member_metadata(member, group->protocol),
+                                             request->protocols[i].metadata);
+        }
+    }
+    return true;
+}
+
+/* A static member's process was started anew. If it says the same as before, the group goes on as it is: nothing is
+ * assigned again, only the member's new id is written down. */
+static void join_as_successor(struct classic_group *group, struct classic_member *member, struct string id,
+                              const struct join_group_request *request, struct group_wait *wait,
+                              struct group_step *step)
+{
+    const bool resubscribes = subscription_changes(group, member, request);
+
+    if (member->joining != NULL) {
+        classic_answer_join(group, member, ERROR_FENCED_INSTANCE_ID, step);
+    }
+    if (member->syncing != NULL) {
+        classic_answer_sync(group, member, ERROR_FENCED_INSTANCE_ID, member->syncing, step);
+        member->syncing = NULL;
+    }
+    classic_member_rename(group, member, id);
+    classic_member_update(group, member, request);
+    classic_member_heard(group, member, step);
+    member_wait(group, member, wait, step);
+    if (group->state == CLASSIC_STABLE && !resubscribes &&
+        string_equal(classic_group_choose_protocol(group), group->protocol)) {
+        classic_group_store(group, step);
+        member->joining_store = group->store;
+        return;
+    }
+    classic_group_changed(group, step);
+}
+
+static void join_without_id(struct classic_group *group, const struct join_group_request *request,
+                            const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+{
+    const struct string id = new_member_id(request, client, wait->arena, step);
+    struct classic_member *member;
+
+    if (request->group_instance_id.data != NULL) {
+        member = classic_member_find_static(group, request->group_instance_id);
+        if (member != NULL) {
+            join_as_successor(group, member, id, request, wait, step);
+        } else {
+            join_as_new(group, NULL, id, request, client, wait, step);
+        }
+        return;
+    }
+    if (wait->version < ID_FIRST_VERSION) {
+        join_as_new(group, NULL, id, request, client, wait, step);
+        return;
+    }
+    member = classic_member_add_pending(group, id);
+    member->session_timeout_ms = request->session_timeout_ms;
+    classic_member_heard(group, member, step);
+    classic_refuse_join(wait, id, ERROR_MEMBER_ID_REQUIRED, step);
+}
+
+/* A member that missed the answer, or says nothing new, gets the present generation. */
+static bool join_changes_nothing(const struct classic_group *group, const struct classic_member *member,
+                                 const struct join_group_request *request)
+{
+    /* A leader that comes back in a stable group wants to assign again: partitions may have been added. */
+    return classic_member_matches(member, request) &&
+           (group->state == CLASSIC_COMPLETING || (group->state == CLASSIC_STABLE && member != group->leader));
+}
+
+static void join_with_id(struct classic_group *group, struct classic_member *member,
+                         const struct join_group_request *request, const struct classic_client *client,
+                         struct group_wait *wait, struct group_step *step)
+{
+    int16_t error;
+
+    if (member != NULL && member->pending && request->group_instance_id.data == NULL) {
+        join_as_new(group, member, member->id, request, client, wait, step);
+        return;
+    }
+    error = classic_group_check_member(group, request->member_id, request->group_instance_id);
+    if (error != ERROR_NONE) {
+        classic_refuse_join(wait, request->member_id, error, step);
+        return;
+    }
+    if (join_changes_nothing(group, member, request)) {
+        classic_fill_join(group, member, wait);
+        group_step_answer(step, wait);
+        return;
+    }
+    join_again(group, member, request, wait, step);
+}
+
+/* Whether the group has room for the one who comes. Of a group that is too large those who come last are out. */
+static bool group_has_room(const struct classic_group *group, const struct classic_member *member)
+{
+    const bool is_member = member != NULL && !member->pending;
+
+    switch (group->state) {
+    case CLASSIC_PREPARING:
+        return (is_member && member->joining != NULL) || group->joining_count < group->limits->size_max;
+    case CLASSIC_COMPLETING:
+    case CLASSIC_STABLE:
+        return is_member || group->member_count < group->limits->size_max;
+    default:
+        return true;
+    }
+}
+
+static int16_t join_error(const struct classic_group *group, const struct join_group_request *request)
+{
+    if (group->state == CLASSIC_DEAD) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    return classic_group_supports(group, request) ? ERROR_NONE : ERROR_INCONSISTENT_GROUP_PROTOCOL;
+}
+
+void classic_group_join(struct classic_group *group, const struct join_group_request *request,
+                        const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+{
+    struct classic_member *member = classic_member_find(group, request->member_id);
+    int16_t error;
+
+    if (!group_has_room(group, member)) {
+        if (member != NULL) {
+            classic_group_expel(group, member, ERROR_GROUP_MAX_SIZE_REACHED, step);
+            classic_group_try_complete(group, step);
+        }
+        classic_refuse_join(wait, STRING(""), ERROR_GROUP_MAX_SIZE_REACHED, step);
+        return;
+    }
+    error = join_error(group, request);
+    if (error != ERROR_NONE) {
+        classic_refuse_join(wait, request->member_id, error, step);
+    } else if (request->member_id.size == 0) {
+        join_without_id(group, request, client, wait, step);
+    } else {
+        join_with_id(group, member, request, client, wait, step);
+    }
+}
+
+/* The new id of a static member is written down. The group goes on as it is, so a leader is not to assign. Where it
+ * cannot be told so, it is told that somebody else leads. */
+static void tell_successor(struct classic_group *group, struct classic_member *member, int16_t error,
+                           struct group_step *step)
+{
+    struct group_wait *wait = member->joining;
+    struct join_group_response *response = wait->response;
+
+    if (error != ERROR_NONE) {
+        classic_answer_join(group, member, error, step);
+        return;
+    }
+    member->joining = NULL;
+    member->joining_store = 0;
+    group->joining_count--;
+    classic_fill_join(group, member, wait);
+    if (member == group->leader) {
+        response->skip_assignment = wait->version >= SKIP_ASSIGNMENT_VERSION;
+        if (!response->skip_assignment) {
+            response->leader = STRING("");
+            response->members_count = 0;
+        }
+    }
+    group_step_answer(step, wait);
+}
+
+void classic_group_tell_successors(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step)
+{
+    LIST_EACH(link, &group->members)
+    {
+        struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
+
+        if (member->joining != NULL && member->joining_store != 0 && member->joining_store <= store) {
+            tell_successor(group, member, error, step);
+        }
+    }
+}

@@ -1,0 +1,82 @@
+/* What members of a classic group are told. Everything is copied: the group may change before the answer leaves. */
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_rebalance.h"
+
+static struct bytes copy_bytes(struct arena *arena, struct bytes value)
+{
+    uint8_t *copy = arena_need(arena, value.size + 1, 1);
+
+    if (value.size > 0) {
+        memcpy(copy, value.data, value.size);
+    }
+    return bytes_of(copy, value.size);
+}
+
+void classic_refuse_join(struct group_wait *wait, struct string member_id, int16_t error, struct group_step *step)
+{
+    struct join_group_response *response = wait->response;
+
+    response->error_code = error;
+    response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
+    response->member_id = arena_copy_string(wait->arena, member_id);
+    group_step_answer(step, wait);
+}
+
+void classic_fill_join(const struct classic_group *group, const struct classic_member *member, struct group_wait *wait)
+{
+    struct join_group_response *response = wait->response;
+    struct join_group_response_members *row;
+
+    response->generation_id = group->generation;
+    response->protocol_type = arena_copy_string(wait->arena, group->protocol_type);
+    response->protocol_name = arena_copy_string(wait->arena, group->protocol);
+    response->leader = arena_copy_string(wait->arena, group->leader->id);
+    response->member_id = arena_copy_string(wait->arena, member->id);
+    if (member != group->leader) {
+        return;
+    }
+    response->members = arena_need(wait->arena, (size_t)group->member_count, sizeof(*response->members));
+    response->members_count = group->member_count;
+    row = response->members;
+    LIST_EACH(link, &group->members)
+    {
+        const struct classic_member *other = LIST_ENTRY(link, struct classic_member, link);
+
+        join_group_response_members_init(row);
+        row->member_id = arena_copy_string(wait->arena, other->id);
+        row->group_instance_id = arena_copy_string(wait->arena, other->instance_id);
+        row->metadata = copy_bytes(wait->arena, classic_member_metadata(other, group->protocol));
+        row++;
+    }
+}
+
+void classic_answer_join(struct classic_group *group, struct classic_member *member, int16_t error,
+                         struct group_step *step)
+{
+    struct group_wait *wait = member->joining;
+
+    member->joining = NULL;
+    member->joining_store = 0;
+    group->joining_count--;
+    if (error != ERROR_NONE) {
+        classic_refuse_join(wait, error == ERROR_UNKNOWN_MEMBER_ID ? STRING("") : member->id, error, step);
+        return;
+    }
+    classic_fill_join(group, member, wait);
+    group_step_answer(step, wait);
+}
+
+void classic_answer_sync(const struct classic_group *group, const struct classic_member *member, int16_t error,
+                         struct group_wait *wait, struct group_step *step)
+{
+    struct sync_group_response *response = wait->response;
+
+    response->error_code = error;
+    response->assignment = bytes_of("", 0);
+    if (error == ERROR_NONE) {
+        response->protocol_type = arena_copy_string(wait->arena, group->protocol_type);
+        response->protocol_name = arena_copy_string(wait->arena, group->protocol);
+        response->assignment = copy_bytes(wait->arena, member->assignment);
+    }
+    group_step_answer(step, wait);
+}

@@ -1,0 +1,374 @@
+/* Classic members of consumer groups. */
+#include "storage-node/coordinator/group/consumer/consumer_classic.h"
+
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_members.h"
+#include "storage-node/coordinator/group/classic/consumer_protocol.h"
+#include "storage-node/coordinator/group/classic/subscription.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
+
+/* From this version of JoinGroup on a member gets its id first and comes back with it. */
+#define ID_FIRST_VERSION 4
+
+struct classic_words *classic_words_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
+                                         int32_t count)
+{
+    size_t size = sizeof(struct classic_words) + (size_t)count * sizeof(*protocols);
+    struct classic_words *words;
+    char *at;
+
+    for (int32_t i = 0; i < count; i++) {
+        size += protocols[i].name.size + protocols[i].metadata.size;
+    }
+    words = memory_alloc(size);
+    words->session_timeout_ms = session_timeout_ms;
+    words->protocol_count = count;
+    at = (char *)(words->protocols + count);
+    for (int32_t i = 0; i < count; i++) {
+        const struct classic_protocol *from = &protocols[i];
+
+        words->protocols[i] = (struct classic_protocol){
+            .name = {at, from->name.size}, .metadata = {(uint8_t *)at + from->name.size, from->metadata.size}};
+        memcpy(at, from->name.size > 0 ? from->name.data : "", from->name.size);
+        memcpy(at + from->name.size, from->metadata.size > 0 ? (const char *)from->metadata.data : "",
+               from->metadata.size);
+        at += from->name.size + from->metadata.size;
+    }
+    return words;
+}
+
+static void member_heard(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
+{
+    member->session_ms = step->now_ms + member->classic->session_timeout_ms;
+    group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
+}
+
+/* Such a member has so long to come back. */
+static void member_expect(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
+{
+    if (member->revoke_ms == GROUP_NEVER) {
+        member->revoke_ms = step->now_ms + member->rebalance_timeout_ms;
+        group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
+    }
+}
+
+/* --- JoinGroup --- */
+
+static void refuse_join(int16_t error, struct string member_id, struct group_wait *wait, struct group_step *step)
+{
+    struct join_group_response *response = wait->response;
+
+    response->error_code = error;
+    response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
+    response->member_id = member_id;
+    group_step_answer(step, wait);
+}
+
+static struct string new_member_id(const struct classic_client *client, struct arena *arena,
+                                   const struct group_step *step)
+{
+    char text[UUID_TEXT_SIZE + 1];
+
+    return arena_format(arena, "%.*s-%s", STRING_ARGS(client->id), uuid_format(step->unique, text));
+}
+
+/* The member who joins; NULL after an error. */
+static struct consumer_member *find_joining(struct consumer_group *group, const struct join_group_request *request,
+                                            struct string id, bool *fresh, int16_t *error)
+{
+    const bool unknown = request->member_id.size == 0;
+    struct consumer_member *same = consumer_member_find(group, id);
+    struct consumer_member *fixed = consumer_member_find_static(group, request->group_instance_id);
+
+    *fresh = false;
+    if (request->group_instance_id.data != NULL && !unknown && (fixed == NULL || fixed != same)) {
+        *error = fixed != NULL ? ERROR_FENCED_INSTANCE_ID : ERROR_UNKNOWN_MEMBER_ID;
+        return NULL;
+    }
+    if (fixed != NULL && unknown) {
+        /* Its process was started anew. */
+        consumer_member_rename(group, fixed, id);
+        fixed->epoch = 0;
+        fixed->previous_epoch = 0;
+        return fixed;
+    }
+    if (same == NULL) {
+        same = consumer_member_add(group, id);
+        consumer_member_changed(group, same, CONSUMER_CHANGE_ALL);
+        *fresh = true;
+    }
+    return same;
+}
+
+static bool update_joining(struct consumer_group *group, struct consumer_member *member,
+                           const struct join_group_request *request, const struct classic_client *client,
+                           const struct classic_subscription *subscription, struct arena *arena)
+{
+    struct classic_protocol *protocols = arena_need(arena, (size_t)request->protocols_count, sizeof(*protocols));
+    bool reads_other;
+
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        protocols[i] = (struct classic_protocol){request->protocols[i].name, request->protocols[i].metadata};
+    }
+    consumer_member_set_classic(group, member,
+                     classic_words_make(request->session_timeout_ms, protocols, request->protocols_count));
+    (void)consumer_member_set_instance(group, member, request->group_instance_id);
+    (void)set_string(&member->rack_id, subscription->rack_id);
+    (void)set_string(&member->client_id, client->id);
+    (void)set_string(&member->client_host, client->host);
+    member->rebalance_timeout_ms =
+        request->rebalance_timeout_ms >= 0 ? request->rebalance_timeout_ms : request->session_timeout_ms;
+    reads_other = consumer_member_set_topics(group, member, subscription->topics, subscription->topic_count);
+    consumer_member_changed(group, member, CONSUMER_CHANGE_METADATA);
+    return consumer_member_set_pattern(group, member, STRING_NULL) || reads_other;
+}
+
+void consumer_group_join_classic(struct consumer_group *group, const struct join_group_request *request,
+                                 const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+{
+    const bool unknown = request->member_id.size == 0;
+    const struct string id = unknown ? new_member_id(client, wait->arena, step) : request->member_id;
+    struct join_group_response *response = wait->response;
+    struct classic_subscription subscription;
+    struct consumer_member *member;
+    bool reads_other;
+    int16_t error = ERROR_NONE;
+    bool fresh;
+
+    if (!string_is(request->protocol_type, SUBSCRIPTION_CONSUMER) || request->protocols_count < 1 ||
+        !classic_subscription_read(request->protocols[0].metadata, step->image, wait->arena, &subscription)) {
+        refuse_join(ERROR_INCONSISTENT_GROUP_PROTOCOL, request->member_id, wait, step);
+        return;
+    }
+    if (group->member_count >= step->consumer->size_max && consumer_member_find(group, id) == NULL) {
+        refuse_join(ERROR_GROUP_MAX_SIZE_REACHED, STRING(""), wait, step);
+        return;
+    }
+    if (unknown && request->group_instance_id.data == NULL && wait->version >= ID_FIRST_VERSION) {
+        refuse_join(ERROR_MEMBER_ID_REQUIRED, id, wait, step);
+        return;
+    }
+    member = find_joining(group, request, id, &fresh, &error);
+    if (member == NULL) {
+        refuse_join(error, request->member_id, wait, step);
+        return;
+    }
+    reads_other = update_joining(group, member, request, client, &subscription, wait->arena);
+    (void)consumer_group_advance(group, member, fresh, false, reads_other, subscription.owned, step);
+    member->revoke_ms = GROUP_NEVER;
+    member_heard(group, member, step);
+    member_expect(group, member, step); /* to sync */
+    response->member_id = arena_copy_string(wait->arena, member->id);
+    response->generation_id = member->epoch;
+    response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
+    response->protocol_name = arena_copy_string(wait->arena, request->protocols[0].name);
+    group_step_answer(step, wait);
+}
+
+/* --- SyncGroup, Heartbeat, LeaveGroup --- */
+
+static int16_t check_member(const struct consumer_group *group, struct string id, struct string instance_id,
+                            int32_t generation, struct consumer_member **member)
+{
+    struct consumer_member *fixed = consumer_member_find_static(group, instance_id);
+
+    *member = consumer_member_find(group, id);
+    if (instance_id.data != NULL && fixed != *member) {
+        return fixed != NULL ? ERROR_FENCED_INSTANCE_ID : ERROR_UNKNOWN_MEMBER_ID;
+    }
+    if (*member == NULL || (*member)->classic == NULL) {
+        return ERROR_UNKNOWN_MEMBER_ID;
+    }
+    return (*member)->epoch == generation ? ERROR_NONE : ERROR_ILLEGAL_GENERATION;
+}
+
+void consumer_group_sync_classic(struct consumer_group *group, const struct sync_group_request *request,
+                                 struct group_wait *wait, struct group_step *step)
+{
+    struct sync_group_response *response = wait->response;
+    struct classic_subscription subscription;
+    struct consumer_member *member;
+
+    response->assignment = bytes_of("", 0);
+    response->error_code =
+        check_member(group, request->member_id, request->group_instance_id, request->generation_id, &member);
+    if (response->error_code == ERROR_NONE && group->assignment_epoch > member->epoch &&
+        member->state != CONSUMER_UNREVOKED) {
+        response->error_code = ERROR_REBALANCE_IN_PROGRESS;
+    }
+    if (response->error_code == ERROR_NONE) {
+        (void)classic_subscription_read(member->classic->protocols[0].metadata, step->image, wait->arena,
+                                        &subscription);
+        response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
+        response->protocol_name = arena_copy_string(wait->arena, member->classic->protocols[0].name);
+        response->assignment =
+            classic_assignment_write(member->assigned, subscription.version, step->image, wait->arena);
+        member->revoke_ms = GROUP_NEVER;
+        member_heard(group, member, step);
+    }
+    group_step_answer(step, wait);
+}
+
+/* Whether others still have some of the member's target. */
+static bool waits_for_others(const struct consumer_group *group, const struct consumer_member *member)
+{
+    for (int32_t i = 0; i < holdings_topic_count(member->target); i++) {
+        const struct held_topic *topic = &member->target->topics[i];
+        const struct held_topic *assigned = holdings_find(member->assigned, topic->id);
+
+        for (int32_t k = 0; k < topic->count; k++) {
+            if (held_topic_find(assigned, topic->partitions[k]) < 0 &&
+                consumer_group_owned(group, topic->id, topic->partitions[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+int16_t consumer_group_heartbeat_classic(struct consumer_group *group, const struct heartbeat_request *request,
+                                         const struct group_step *step)
+{
+    struct consumer_member *member;
+    const int16_t error =
+        check_member(group, request->member_id, request->group_instance_id, request->generation_id, &member);
+
+    if (error != ERROR_NONE) {
+        return error;
+    }
+    member_heard(group, member, step);
+    if (member->epoch < group->assignment_epoch || member->state == CONSUMER_UNREVOKED ||
+        (member->state == CONSUMER_UNRELEASED && !waits_for_others(group, member))) {
+        member_expect(group, member, step);
+        return ERROR_REBALANCE_IN_PROGRESS;
+    }
+    return ERROR_NONE;
+}
+
+void consumer_group_leave_classic(struct consumer_group *group, const struct leave_group_request *request,
+                                  struct leave_group_response *response, struct arena *arena, struct group_step *step)
+{
+    bool left = false;
+
+    response->members_count = request->members_count;
+    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    for (int32_t i = 0; i < request->members_count; i++) {
+        const struct leave_group_request_members *row = &request->members[i];
+        struct consumer_member *fixed = consumer_member_find_static(group, row->group_instance_id);
+        struct consumer_member *member =
+            row->group_instance_id.data != NULL ? fixed : consumer_member_find(group, row->member_id);
+
+        response->members[i] = (struct leave_group_response_members){
+            .member_id = row->member_id, .group_instance_id = row->group_instance_id};
+        if (member == NULL) {
+            response->members[i].error_code = ERROR_UNKNOWN_MEMBER_ID;
+        } else if (row->member_id.size > 0 && !string_equal(member->id, row->member_id)) {
+            response->members[i].error_code = ERROR_FENCED_INSTANCE_ID;
+        } else {
+            consumer_member_remove(group, member);
+            left = true;
+        }
+    }
+    if (left) {
+        consumer_group_changed(group, step);
+    }
+}
+
+/* --- from one kind to the other --- */
+
+static bool take_classic(struct consumer_group *group, const struct classic_group *classic,
+                         const struct classic_member *from, const struct group_step *step, struct arena *arena)
+{
+    const struct bytes metadata = classic->protocol.data != NULL ? classic_member_metadata(from, classic->protocol)
+                                                                 : from->protocols[0].metadata;
+    struct classic_subscription subscription;
+    const struct holdings *assigned;
+    struct consumer_member *member;
+
+    if (from->protocol_count < 1 || !classic_subscription_read(metadata, step->image, arena, &subscription) ||
+        !classic_assignment_read(from->assignment, classic->protocol, step->image, arena, &assigned)) {
+        return false;
+    }
+    for (int32_t i = 0; i < assigned->count; i++) {
+        int32_t *epochs = arena_need(arena, (size_t)assigned->topics[i].count, sizeof(*epochs));
+
+        for (int32_t k = 0; k < assigned->topics[i].count; k++) {
+            epochs[k] = classic->generation;
+        }
+        ((struct held_topic *)(uintptr_t)&assigned->topics[i])->epochs = epochs;
+    }
+    member = consumer_member_add(group, from->id);
+    consumer_member_set_classic(group, member,
+                     classic_words_make(from->session_timeout_ms, from->protocols, from->protocol_count));
+    (void)consumer_member_set_instance(group, member, from->instance_id);
+    (void)set_string(&member->rack_id, subscription.rack_id);
+    (void)set_string(&member->client_id, from->client_id);
+    (void)set_string(&member->client_host, from->client_host);
+    (void)consumer_member_set_topics(group, member, subscription.topics, subscription.topic_count);
+    member->rebalance_timeout_ms = from->rebalance_timeout_ms;
+    member->epoch = classic->generation;
+    member->previous_epoch = classic->generation;
+    member->target = holdings_make(assigned->topics, assigned->count);
+    consumer_member_set_holdings(group, member, holdings_make(assigned->topics, assigned->count), NULL);
+    consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);
+    member_heard(group, member, step);
+    return true;
+}
+
+bool consumer_group_from_classic(struct consumer_group *group, const struct classic_group *classic,
+                                 const struct group_step *step)
+{
+    struct arena arena;
+    bool good = true;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    group->epoch = classic->generation;
+    group->assignment_epoch = classic->generation;
+    group->epoch_changed = true;
+    group->assignment_changed = true;
+    LIST_EACH(link, &classic->members)
+    {
+        good = good && take_classic(group, classic, LIST_ENTRY(link, struct classic_member, link), step, &arena);
+    }
+    arena_deinit(&arena);
+    return good;
+}
+
+bool consumer_group_is_classic(const struct consumer_group *group)
+{
+    return group->member_count > 0 && group->classic_count == group->member_count;
+}
+
+void consumer_group_to_classic(const struct consumer_group *group, const struct group_step *step, struct arena *arena,
+                               struct group_metadata_value *value)
+{
+    const struct consumer_member *first = LIST_ENTRY(group->members.next, struct consumer_member, link);
+
+    group_metadata_value_init(value);
+    value->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
+    value->generation = group->assignment_epoch; /* where its members are: they can still commit */
+    value->protocol = arena_copy_string(arena, first->classic->protocols[0].name);
+    value->leader = arena_copy_string(arena, first->id);
+    value->current_state_timestamp = step->wall_ms;
+    value->members = arena_need(arena, (size_t)group->member_count, sizeof(*value->members));
+    LIST_EACH(link, &group->members)
+    {
+        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
+        const struct classic_protocol *protocol = &member->classic->protocols[0];
+        const struct string words = {(const char *)protocol->metadata.data, protocol->metadata.size};
+        struct classic_subscription subscription;
+
+        (void)classic_subscription_read(protocol->metadata, step->image, arena, &subscription);
+        value->members[value->members_count++] = (struct group_metadata_value_members){
+            .member_id = arena_copy_string(arena, member->id),
+            .group_instance_id = arena_copy_string(arena, member->instance_id),
+            .client_id = arena_copy_string(arena, member->client_id),
+            .client_host = arena_copy_string(arena, member->client_host),
+            .rebalance_timeout = member->rebalance_timeout_ms,
+            .session_timeout = member->classic->session_timeout_ms,
+            .subscription = bytes_of_string(arena_copy_string(arena, words)),
+            .assignment = classic_assignment_write(member->assigned, subscription.version, step->image, arena),
+        };
+    }
+}

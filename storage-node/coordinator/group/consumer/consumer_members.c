@@ -1,0 +1,512 @@
+/* Members of a consumer group, what they read, what they have. */
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "storage-node/coordinator/group/base/java_hash_order.h"
+#include "storage-node/coordinator/group/classic/classic_members.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
+
+#include <stdlib.h>
+
+/* Clients choose ids and names. */
+static uint64_t name_hash(struct string name)
+{
+    return hash_keyed(name.data, name.size);
+}
+
+/* --- names --- */
+
+static int name_compare(const void *left, const void *right)
+{
+    return string_compare(*(const struct string *)left, *(const struct string *)right);
+}
+
+struct string *consumer_names_make(const struct string *names, int32_t *count)
+{
+    size_t size = (size_t)*count * sizeof(*names);
+    struct string *copy;
+    char *at;
+    int32_t kept = 0;
+
+    if (*count <= 0) {
+        *count = 0;
+        return NULL;
+    }
+    for (int32_t i = 0; i < *count; i++) {
+        size += names[i].size;
+    }
+    copy = memory_alloc(size);
+    at = (char *)(copy + *count);
+    for (int32_t i = 0; i < *count; i++) {
+        if (names[i].size > 0) {
+            memcpy(at, names[i].data, names[i].size);
+        }
+        copy[i] = (struct string){at, names[i].size};
+        at += names[i].size;
+    }
+    qsort(copy, (size_t)*count, sizeof(*copy), name_compare);
+    for (int32_t i = 0; i < *count; i++) {
+        if (kept == 0 || !string_equal(copy[kept - 1], copy[i])) {
+            copy[kept++] = copy[i];
+        }
+    }
+    *count = kept;
+    return copy;
+}
+
+static bool names_same(const struct string *a, int32_t a_count, const struct string *b, int32_t b_count)
+{
+    if (a_count != b_count) {
+        return false;
+    }
+    for (int32_t i = 0; i < a_count; i++) {
+        if (!string_equal(a[i], b[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool names_have(const struct string *names, int32_t count, struct string name)
+{
+    return count > 0 && bsearch(&name, names, (size_t)count, sizeof(*names), name_compare) != NULL;
+}
+
+/* --- what is read --- */
+
+static bool read_topic_is(const void *value, const void *key)
+{
+    return string_equal(((const struct read_topic *)value)->name, *(const struct string *)key);
+}
+
+static void reads_count(struct consumer_group *group, struct string name, int32_t by_name, int32_t by_pattern)
+{
+    struct read_topic *topic = map_find(&group->reads, name_hash(name), read_topic_is, &name);
+
+    if (topic == NULL) {
+        topic = memory_alloc_zero(1, sizeof(*topic));
+        topic->name = own_string(name);
+        map_insert(&group->reads, name_hash(name), topic);
+    }
+    topic->by_name += by_name;
+    topic->by_pattern += by_pattern;
+    if (topic->by_name == 0 && topic->by_pattern == 0) {
+        map_remove(&group->reads, name_hash(name), topic);
+        free_string(topic->name);
+        memory_free(topic);
+    }
+}
+
+bool consumer_group_reads(const struct consumer_group *group, struct string topic)
+{
+    return map_find(&group->reads, name_hash(topic), read_topic_is, &topic) != NULL;
+}
+
+/* The first that somebody has. */
+static const struct consumer_pattern *group_pattern(const struct consumer_group *group)
+{
+    LIST_EACH(link, &group->patterns)
+    {
+        const struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
+
+        if (pattern->members > 0) {
+            return pattern;
+        }
+    }
+    return NULL;
+}
+
+bool consumer_group_alike(const struct consumer_group *group)
+{
+    const struct consumer_pattern *pattern = group_pattern(group);
+    const struct read_topic *topic;
+    size_t at = 0;
+
+    if (pattern != NULL && pattern->members != group->member_count) {
+        return false;
+    }
+    while ((topic = map_next(&group->reads, &at)) != NULL) {
+        if (pattern != NULL ? topic->by_pattern != 1 || topic->by_name > 0 : topic->by_name != group->member_count) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool consumer_member_set_topics(struct consumer_group *group, struct consumer_member *member,
+                                const struct string *topics, int32_t count)
+{
+    struct string *names = consumer_names_make(topics, &count);
+
+    if (names_same(names, count, member->topics, member->topic_count)) {
+        memory_free(names);
+        return false;
+    }
+    for (int32_t i = 0; i < count; i++) {
+        reads_count(group, names[i], 1, 0);
+    }
+    for (int32_t i = 0; i < member->topic_count; i++) {
+        reads_count(group, member->topics[i], -1, 0);
+    }
+    memory_free(member->topics);
+    member->topics = names;
+    member->topic_count = count;
+    return true;
+}
+
+/* --- patterns --- */
+
+struct consumer_pattern *consumer_pattern_find(const struct consumer_group *group, struct string text)
+{
+    LIST_EACH(link, &group->patterns)
+    {
+        struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
+
+        if (string_equal(pattern->text, text)) {
+            return pattern;
+        }
+    }
+    return NULL;
+}
+
+static void pattern_count_reads(struct consumer_group *group, const struct consumer_pattern *pattern, int32_t change)
+{
+    for (int32_t i = 0; i < pattern->topic_count; i++) {
+        reads_count(group, pattern->topics[i], 0, change);
+    }
+}
+
+/* The group subscribes to a pattern's topics only while a member has the pattern: the assignors need a subscriber for
+ * every topic. A pattern has none when its heartbeat was refused, and in the middle of a replay. */
+void consumer_pattern_set_topics(struct consumer_group *group, struct consumer_pattern *pattern,
+                                 const struct string *topics, int32_t count)
+{
+    struct string *names = consumer_names_make(topics, &count);
+
+    if (pattern->members > 0) {
+        pattern_count_reads(group, pattern, -1);
+    }
+    memory_free(pattern->topics);
+    pattern->topics = names;
+    pattern->topic_count = count;
+    if (pattern->members > 0) {
+        pattern_count_reads(group, pattern, 1);
+    }
+}
+
+struct consumer_pattern *consumer_pattern_need(struct consumer_group *group, struct string text)
+{
+    struct consumer_pattern *pattern = consumer_pattern_find(group, text);
+
+    if (pattern == NULL) {
+        pattern = memory_alloc_zero(1, sizeof(*pattern));
+        pattern->text = own_string(text);
+        list_append(&group->patterns, &pattern->link);
+    }
+    return pattern;
+}
+
+/* A pattern that nobody has any more is forgotten, when that is written down. */
+static void pattern_count(struct consumer_group *group, struct string text, int32_t members)
+{
+    struct consumer_pattern *pattern;
+
+    if (text.size == 0) {
+        return;
+    }
+    pattern = consumer_pattern_need(group, text);
+    if (pattern->members == 0) {
+        pattern_count_reads(group, pattern, 1);
+    }
+    pattern->members += members;
+    if (pattern->members == 0) {
+        pattern_count_reads(group, pattern, -1);
+        pattern->changed = pattern->changed || pattern->resolved;
+    }
+}
+
+bool consumer_member_set_pattern(struct consumer_group *group, struct consumer_member *member, struct string text)
+{
+    struct string before = member->pattern;
+
+    if (string_equal(before, text)) {
+        return false;
+    }
+    pattern_count(group, text, 1);
+    pattern_count(group, before, -1);
+    member->pattern = own_string(text);
+    free_string(before);
+    return true;
+}
+
+bool consumer_member_reads(const struct consumer_group *group, const struct consumer_member *member,
+                           struct string topic)
+{
+    const struct consumer_pattern *pattern =
+        member->pattern.size > 0 ? consumer_pattern_find(group, member->pattern) : NULL;
+
+    return names_have(member->topics, member->topic_count, topic) ||
+           (pattern != NULL && names_have(pattern->topics, pattern->topic_count, topic));
+}
+
+/* --- what is owned --- */
+
+static bool owned_topic_is(const void *value, const void *key)
+{
+    return uuid_equal(((const struct owned_topic *)value)->id, *(const struct uuid *)key);
+}
+
+static struct owned_topic *owned_topic_find(const struct consumer_group *group, struct uuid id)
+{
+    return map_find(&group->owned, hash_bytes(id.data, sizeof(id.data)), owned_topic_is, &id);
+}
+
+bool consumer_group_owned(const struct consumer_group *group, struct uuid topic, int32_t partition)
+{
+    const struct owned_topic *owned = owned_topic_find(group, topic);
+
+    return owned != NULL && partition < owned->room && owned->members[partition] > 0;
+}
+
+static void owned_count(struct consumer_group *group, const struct holdings *holdings, int32_t members)
+{
+    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
+        const struct held_topic *topic = &holdings->topics[i];
+        const int32_t room = topic->partitions[topic->count - 1] + 1;
+        struct owned_topic *owned = owned_topic_find(group, topic->id);
+
+        if (owned == NULL) {
+            owned = memory_alloc_zero(1, sizeof(*owned));
+            owned->id = topic->id;
+            map_insert(&group->owned, hash_bytes(topic->id.data, sizeof(topic->id.data)), owned);
+        }
+        if (owned->room < room) {
+            owned->members = memory_resize(owned->members, (size_t)room, sizeof(*owned->members));
+            memset(owned->members + owned->room, 0, (size_t)(room - owned->room) * sizeof(*owned->members));
+            owned->room = room;
+        }
+        for (int32_t k = 0; k < topic->count; k++) {
+            owned->members[topic->partitions[k]] += members;
+        }
+        owned->count += topic->count * members;
+        if (owned->count == 0) {
+            map_remove(&group->owned, hash_bytes(owned->id.data, sizeof(owned->id.data)), owned);
+            memory_free(owned->members);
+            memory_free(owned);
+        }
+    }
+}
+
+void consumer_member_set_holdings(struct consumer_group *group, struct consumer_member *member,
+                                  struct holdings *assigned, struct holdings *revoking)
+{
+    owned_count(group, assigned, 1);
+    owned_count(group, revoking, 1);
+    owned_count(group, member->assigned, -1);
+    owned_count(group, member->revoking, -1);
+    memory_free(member->assigned);
+    memory_free(member->revoking);
+    member->assigned = assigned;
+    member->revoking = revoking;
+}
+
+/* --- members --- */
+
+static bool member_has_id(const void *value, const void *key)
+{
+    return string_equal(((const struct consumer_member *)value)->id, *(const struct string *)key);
+}
+
+static bool member_has_instance(const void *value, const void *key)
+{
+    return string_equal(((const struct consumer_member *)value)->instance_id, *(const struct string *)key);
+}
+
+struct consumer_member *consumer_member_find(const struct consumer_group *group, struct string id)
+{
+    return map_find(&group->by_id, name_hash(id), member_has_id, &id);
+}
+
+struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id)
+{
+    return instance_id.data == NULL
+               ? NULL
+               : map_find(&group->by_instance, name_hash(instance_id), member_has_instance, &instance_id);
+}
+
+void consumer_member_changed(struct consumer_group *group, struct consumer_member *member, unsigned changes)
+{
+    member->changes |= changes;
+    if (list_empty(&member->changed)) {
+        list_append(&group->changed, &member->changed);
+    }
+}
+
+struct consumer_member *consumer_member_add(struct consumer_group *group, struct string id)
+{
+    struct consumer_member *member = memory_alloc_zero(1, sizeof(*member));
+
+    member->id = own_string(id);
+    member->hash = java_hash(id);
+    member->previous_epoch = -1;
+    member->session_ms = GROUP_NEVER;
+    member->revoke_ms = GROUP_NEVER;
+    list_init(&member->changed);
+    list_append(&group->members, &member->link);
+    map_insert(&group->by_id, name_hash(id), member);
+    group->member_count++;
+    return member;
+}
+
+static void member_depart(struct consumer_group *group, struct string id)
+{
+    struct consumer_departed *departed = memory_alloc(sizeof(*departed));
+
+    departed->id = id;
+    list_append(&group->departed, &departed->link);
+}
+
+void consumer_departed_free(struct list *departed)
+{
+    struct list *link;
+
+    while ((link = list_take_first(departed)) != NULL) {
+        struct consumer_departed *gone = LIST_ENTRY(link, struct consumer_departed, link);
+
+        free_string(gone->id);
+        memory_free(gone);
+    }
+}
+
+static int32_t *assignor_votes(struct consumer_group *group, struct string name)
+{
+    for (int i = 0; i < ASSIGNOR_COUNT; i++) {
+        if (string_is(name, consumer_assignor_name((enum consumer_assignor)i))) {
+            return &group->assignors[i];
+        }
+    }
+    return NULL;
+}
+
+bool consumer_member_set_assignor(struct consumer_group *group, struct consumer_member *member, struct string name)
+{
+    int32_t *votes = assignor_votes(group, member->assignor);
+
+    if (string_equal(member->assignor, name)) {
+        return false;
+    }
+    if (votes != NULL) {
+        (*votes)--;
+    }
+    votes = assignor_votes(group, name);
+    if (votes != NULL) {
+        (*votes)++;
+    }
+    return set_string(&member->assignor, name);
+}
+
+bool consumer_member_set_instance(struct consumer_group *group, struct consumer_member *member, struct string value)
+{
+    if (string_equal(member->instance_id, value)) {
+        return false;
+    }
+    if (member->instance_id.data != NULL) {
+        map_remove(&group->by_instance, name_hash(member->instance_id), member);
+    }
+    (void)set_string(&member->instance_id, value);
+    if (value.data != NULL) {
+        map_insert(&group->by_instance, name_hash(value), member);
+    }
+    return true;
+}
+
+void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
+                                 struct classic_words *classic)
+{
+    group->classic_count += (classic != NULL ? 1 : 0) - (member->classic != NULL ? 1 : 0);
+    memory_free(member->classic);
+    member->classic = classic;
+}
+
+void consumer_member_rename(struct consumer_group *group, struct consumer_member *member, struct string id)
+{
+    map_remove(&group->by_id, name_hash(member->id), member);
+    member_depart(group, member->id);
+    member->id = own_string(id);
+    member->hash = java_hash(id);
+    map_insert(&group->by_id, name_hash(id), member);
+    /* As one who came last. */
+    list_remove(&member->link);
+    list_append(&group->members, &member->link);
+    consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);
+}
+
+void consumer_member_remove(struct consumer_group *group, struct consumer_member *member)
+{
+    (void)consumer_member_set_topics(group, member, NULL, 0);
+    (void)consumer_member_set_pattern(group, member, STRING_NULL);
+    (void)consumer_member_set_assignor(group, member, STRING_NULL);
+    (void)consumer_member_set_instance(group, member, STRING_NULL);
+    consumer_member_set_classic(group, member, NULL);
+    consumer_member_set_holdings(group, member, NULL, NULL);
+    map_remove(&group->by_id, name_hash(member->id), member);
+    list_remove(&member->link);
+    list_remove(&member->changed);
+    group->member_count--;
+    member_depart(group, member->id);
+    free_string(member->rack_id);
+    free_string(member->client_id);
+    free_string(member->client_host);
+    memory_free(member->target);
+    memory_free(member);
+}
+
+/* --- the group --- */
+
+struct consumer_group *consumer_group_create(void)
+{
+    struct consumer_group *group = memory_alloc_zero(1, sizeof(*group));
+
+    group->epoch = 1;
+    group->assignment_epoch = 1;
+    group->topics_offset = -1;
+    group->places = 2;
+    group->next_ms = GROUP_NEVER;
+    list_init(&group->members);
+    list_init(&group->patterns);
+    list_init(&group->changed);
+    list_init(&group->departed);
+    map_init(&group->by_id);
+    map_init(&group->by_instance);
+    map_init(&group->reads);
+    map_init(&group->owned);
+    return group;
+}
+
+void consumer_group_destroy(struct consumer_group *group)
+{
+    struct list *link;
+
+    if (group == NULL) {
+        return;
+    }
+    while (!list_empty(&group->members)) {
+        consumer_member_remove(group, LIST_ENTRY(group->members.next, struct consumer_member, link));
+    }
+    while ((link = list_take_first(&group->patterns)) != NULL) {
+        struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
+
+        consumer_pattern_set_topics(group, pattern, NULL, 0);
+        free_string(pattern->text);
+        memory_free(pattern);
+    }
+    consumer_departed_free(&group->departed);
+    ASSERT(group->owned.count == 0);
+    ASSERT(group->reads.count == 0);
+    map_deinit(&group->by_id);
+    map_deinit(&group->by_instance);
+    map_deinit(&group->reads);
+    map_deinit(&group->owned);
+    memory_free(group);
+}

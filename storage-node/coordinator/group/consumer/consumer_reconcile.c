@@ -1,0 +1,263 @@
+/* A member's way to its target: first it gives back what it is not to have any more, then it comes to the new epoch and
+ * gets what nobody has, and the rest as others give it back. */
+#include "common/base/memory.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
+
+/* Topics with partitions, as they are found. */
+struct pile {
+    struct held_topic *topics;
+    int32_t count;
+};
+
+struct reconcile {
+    struct consumer_group *group;
+    struct consumer_member *member;
+    const struct holdings *owned; /* as the member tells; NULL: it does not */
+    const struct image *image;
+    struct arena arena;
+    struct pile kept;     /* what it has and keeps */
+    struct pile revoked;  /* what it has and is to give back */
+    struct pile gained;   /* what it can have now */
+    bool unreleased;      /* others still have some of its target */
+};
+
+static struct held_topic *pile_add(struct pile *pile, struct arena *arena, struct uuid topic, int32_t room)
+{
+    struct held_topic *row = &pile->topics[pile->count++];
+
+    *row = (struct held_topic){.id = topic,
+                               .partitions = arena_need(arena, (size_t)room, sizeof(int32_t)),
+                               .epochs = arena_need(arena, (size_t)room, sizeof(int32_t))};
+    return row;
+}
+
+static void held_add(struct held_topic *topic, int32_t partition, int32_t epoch)
+{
+    topic->partitions[topic->count] = partition;
+    topic->epochs[topic->count++] = epoch;
+}
+
+static struct pile pile_make(struct arena *arena, int32_t room)
+{
+    return (struct pile){.topics = arena_need(arena, (size_t)room, sizeof(struct held_topic))};
+}
+
+/* Whether the member may still work on any of these: also if it does not say what it has. */
+static bool still_owned(const struct holdings *owned, const struct pile *pile)
+{
+    if (owned == NULL) {
+        return true;
+    }
+    for (int32_t i = 0; i < pile->count; i++) {
+        const struct held_topic *topic = holdings_find(owned, pile->topics[i].id);
+
+        for (int32_t k = 0; topic != NULL && k < pile->topics[i].count; k++) {
+            if (held_topic_find(topic, pile->topics[i].partitions[k]) >= 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool reads_topic(const struct reconcile *reconcile, struct uuid id)
+{
+    const struct topic_image *topic = image_topic_by_id(reconcile->image, id);
+
+    return topic != NULL && consumer_member_reads(reconcile->group, reconcile->member, topic_image_name(topic));
+}
+
+/* --- the outcome --- */
+
+static bool epochs_same(const struct holdings *a, const struct holdings *b)
+{
+    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
+        const int32_t *one = a->topics[i].epochs;
+        const int32_t *other = b->topics[i].epochs;
+
+        if (one == NULL || other == NULL || memcmp(one, other, (size_t)a->topics[i].count * sizeof(*one)) != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static struct holdings *pile_take(struct reconcile *reconcile, const struct pile *pile)
+{
+    const struct holdings *sorted = holdings_sort(pile->topics, pile->count, &reconcile->arena);
+
+    return holdings_make(sorted->topics, sorted->count);
+}
+
+/* Returns whether the member has other partitions than before. */
+static bool member_become(struct reconcile *reconcile, enum consumer_state state, int32_t epoch,
+                          const struct pile *assigned, const struct pile *revoking, const struct group_step *step)
+{
+    struct consumer_member *member = reconcile->member;
+    struct holdings *now = pile_take(reconcile, assigned);
+    struct holdings *leaving = revoking != NULL ? pile_take(reconcile, revoking) : NULL;
+    const bool moved = !holdings_same(now, member->assigned);
+
+    if (!moved && member->state == state && member->epoch == epoch && member->previous_epoch == epoch &&
+        holdings_same(leaving, member->revoking) && epochs_same(now, member->assigned) &&
+        epochs_same(leaving, member->revoking)) {
+        memory_free(now);
+        memory_free(leaving);
+        return false;
+    }
+    member->previous_epoch = member->epoch;
+    member->epoch = epoch;
+    member->state = state;
+    consumer_member_set_holdings(reconcile->group, member, now, leaving);
+    member->revoke_ms = GROUP_NEVER;
+    if (state == CONSUMER_UNREVOKED) {
+        member->revoke_ms = step->now_ms + member->rebalance_timeout_ms;
+        reconcile->group->next_ms =
+            member->revoke_ms < reconcile->group->next_ms ? member->revoke_ms : reconcile->group->next_ms;
+    }
+    consumer_member_changed(reconcile->group, member, CONSUMER_CHANGE_CURRENT);
+    return moved;
+}
+
+/* --- towards the target --- */
+
+/* Of what the member has: what it keeps, what it gives back. */
+static void split_assigned(struct reconcile *reconcile, const struct holdings *target)
+{
+    const struct holdings *assigned = reconcile->member->assigned;
+
+    for (int32_t i = 0; i < holdings_topic_count(assigned); i++) {
+        const struct held_topic *topic = &assigned->topics[i];
+        const struct held_topic *wanted = reads_topic(reconcile, topic->id) ? holdings_find(target, topic->id) : NULL;
+        struct held_topic *kept = pile_add(&reconcile->kept, &reconcile->arena, topic->id, topic->count);
+        struct held_topic *revoked = pile_add(&reconcile->revoked, &reconcile->arena, topic->id, topic->count);
+
+        for (int32_t k = 0; k < topic->count; k++) {
+            held_add(held_topic_find(wanted, topic->partitions[k]) >= 0 ? kept : revoked, topic->partitions[k],
+                     topic->epochs != NULL ? topic->epochs[k] : reconcile->member->epoch);
+        }
+    }
+}
+
+/* Of the target: what the member lacks and nobody else has. */
+static void find_gains(struct reconcile *reconcile, const struct holdings *target, int32_t epoch)
+{
+    const struct consumer_member *member = reconcile->member;
+
+    for (int32_t i = 0; i < target->count; i++) {
+        const struct held_topic *topic = &target->topics[i];
+        const struct held_topic *assigned = holdings_find(member->assigned, topic->id);
+        const struct held_topic *revoking = holdings_find(member->revoking, topic->id);
+        struct held_topic *gained;
+
+        if (!reads_topic(reconcile, topic->id)) {
+            continue;
+        }
+        gained = pile_add(&reconcile->gained, &reconcile->arena, topic->id, topic->count);
+        for (int32_t k = 0; k < topic->count; k++) {
+            const int32_t partition = topic->partitions[k];
+
+            if (held_topic_find(assigned, partition) >= 0) {
+                continue;
+            }
+            if (consumer_group_owned(reconcile->group, topic->id, partition) &&
+                held_topic_find(revoking, partition) < 0) {
+                reconcile->unreleased = true;
+            } else {
+                held_add(gained, partition, epoch);
+            }
+        }
+    }
+}
+
+static bool pile_has_any(const struct pile *pile)
+{
+    for (int32_t i = 0; i < pile->count; i++) {
+        if (pile->topics[i].count > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool member_advance(struct reconcile *reconcile, const struct group_step *step)
+{
+    struct consumer_member *member = reconcile->member;
+    const int32_t epoch = reconcile->group->assignment_epoch;
+    const struct holdings *target =
+        holdings_sort(member->target != NULL ? member->target->topics : NULL, holdings_topic_count(member->target),
+                      &reconcile->arena);
+    const int32_t had = holdings_topic_count(member->assigned);
+
+    reconcile->kept = pile_make(&reconcile->arena, had + target->count);
+    reconcile->revoked = pile_make(&reconcile->arena, had);
+    reconcile->gained = pile_make(&reconcile->arena, target->count);
+    split_assigned(reconcile, target);
+    if (pile_has_any(&reconcile->revoked) && still_owned(reconcile->owned, &reconcile->revoked)) {
+        return member_become(reconcile, CONSUMER_UNREVOKED, member->epoch, &reconcile->kept, &reconcile->revoked,
+                             step);
+    }
+    find_gains(reconcile, target, epoch);
+    for (int32_t i = 0; i < reconcile->gained.count; i++) {
+        reconcile->kept.topics[reconcile->kept.count++] = reconcile->gained.topics[i];
+    }
+    return member_become(reconcile, reconcile->unreleased ? CONSUMER_UNRELEASED : CONSUMER_STABLE, epoch,
+                         &reconcile->kept, NULL, step);
+}
+
+/* The member is where it was, but reads other topics now: what it does not read it gives back at once. */
+static bool member_shrink(struct reconcile *reconcile, const struct group_step *step)
+{
+    struct consumer_member *member = reconcile->member;
+    const int32_t had = holdings_topic_count(member->assigned);
+    const int32_t leaving = holdings_topic_count(member->revoking);
+    struct pile kept = pile_make(&reconcile->arena, had);
+    struct pile revoking = pile_make(&reconcile->arena, had + leaving);
+
+    for (int32_t i = 0; i < leaving; i++) {
+        revoking.topics[revoking.count++] = member->revoking->topics[i];
+    }
+    for (int32_t i = 0; i < had; i++) {
+        const struct held_topic *topic = &member->assigned->topics[i];
+        struct pile *pile = reads_topic(reconcile, topic->id) ? &kept : &revoking;
+
+        pile->topics[pile->count++] = *topic;
+    }
+    if (kept.count == had) {
+        return false;
+    }
+    if (still_owned(reconcile->owned, &revoking)) {
+        return member_become(reconcile, CONSUMER_UNREVOKED, member->epoch, &kept, &revoking, step);
+    }
+    return member_become(reconcile, member->state, member->epoch, &kept, NULL, step);
+}
+
+/* Whether the member still has what it was told to give back. */
+static bool member_holds_back(const struct reconcile *reconcile)
+{
+    const struct holdings *revoking = reconcile->member->revoking;
+    const struct pile pile = {.topics = revoking != NULL ? (struct held_topic *)(uintptr_t)revoking->topics : NULL,
+                              .count = holdings_topic_count(revoking)};
+
+    return still_owned(reconcile->owned, &pile);
+}
+
+bool consumer_member_reconcile(struct consumer_group *group, struct consumer_member *member,
+                               const struct holdings *owned, bool reads_other, const struct group_step *step)
+{
+    struct reconcile reconcile = {.group = group, .member = member, .owned = owned, .image = step->image};
+    bool moved = false;
+
+    if (member->state == CONSUMER_STABLE && member->epoch == group->assignment_epoch && !reads_other) {
+        return false;
+    }
+    arena_init(&reconcile.arena, SIZE_MAX / 2);
+    if ((member->state == CONSUMER_STABLE && member->epoch == group->assignment_epoch) ||
+        (member->state == CONSUMER_UNREVOKED && member_holds_back(&reconcile))) {
+        moved = reads_other && member_shrink(&reconcile, step);
+    } else {
+        moved = member_advance(&reconcile, step);
+    }
+    arena_deinit(&reconcile.arena);
+    return moved;
+}

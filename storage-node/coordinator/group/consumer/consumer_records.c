@@ -1,0 +1,245 @@
+/* Consumer groups in Kafka's records. */
+#include "storage-node/coordinator/group/consumer/consumer_records.h"
+
+#include "common/base/memory.h"
+#include "storage-node/coordinator/group/classic/classic_members.h"
+#include "storage-node/coordinator/group/consumer/consumer_classic.h"
+#include "storage-node/coordinator/group/consumer/record_writer.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
+
+#include "wire/consumer_group_records.h"
+
+static void erase_member(struct record_writer *record, struct string id)
+{
+    record_erase(record, CONSUMER_RECORD_CURRENT, id);
+    record_erase(record, CONSUMER_RECORD_MEMBER_TARGET, id);
+    record_erase(record, CONSUMER_RECORD_MEMBER, id);
+}
+
+static void put_member(struct record_writer *record, const struct consumer_member *member)
+{
+    struct consumer_group_member_metadata_value_classic_member_metadata classic;
+    struct consumer_group_member_metadata_value value;
+
+    arena_reset(&record->arena);
+    consumer_group_member_metadata_value_init(&value);
+    if (member->classic != NULL) {
+        const struct classic_words *words = member->classic;
+
+        consumer_group_member_metadata_value_classic_member_metadata_init(&classic);
+        classic.session_timeout_ms = words->session_timeout_ms;
+        classic.supported_protocols_count = words->protocol_count;
+        classic.supported_protocols =
+            arena_need(&record->arena, (size_t)words->protocol_count, sizeof(*classic.supported_protocols));
+        for (int32_t i = 0; i < words->protocol_count; i++) {
+            classic.supported_protocols[i] =
+                (struct consumer_group_member_metadata_value_classic_member_metadata_supported_protocols){
+                    words->protocols[i].name, words->protocols[i].metadata};
+        }
+        value.classic_member_metadata = &classic;
+    }
+    value.instance_id = member->instance_id;
+    value.rack_id = member->rack_id;
+    value.client_id = member->client_id;
+    value.client_host = member->client_host;
+    value.subscribed_topic_names = member->topics;
+    value.subscribed_topic_names_count = member->topic_count;
+    value.subscribed_topic_regex = member->pattern;
+    value.rebalance_timeout_ms = member->rebalance_timeout_ms;
+    value.server_assignor = member->assignor;
+    record_key(record, CONSUMER_RECORD_MEMBER, member->id);
+    consumer_group_member_metadata_value_write(&value, &record->value, 0);
+    record_put(record);
+}
+
+static void put_target(struct record_writer *record, const struct consumer_member *member)
+{
+    const int32_t count = holdings_topic_count(member->target);
+    struct consumer_group_target_assignment_member_value value;
+
+    arena_reset(&record->arena);
+    consumer_group_target_assignment_member_value_init(&value);
+    value.topic_partitions_count = count;
+    value.topic_partitions = arena_need(&record->arena, (size_t)count, sizeof(*value.topic_partitions));
+    for (int32_t i = 0; i < count; i++) {
+        const struct held_topic *topic = &member->target->topics[i];
+
+        value.topic_partitions[i] = (struct consumer_group_target_assignment_member_value_topic_partitions){
+            .topic_id = topic->id, .partitions_count = topic->count, .partitions = topic->partitions};
+    }
+    record_key(record, CONSUMER_RECORD_MEMBER_TARGET, member->id);
+    consumer_group_target_assignment_member_value_write(&value, &record->value, 0);
+    record_put(record);
+}
+
+static void put_current(struct record_writer *record, const struct consumer_member *member)
+{
+    const int32_t assigned = holdings_topic_count(member->assigned);
+    const int32_t revoking = holdings_topic_count(member->revoking);
+    struct consumer_group_current_member_assignment_value value;
+
+    arena_reset(&record->arena);
+    consumer_group_current_member_assignment_value_init(&value);
+    value.member_epoch = member->epoch;
+    value.previous_member_epoch = member->previous_epoch;
+    value.state = (int8_t)member->state;
+    value.assigned_partitions_count = assigned;
+    value.assigned_partitions = arena_need(&record->arena, (size_t)assigned, sizeof(*value.assigned_partitions));
+    for (int32_t i = 0; i < assigned; i++) {
+        const struct held_topic *topic = &member->assigned->topics[i];
+
+        value.assigned_partitions[i] = (struct consumer_group_current_member_assignment_value_assigned_partitions){
+            .topic_id = topic->id,
+            .partitions_count = topic->count,
+            .partitions = topic->partitions,
+            .assignment_epochs_count = topic->epochs != NULL ? topic->count : 0,
+            .assignment_epochs = topic->epochs};
+    }
+    value.partitions_pending_revocation_count = revoking;
+    value.partitions_pending_revocation =
+        arena_need(&record->arena, (size_t)revoking, sizeof(*value.partitions_pending_revocation));
+    for (int32_t i = 0; i < revoking; i++) {
+        const struct held_topic *topic = &member->revoking->topics[i];
+
+        value.partitions_pending_revocation[i] =
+            (struct consumer_group_current_member_assignment_value_partitions_pending_revocation){
+                .topic_id = topic->id,
+                .partitions_count = topic->count,
+                .partitions = topic->partitions,
+                .assignment_epochs_count = topic->epochs != NULL ? topic->count : 0,
+                .assignment_epochs = topic->epochs};
+    }
+    record_key(record, CONSUMER_RECORD_CURRENT, member->id);
+    consumer_group_current_member_assignment_value_write(&value, &record->value, 0);
+    record_put(record);
+}
+
+/* Patterns that nobody has any more are forgotten. */
+static void put_patterns(struct record_writer *record, struct consumer_group *group)
+{
+    struct list *link = group->patterns.next;
+
+    while (link != &group->patterns) {
+        struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
+
+        link = link->next;
+        if (pattern->changed && pattern->members > 0) {
+            record_key(record, CONSUMER_RECORD_PATTERN, pattern->text);
+            consumer_group_regular_expression_value_write(
+                &(struct consumer_group_regular_expression_value){.topics_count = pattern->topic_count,
+                                                                  .topics = pattern->topics,
+                                                                  .version = pattern->version,
+                                                                  .timestamp = pattern->resolved_ms},
+                &record->value, 0);
+            record_put(record);
+        } else if (pattern->changed) {
+            record_erase(record, CONSUMER_RECORD_PATTERN, pattern->text);
+        }
+        pattern->changed = false;
+        if (pattern->members == 0) {
+            list_remove(&pattern->link);
+            memory_free(pattern->topics);
+            free_string(pattern->text);
+            memory_free(pattern);
+        }
+    }
+}
+
+static void put_changed(struct record_writer *record, const struct consumer_group *group, enum consumer_change change,
+                        void (*put)(struct record_writer *record, const struct consumer_member *member))
+{
+    LIST_EACH(link, &group->changed)
+    {
+        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, changed);
+
+        if (member->changes & change) {
+            put(record, member);
+        }
+    }
+}
+
+bool consumer_group_has_news(const struct consumer_group *group)
+{
+    bool pattern_changed = false;
+
+    LIST_EACH(link, &group->patterns)
+    {
+        pattern_changed = pattern_changed || LIST_ENTRY(link, struct consumer_pattern, link)->changed;
+    }
+    return pattern_changed || group->epoch_changed || group->assignment_changed || !list_empty(&group->changed) ||
+           !list_empty(&group->departed);
+}
+
+void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink)
+{
+    struct record_writer record;
+    struct list *link;
+
+    record_begin(&record, id, sink);
+    LIST_EACH(gone, &group->departed)
+    {
+        erase_member(&record, LIST_ENTRY(gone, struct consumer_departed, link)->id);
+    }
+    consumer_departed_free(&group->departed);
+    put_patterns(&record, group);
+    put_changed(&record, group, CONSUMER_CHANGE_METADATA, put_member);
+    if (group->epoch_changed) {
+        record_key(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
+        consumer_group_metadata_value_write(
+            &(struct consumer_group_metadata_value){group->epoch, (int64_t)group->topics_hash}, &record.value, 0);
+        record_put(&record);
+    }
+    put_changed(&record, group, CONSUMER_CHANGE_TARGET, put_target);
+    if (group->assignment_changed) {
+        record_key(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
+        consumer_group_target_assignment_metadata_value_write(
+            &(struct consumer_group_target_assignment_metadata_value){group->assignment_epoch, group->assignment_ms},
+            &record.value, 0);
+        record_put(&record);
+    }
+    put_changed(&record, group, CONSUMER_CHANGE_CURRENT, put_current);
+    record_end(&record);
+    group->epoch_changed = false;
+    group->assignment_changed = false;
+    while ((link = list_take_first(&group->changed)) != NULL) {
+        LIST_ENTRY(link, struct consumer_member, changed)->changes = 0;
+    }
+}
+
+void consumer_group_unwritten(struct consumer_group *group)
+{
+    group->epoch_changed = true;
+    group->assignment_changed = true;
+    LIST_EACH(link, &group->members)
+    {
+        consumer_member_changed(group, LIST_ENTRY(link, struct consumer_member, link), CONSUMER_CHANGE_ALL);
+    }
+    LIST_EACH(link, &group->patterns)
+    {
+        struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
+
+        pattern->changed = pattern->resolved;
+    }
+}
+
+void consumer_group_erase(const struct consumer_group *group, struct string id, const struct consumer_sink *sink)
+{
+    struct record_writer record;
+
+    record_begin(&record, id, sink);
+    LIST_EACH(link, &group->members)
+    {
+        erase_member(&record, LIST_ENTRY(link, struct consumer_member, link)->id);
+    }
+    LIST_EACH(link, &group->departed)
+    {
+        erase_member(&record, LIST_ENTRY(link, struct consumer_departed, link)->id);
+    }
+    LIST_EACH(link, &group->patterns)
+    {
+        record_erase(&record, CONSUMER_RECORD_PATTERN, LIST_ENTRY(link, struct consumer_pattern, link)->text);
+    }
+    record_erase(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
+    record_erase(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
+    record_end(&record);
+}

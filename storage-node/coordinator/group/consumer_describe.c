@@ -1,0 +1,116 @@
+/* What administrators are told of consumer groups. */
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+/* Kinds of members, as the protocol has them. */
+#define MEMBER_TYPE_CLASSIC 0
+#define MEMBER_TYPE_CONSUMER 1
+
+struct description {
+    const struct image *image;
+    struct arena *arena;
+};
+
+/* The next topic of some holdings, from `*at` on, that is still there; copies its partitions. False: there is none. */
+static bool next_topic(const struct description *description, const struct holdings *holdings, int32_t *at,
+                       struct string *name, struct held_topic *topic)
+{
+    while (*at < holdings_topic_count(holdings)) {
+        const struct held_topic *held = &holdings->topics[(*at)++];
+        const struct topic_image *found = image_topic_by_id(description->image, held->id);
+
+        if (found != NULL) {
+            *name = arena_copy_string(description->arena, topic_image_name(found));
+            *topic = *held;
+            topic->partitions = arena_need(description->arena, (size_t)held->count, sizeof(*topic->partitions));
+            memcpy(topic->partitions, held->partitions, (size_t)held->count * sizeof(*topic->partitions));
+            return true;
+        }
+    }
+    return false;
+}
+
+static void show_current(const struct description *description, const struct consumer_member *member,
+                         struct consumer_group_describe_response_groups_members_assignment *answer)
+{
+    const struct holdings *both[] = {member->assigned, member->revoking};
+    const int32_t room = holdings_topic_count(member->assigned) + holdings_topic_count(member->revoking);
+    struct held_topic topic;
+    struct string name;
+
+    answer->topic_partitions = arena_need(description->arena, (size_t)room, sizeof(*answer->topic_partitions));
+    for (size_t i = 0; i < ARRAY_COUNT(both); i++) {
+        int32_t at = 0;
+
+        while (next_topic(description, both[i], &at, &name, &topic)) {
+            answer->topic_partitions[answer->topic_partitions_count++] =
+                (struct consumer_group_describe_response_groups_members_assignment_topic_partitions){
+                    topic.id, name, topic.count, topic.partitions};
+        }
+    }
+}
+
+static void show_target(const struct description *description, const struct consumer_member *member,
+                        struct consumer_group_describe_response_groups_members_target_assignment *answer)
+{
+    struct held_topic topic;
+    struct string name;
+    int32_t at = 0;
+
+    answer->topic_partitions = arena_need(description->arena, (size_t)holdings_topic_count(member->target),
+                                          sizeof(*answer->topic_partitions));
+    while (next_topic(description, member->target, &at, &name, &topic)) {
+        answer->topic_partitions[answer->topic_partitions_count++] =
+            (struct consumer_group_describe_response_groups_members_target_assignment_topic_partitions){
+                topic.id, name, topic.count, topic.partitions};
+    }
+}
+
+static void show_member(const struct description *description, const struct consumer_member *member,
+                        struct consumer_group_describe_response_groups_members *row)
+{
+    struct arena *arena = description->arena;
+
+    consumer_group_describe_response_groups_members_init(row);
+    row->member_id = arena_copy_string(arena, member->id);
+    row->instance_id = arena_copy_string(arena, member->instance_id);
+    row->rack_id = arena_copy_string(arena, member->rack_id);
+    row->member_epoch = member->epoch;
+    row->client_id = arena_copy_string(arena, member->client_id);
+    row->client_host = arena_copy_string(arena, member->client_host);
+    row->subscribed_topic_names_count = member->topic_count;
+    row->subscribed_topic_names = arena_need(arena, (size_t)member->topic_count, sizeof(struct string));
+    for (int32_t i = 0; i < member->topic_count; i++) {
+        row->subscribed_topic_names[i] = arena_copy_string(arena, member->topics[i]);
+    }
+    row->subscribed_topic_regex = arena_copy_string(arena, member->pattern);
+    show_current(description, member, &row->assignment);
+    show_target(description, member, &row->target_assignment);
+    row->member_type = member->classic != NULL ? MEMBER_TYPE_CLASSIC : MEMBER_TYPE_CONSUMER;
+}
+
+void group_coordinator_describe_consumers(struct group_coordinator *groups, struct string group_id,
+                                          struct consumer_group_describe_response_groups *answer, struct arena *arena)
+{
+    const struct group *group = group_table_find(&groups->table, group_id);
+    const struct consumer_group *consumer = group != NULL ? group->consumer : NULL;
+    const struct description description = {.image = *groups->service->image, .arena = arena};
+
+    if (consumer == NULL) {
+        answer->error_code = ERROR_GROUP_ID_NOT_FOUND;
+        answer->error_message = arena_format(arena, "There is no consumer group %.*s.", STRING_ARGS(group_id));
+        return;
+    }
+    answer->group_state = string_of(group_state_name(group));
+    answer->group_epoch = consumer->epoch;
+    answer->assignment_epoch = consumer->assignment_epoch;
+    answer->assignor_name =
+        string_of(consumer_assignor_name(consumer_group_assignor(consumer, groups->service->consumer.assignor)));
+    answer->members = arena_need(arena, (size_t)consumer->member_count, sizeof(*answer->members));
+    LIST_EACH(link, &consumer->members)
+    {
+        show_member(&description, LIST_ENTRY(link, struct consumer_member, link),
+                    &answer->members[answer->members_count++]);
+    }
+}

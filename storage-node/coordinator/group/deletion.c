@@ -1,0 +1,401 @@
+/* Groups and offsets go: because somebody says so, or because they have been kept for long enough. What is taken back
+ * is written down in parts: a group may have a hundred thousand offsets. */
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/metadata/removals.h"
+#include "common/trace/trace.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/subscription.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+#include "storage-node/coordinator/group/group_write.h"
+
+/* Offsets that one batch takes back. */
+#define ERASED_PER_BATCH THRESHOLD("groups.erased_per_batch", 1024, 1, 3)
+/* Offsets that are looked at in a microsecond. */
+#define OFFSETS_PER_COST 5
+/* Topics that are deleted within this share a round, and so long after it the next one begins. */
+#define GONE_PAUSE_NS (200 * NS_PER_MS)
+
+/* Begins the batch with the first. */
+static void erase_offset(const struct group_coordinator *groups, struct coordinator_write **write,
+                         const struct group *group, struct string topic, int32_t partition)
+{
+    struct buffer key;
+
+    if (*write == NULL) {
+        *write = coordinator_write_begin(groups->coordinator);
+    }
+
+    buffer_init(&key);
+    group_record_no_offset(group->id, topic, partition, &key);
+    coordinator_write_add(*write, buffer_bytes(&key), BYTES_NULL);
+    buffer_deinit(&key);
+}
+
+/* --- a whole group --- */
+
+struct group_deletion {
+    struct group_coordinator *groups;
+    struct string group_id; /* owned */
+    struct group_wait *wait; /* its response is an int16_t, the error; NULL: nobody waits */
+};
+
+static void deletion_end(struct group_deletion *deletion, int16_t error)
+{
+    if (deletion->wait != NULL) {
+        struct list answered;
+
+        *(int16_t *)deletion->wait->response = error;
+        list_init(&answered);
+        list_append(&answered, &deletion->wait->link);
+        group_answer_later(deletion->groups->service, &answered);
+    }
+    memory_free((char *)(uintptr_t)deletion->group_id.data);
+    memory_free(deletion);
+}
+
+static void deletion_go_on(struct group_deletion *deletion, struct group *group);
+
+static void deletion_written(void *context, int16_t error)
+{
+    struct group_deletion *deletion = context;
+    struct group *group = deletion->groups->left ? NULL : group_table_find(&deletion->groups->table,
+                                                                           deletion->group_id);
+
+    /* A group that is not dead has outlived the group's tombstone: a write that had timed out was committed meanwhile.
+     * It counts as a new group, which this deletion must leave alone. */
+    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+        if (error == ERROR_NONE) {
+            deletion_go_on(deletion, group);
+            return;
+        }
+        classic_group_set_dead(&group->classic, false);
+    }
+    deletion_end(deletion, error);
+}
+
+/* One batch of a group's deletion. */
+struct deletion_batch {
+    const struct group_coordinator *groups;
+    const struct group *group;
+    struct coordinator_write *write;
+};
+
+/* A pending offset needs a tombstone too, or the commit of its transaction would bring the group back. */
+static void erase_pending(void *context, struct string topic, int32_t partition)
+{
+    struct deletion_batch *batch = context;
+
+    erase_offset(batch->groups, &batch->write, batch->group, topic, partition);
+}
+
+/* The next part; the last one takes back the group itself. */
+static void deletion_go_on(struct group_deletion *deletion, struct group *group)
+{
+    struct group_coordinator *groups = deletion->groups;
+    struct deletion_batch batch = {groups, group, coordinator_write_begin(groups->coordinator)};
+    const struct committed_topic *topic;
+    size_t count = 0;
+    size_t at = 0;
+
+    while (count < ERASED_PER_BATCH && (topic = map_next(&group->offsets.topics, &at)) != NULL) {
+        const struct committed_offset *offset;
+        size_t next = 0;
+
+        while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
+            erase_offset(groups, &batch.write, group, topic->name, offset->partition);
+            count++;
+        }
+    }
+    if (count == group->offsets.count &&
+        pending_offsets_each(&groups->pending, group->id, ERASED_PER_BATCH - count, erase_pending, &batch)) {
+        struct group_write *last = group_write_begin(groups, group, batch.write);
+
+        group_write_erase(last, group);
+        group_write_commit(last, deletion_written, deletion);
+        return;
+    }
+    coordinator_write_commit(batch.write, deletion_written, deletion);
+}
+
+static void delete_group(struct group_coordinator *groups, struct group *group, struct group_wait *wait)
+{
+    struct group_deletion *deletion = memory_alloc(sizeof(*deletion));
+
+    *deletion = (struct group_deletion){.groups = groups,
+                                        .group_id = {memory_copy_text(group->id.data, group->id.size), group->id.size},
+                                        .wait = wait};
+    classic_group_set_dead(&group->classic, true);
+    deletion_go_on(deletion, group);
+}
+
+/* A coordinator that loads a group with only pending offsets does not create the group until their transaction
+ * commits. A deletion must reach those offsets all the same, so it creates the group. NULL: there is none. */
+static struct group *group_to_erase(struct group_coordinator *groups, struct string group_id)
+{
+    if (pending_offsets_has_group(&groups->pending, group_id)) {
+        return group_table_make(&groups->table, group_id, -1);
+    }
+    return group_table_find(&groups->table, group_id);
+}
+
+void group_coordinator_delete(struct group_coordinator *groups, struct string group_id, struct group_wait *wait)
+{
+    struct group *group = group_to_erase(groups, group_id);
+    int16_t error = group != NULL ? group_check_delete(group) : ERROR_GROUP_ID_NOT_FOUND;
+    struct list answered;
+
+    if (error == ERROR_NONE && group->commits > 0) {
+        error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* somebody is committing: the client tries again */
+    }
+    if (error == ERROR_NONE) {
+        delete_group(groups, group, wait);
+        return;
+    }
+    *(int16_t *)wait->response = error;
+    list_init(&answered);
+    list_append(&answered, &wait->link);
+    group_answer_later(groups->service, &answered);
+}
+
+/* --- offsets that somebody names --- */
+
+struct offsets_deletion {
+    struct group_coordinator *groups;
+    struct group_wait *wait;
+};
+
+static void offsets_deletion_end(struct group_coordinator *groups, struct group_wait *wait, int16_t error)
+{
+    struct offset_delete_response *response = wait->response;
+    struct list answered;
+
+    response->error_code = error;
+    response->topics_count = error == ERROR_NONE ? response->topics_count : 0;
+    list_init(&answered);
+    list_append(&answered, &wait->link);
+    group_answer_later(groups->service, &answered);
+}
+
+static void offsets_deletion_written(void *context, int16_t error)
+{
+    struct offsets_deletion *deletion = context;
+
+    offsets_deletion_end(deletion->groups, deletion->wait, error);
+    memory_free(deletion);
+}
+
+static void delete_topic_offsets(const struct group_coordinator *groups, const struct group *group,
+                                 const struct offset_delete_request_topics *topic,
+                                 struct offset_delete_response_topics *answer, struct coordinator_write **write)
+{
+    const struct committed_topic *committed = group_offsets_topic(&group->offsets, topic->name);
+    const bool reads = group_reads(group, topic->name);
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const int32_t partition = topic->partitions[i].partition_index;
+
+        if (answer->partitions[i].error_code != ERROR_NONE) {
+            continue;
+        }
+        if (reads) {
+            answer->partitions[i].error_code = ERROR_GROUP_SUBSCRIBED_TO_TOPIC;
+            continue;
+        }
+        if (group->commits > 0 || (committed != NULL && committed_topic_find(committed, partition) != NULL) ||
+            pending_offsets_has(&groups->pending, group->id, topic->name, partition)) {
+            erase_offset(groups, write, group, topic->name, partition);
+        }
+    }
+}
+
+/* Only consumers say what they read; of other groups with members nothing may go. */
+static int16_t offsets_deletion_error(const struct group *group)
+{
+    if (group == NULL || group->classic.state == CLASSIC_DEAD) {
+        return ERROR_GROUP_ID_NOT_FOUND;
+    }
+    return group_is_empty(group) || group->consumer != NULL || group->streams != NULL ||
+                   string_is(group->classic.protocol_type, SUBSCRIPTION_CONSUMER)
+               ? ERROR_NONE
+               : ERROR_NON_EMPTY_GROUP;
+}
+
+void group_coordinator_delete_offsets(struct group_coordinator *groups, const struct offset_delete_request *request,
+                                      struct group_wait *wait)
+{
+    const struct group *group = group_to_erase(groups, request->group_id);
+    struct offset_delete_response *response = wait->response;
+    const int16_t error = offsets_deletion_error(group);
+    struct offsets_deletion *deletion;
+    struct coordinator_write *write = NULL;
+
+    if (error != ERROR_NONE) {
+        offsets_deletion_end(groups, wait, error);
+        return;
+    }
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        delete_topic_offsets(groups, group, &request->topics[i], &response->topics[i], &write);
+    }
+    if (write == NULL) {
+        offsets_deletion_end(groups, wait, ERROR_NONE);
+        return;
+    }
+    deletion = memory_alloc(sizeof(*deletion));
+    *deletion = (struct offsets_deletion){.groups = groups, .wait = wait};
+    coordinator_write_commit(write, offsets_deletion_written, deletion);
+}
+
+/* --- what has been kept for long enough --- */
+
+/* Whether the offset's topic was deleted. `present` is the topic that has its name now, or NULL. Absence alone proves
+ * nothing, because the metadata may have been restored from a backup. The record of a commit with its own retention
+ * time has no topic id; it counts if its topic is absent in the round that follows a deletion and it precedes that. */
+static bool topic_is_gone(const struct group_coordinator *groups, const struct topic_image *present,
+                          const struct committed_offset *offset, int64_t wall_ms)
+{
+    if (uuid_is_zero(offset->topic_id)) {
+        return present == NULL && groups->gone.ids.count > 0 &&
+               offset->commit_ms <= wall_ms - (int64_t)(GONE_PAUSE_NS / NS_PER_MS);
+    }
+    return gone_topics_has(&groups->gone, offset->topic_id) ||
+           ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
+            image_topic_was_deleted(*groups->service->image, offset->topic_id));
+}
+
+static void expiry_written(void *context, int16_t error)
+{
+    (void)context;
+    if (error != ERROR_NONE) {
+        trace_warn("offsets_not_expired", T_TEXT("error", kafka_error_name(error)));
+    }
+}
+
+/* Looks at one group; returns how many offsets it looked at. */
+static size_t expire_group(struct group_coordinator *groups, struct group *group, int64_t wall_ms)
+{
+    struct coordinator_write *write = NULL;
+    const struct committed_topic *topic;
+    size_t looked = 0;
+    size_t count = 0;
+    size_t at = 0;
+
+    while (count < ERASED_PER_BATCH && (topic = map_next(&group->offsets.topics, &at)) != NULL) {
+        const struct topic_image *present = image_topic_by_name(*groups->service->image, topic->name);
+        const bool read = group_needs_offsets(group, topic->name);
+        struct committed_offset *offset;
+        size_t next = 0;
+
+        while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
+            looked++;
+            /* A tombstone would also erase the newer offset that an open transaction holds for the partition. */
+            if (offset->leaving != groups->expiry_round &&
+                (topic_is_gone(groups, present, offset, wall_ms) ||
+                 (!read && group_offset_expired(group, offset, wall_ms, groups->service->retention_ms))) &&
+                !pending_offsets_has(&groups->pending, group->id, topic->name, offset->partition)) {
+                offset->leaving = groups->expiry_round;
+                erase_offset(groups, &write, group, topic->name, offset->partition);
+                count++;
+            }
+        }
+    }
+    groups->gone.again = groups->gone.again || count == ERASED_PER_BATCH;
+    if (write != NULL) {
+        trace_info("offsets_expired", T_STRING("group", group->id), T_UINT("count", count));
+        coordinator_write_commit(write, expiry_written, NULL);
+    }
+    return looked;
+}
+
+/* A group without members and offsets is of no use to anybody. */
+static bool group_is_spent(const struct group_coordinator *groups, const struct group *group)
+{
+    return group->offsets.count == 0 && group_is_empty(group) && list_empty(&group->classic.pending) &&
+           !pending_offsets_has_group(&groups->pending, group->id);
+}
+
+/* Until the next regular round. */
+static void expiry_await(struct group_coordinator *groups)
+{
+    const uint64_t now_ns = env_now_ns(groups->service->env);
+
+    env_timer_start(groups->service->env, &groups->expiry_timer,
+                    groups->expiry_due_ns > now_ns ? groups->expiry_due_ns - now_ns : 0);
+}
+
+static void expiry_go_on(struct env_step *step)
+{
+    struct group_coordinator *groups = CONTAINER_OF(step, struct group_coordinator, expiry_step);
+    const int64_t wall_ms = env_wall_ms(groups->service->env);
+    struct group *group;
+
+    while ((group = map_next(&groups->table.groups, &groups->expiry_at)) != NULL) {
+        const bool busy = group->commits > 0 || group->classic.state == CLASSIC_DEAD;
+        size_t looked = 0;
+
+        groups->gone.again = groups->gone.again || busy;
+        if (!busy && groups->expiry_regular && group_is_spent(groups, group)) {
+            delete_group(groups, group, NULL);
+        } else if (!busy) {
+            looked = expire_group(groups, group, wall_ms);
+        }
+        if (env_step_spend(groups->service->env, step, 1 + (uint32_t)(looked / OFFSETS_PER_COST))) {
+            return;
+        }
+    }
+    if (groups->gone.ids.count > 0 && groups->gone.again) {
+        env_timer_start(groups->service->env, &groups->expiry_timer, GONE_PAUSE_NS);
+        return;
+    }
+    gone_topics_clear(&groups->gone);
+    expiry_await(groups);
+}
+
+static void expiry_begin(void *context)
+{
+    struct group_coordinator *groups = context;
+    const uint64_t now_ns = env_now_ns(groups->service->env);
+
+    groups->expiry_regular = now_ns >= groups->expiry_due_ns;
+    if (groups->expiry_regular) {
+        groups->expiry_due_ns = now_ns + groups->service->expiry_interval_ns;
+    }
+    groups->expiry_round++;
+    groups->gone.again = false;
+    groups->expiry_at = 0;
+    env_step_later(groups->service->env, &groups->expiry_step);
+}
+
+void group_expiry_start(struct group_coordinator *groups)
+{
+    groups->expiry_step.run = expiry_go_on;
+    list_init(&groups->expiry_step.link);
+    env_timer_init(&groups->expiry_timer, expiry_begin, groups);
+    groups->expiry_due_ns = env_now_ns(groups->service->env) + groups->service->expiry_interval_ns;
+    expiry_await(groups);
+}
+
+void group_expiry_stop(struct group_coordinator *groups)
+{
+    env_timer_stop(groups->service->env, &groups->expiry_timer);
+    env_step_cancel(&groups->expiry_step);
+}
+
+void group_service_topic_gone(struct group_service *service, struct uuid topic_id)
+{
+    struct group_coordinator *groups;
+    bool loading = false;
+    size_t at = 0;
+
+    while ((groups = coordinators_next(&service->coordinators, &at, &loading)) != NULL) {
+        if (groups->table.groups.count == 0) {
+            continue;
+        }
+        gone_topics_add(&groups->gone, topic_id);
+        groups->gone.again = true;
+        /* Else a round is under way, and the next one follows. */
+        if (env_timer_active(&groups->expiry_timer)) {
+            env_timer_start(service->env, &groups->expiry_timer, GONE_PAUSE_NS);
+        }
+    }
+}

@@ -1,0 +1,427 @@
+/* Steps of groups, carried out. */
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/consumer/consumer_classic.h"
+#include "storage-node/coordinator/group/group_write.h"
+
+/* --- the machine on its partition --- */
+
+static void *groups_create(void *context)
+{
+    struct group_service *service = context;
+    struct group_coordinator *groups = memory_alloc_zero(1, sizeof(*groups));
+
+    groups->service = service;
+    groups->serial = ++service->serials;
+    group_table_init(&groups->table, &service->limits);
+    pending_offsets_init(&groups->pending);
+    gone_topics_init(&groups->gone);
+    return groups;
+}
+
+static void groups_replay(void *machine, const struct record *record, bool live)
+{
+    struct group_coordinator *groups = machine;
+
+    pending_offsets_apply_tombstone(&groups->pending, record);
+    group_table_replay(&groups->table, record, live);
+}
+
+static void groups_loaded(void *machine, uint64_t now_ns)
+{
+    struct group_coordinator *groups = machine;
+
+    group_table_begin(&groups->table, &groups->service->consumer, &groups->service->streams,
+                      (int64_t)(now_ns / NS_PER_MS));
+}
+
+static void groups_destroy(void *machine)
+{
+    struct group_coordinator *groups = machine;
+
+    group_table_deinit(&groups->table);
+    pending_offsets_deinit(&groups->pending);
+    gone_topics_deinit(&groups->gone);
+    memory_free(groups);
+}
+
+static void groups_tick(void *context);
+
+static void groups_arm(struct group_coordinator *groups)
+{
+    const int64_t now_ms = (int64_t)(env_now_ns(groups->service->env) / NS_PER_MS);
+    int64_t at_ms;
+
+    if (groups->left || group_table_next(&groups->table, &at_ms) == NULL) {
+        env_timer_stop(groups->service->env, &groups->timer);
+        return;
+    }
+    /* A millisecond later than the one in which it is due, which may have begun long ago. */
+    env_timer_start(groups->service->env, &groups->timer,
+                    at_ms >= now_ms ? (uint64_t)(at_ms - now_ms + 1) * NS_PER_MS : 0);
+}
+
+static void groups_serve(void *machine, struct coordinator *coordinator)
+{
+    struct group_coordinator *groups = machine;
+
+    groups->coordinator = coordinator;
+    env_timer_init(&groups->timer, groups_tick, groups);
+    groups_arm(groups);
+    group_expiry_start(groups);
+}
+
+void group_step_begin(const struct group_coordinator *groups, struct group_step *step)
+{
+    struct env *env = groups->service->env;
+    const uint64_t unique[2] = {env_random(env), env_random(env)};
+
+    *step = (struct group_step){.now_ms = (int64_t)(env_now_ns(env) / NS_PER_MS),
+                                .wall_ms = env_wall_ms(env),
+                                .image = *groups->service->image,
+                                .consumer = &groups->service->consumer};
+    memcpy(step->unique.data, unique, sizeof(step->unique.data));
+    list_init(&step->answered);
+}
+
+static void service_answer(void *context)
+{
+    struct group_service *service = context;
+    struct list *link;
+
+    while ((link = list_take_first(&service->answered)) != NULL) {
+        struct group_wait *wait = LIST_ENTRY(link, struct group_wait, link);
+
+        wait->answered(wait);
+    }
+}
+
+void group_answer_later(struct group_service *service, struct list *answered)
+{
+    if (!list_empty(answered)) {
+        list_move_all(&service->answered, answered);
+        env_at_turn_end(service->env, &service->answer_hook);
+    }
+}
+
+static void groups_leave(void *machine)
+{
+    struct group_coordinator *groups = machine;
+    struct group_step step;
+    struct group *group;
+    size_t at = 0;
+
+    groups->left = true;
+    group_expiry_stop(groups);
+    env_timer_stop(groups->service->env, &groups->timer);
+    group_step_begin(groups, &step);
+    while ((group = map_next(&groups->table.groups, &at)) != NULL) {
+        classic_group_abandon(&group->classic, ERROR_NOT_COORDINATOR, &step);
+    }
+    group_answer_later(groups->service, &step.answered);
+}
+
+static const struct coordinator_kind GROUP_KIND = {
+    .topic = GROUP_TOPIC,
+    .create = groups_create,
+    .replay = groups_replay,
+    .replay_pending = groups_replay_pending,
+    .replay_end = groups_replay_end,
+    .loaded = groups_loaded,
+    .serve = groups_serve,
+    .leave = groups_leave,
+    .destroy = groups_destroy,
+};
+
+/* --- steps --- */
+
+/* A group's generation on its way into the log. */
+struct group_store {
+    struct group_coordinator *groups;
+    struct string group_id; /* owned */
+    uint64_t number;
+};
+
+static void group_stored(void *context, int16_t error)
+{
+    struct group_store *store = context;
+    struct group_coordinator *groups = store->groups;
+    struct group *group = groups->left ? NULL : group_table_find(&groups->table, store->group_id);
+    struct group_step step;
+
+    if (group != NULL) {
+        group_step_begin(groups, &step);
+        classic_group_stored(&group->classic, store->number, error, &step);
+        group_step_end(groups, group, &step);
+    }
+    memory_free((char *)(uintptr_t)store->group_id.data);
+    memory_free(store);
+}
+
+static void group_store_begin(struct group_coordinator *groups, struct group *group)
+{
+    struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
+    struct group_store *store = memory_alloc_zero(1, sizeof(*store));
+    struct group_metadata_value value;
+    struct buffer key;
+    struct buffer body;
+    struct arena arena;
+
+    store->groups = groups;
+    store->group_id = (struct string){memory_copy_text(group->id.data, group->id.size), group->id.size};
+    store->number = group->classic.store;
+    arena_init(&arena, SIZE_MAX / 2);
+    buffer_init(&key);
+    buffer_init(&body);
+    classic_group_record(&group->classic, &arena, &value);
+    group_record_of_metadata(group->id, &value, &key, &body);
+    group_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    group_write_commit(write, group_stored, store);
+    buffer_deinit(&key);
+    buffer_deinit(&body);
+    arena_deinit(&arena);
+}
+
+void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step)
+{
+    if (step->store) {
+        group_store_begin(groups, group);
+    }
+    if (group->consumer != NULL) {
+        group_maybe_downgrade(groups, group, step);
+    }
+    if (group->consumer != NULL || group->streams != NULL) {
+        group_modern_store(groups, group, &step->answered);
+    }
+    group_table_settle(&groups->table, group);
+    groups_arm(groups);
+    group_answer_later(groups->service, &step->answered);
+}
+
+/* Groups that are due in one turn; the others have theirs in the next. */
+#define TICKS_PER_TURN THRESHOLD("groups.ticks_per_turn", 64, 1, 2)
+
+static void groups_tick(void *context)
+{
+    struct group_coordinator *groups = context;
+    struct group_step step;
+
+    for (int i = 0; i < TICKS_PER_TURN; i++) {
+        int64_t at_ms = 0;
+        struct group *group = group_table_next(&groups->table, &at_ms);
+
+        group_step_begin(groups, &step);
+        if (group == NULL || at_ms > step.now_ms) {
+            break;
+        }
+        if (group->classic.next_ms <= step.now_ms) {
+            classic_group_tick(&group->classic, &step);
+        }
+        if (group->consumer != NULL && group->consumer->next_ms <= step.now_ms) {
+            consumer_group_tick(group->consumer, &step);
+        }
+        if (group->streams != NULL && group->streams->next_ms <= step.now_ms) {
+            streams_group_tick(group->streams, &step);
+        }
+        group_step_end(groups, group, &step);
+    }
+    groups_arm(groups);
+}
+
+/* --- requests --- */
+
+static void refuse_join(struct group_coordinator *groups, struct string member_id, int16_t error,
+                        struct group_wait *wait)
+{
+    struct join_group_response *response = wait->response;
+
+    response->error_code = error;
+    response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
+    response->member_id = member_id;
+    list_append(&groups->service->answered, &wait->link);
+    env_at_turn_end(groups->service->env, &groups->service->answer_hook);
+}
+
+void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
+                            const struct classic_client *client, struct group_wait *wait)
+{
+    struct group *group = group_table_find(&groups->table, request->group_id);
+    struct group_step step;
+
+    if (request->session_timeout_ms < groups->service->limits.session_timeout_min_ms ||
+        request->session_timeout_ms > groups->service->limits.session_timeout_max_ms) {
+        refuse_join(groups, request->member_id, ERROR_INVALID_SESSION_TIMEOUT, wait);
+        return;
+    }
+    if (group == NULL && request->member_id.size > 0) {
+        refuse_join(groups, request->member_id, ERROR_UNKNOWN_MEMBER_ID, wait);
+        return;
+    }
+    if (group != NULL && group->streams != NULL && !group_is_empty(group)) {
+        refuse_join(groups, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, wait);
+        return;
+    }
+    if (group != NULL && group->consumer != NULL && !group_is_empty(group)) {
+        if (!groups->service->upgrades && !groups->service->downgrades) {
+            refuse_join(groups, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, wait);
+            return;
+        }
+        group_step_begin(groups, &step);
+        wait->error_code = &((struct join_group_response *)wait->response)->error_code;
+        consumer_group_join_classic(group->consumer, request, client, wait, &step);
+        group_step_end(groups, group, &step);
+        return;
+    }
+    group_step_begin(groups, &step);
+    if (group != NULL && (group->consumer != NULL || group->streams != NULL) && group->classic.state != CLASSIC_DEAD) {
+        group_forget(groups, group, step.wall_ms);
+        group_store_placeholder(groups, group);
+    }
+    group = group_table_make(&groups->table, request->group_id, step.wall_ms);
+    classic_group_join(&group->classic, request, client, wait, &step);
+    group_step_end(groups, group, &step);
+}
+
+void group_coordinator_sync(struct group_coordinator *groups, const struct sync_group_request *request,
+                            struct group_wait *wait)
+{
+    struct group *group = group_table_find(&groups->table, request->group_id);
+    struct group_step step;
+
+    group_step_begin(groups, &step);
+    if (group == NULL) {
+        ((struct sync_group_response *)wait->response)->error_code = ERROR_UNKNOWN_MEMBER_ID;
+        group_step_answer(&step, wait);
+        group_answer_later(groups->service, &step.answered);
+        return;
+    }
+    if (group->consumer != NULL) {
+        wait->error_code = &((struct sync_group_response *)wait->response)->error_code;
+        consumer_group_sync_classic(group->consumer, request, wait, &step);
+    } else {
+        classic_group_sync(&group->classic, request, wait, &step);
+    }
+    group_step_end(groups, group, &step);
+}
+
+int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const struct heartbeat_request *request)
+{
+    struct group *group = group_table_find(&groups->table, request->group_id);
+    const struct group_step step = {.now_ms = (int64_t)(env_now_ns(groups->service->env) / NS_PER_MS)};
+
+    if (group != NULL && group->consumer != NULL) {
+        return consumer_group_heartbeat_classic(group->consumer, request, &step);
+    }
+    /* A sign of life has no other effect: nothing is to be carried out. */
+    return group != NULL ? classic_group_heartbeat(&group->classic, request, &step) : ERROR_UNKNOWN_MEMBER_ID;
+}
+
+static void leave_nothing(const struct leave_group_request *request, struct leave_group_response *response,
+                          struct arena *arena)
+{
+    response->members_count = request->members_count;
+    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    for (int32_t i = 0; i < request->members_count; i++) {
+        response->members[i] = (struct leave_group_response_members){
+            .member_id = request->members[i].member_id,
+            .group_instance_id = request->members[i].group_instance_id,
+            .error_code = ERROR_UNKNOWN_MEMBER_ID};
+    }
+}
+
+void group_coordinator_leave(struct group_coordinator *groups, const struct leave_group_request *request,
+                             struct group_wait *wait)
+{
+    struct group *group = group_table_find(&groups->table, request->group_id);
+    struct group_step step;
+
+    group_step_begin(groups, &step);
+    group_step_answer(&step, wait);
+    if (group == NULL) {
+        leave_nothing(request, wait->response, wait->arena);
+        group_answer_later(groups->service, &step.answered);
+        return;
+    }
+    if (group->consumer != NULL) {
+        wait->error_code = &((struct leave_group_response *)wait->response)->error_code;
+        consumer_group_leave_classic(group->consumer, request, wait->response, wait->arena, &step);
+    } else {
+        classic_group_leave(&group->classic, request, wait->response, wait->arena, &step);
+    }
+    group_step_end(groups, group, &step);
+}
+
+/* --- the coordinators of a loop --- */
+
+void group_service_init(struct group_service *service, const struct config *config, struct env *env,
+                        struct replica_set *replicas, struct image *const *image)
+{
+    service->env = env;
+    service->limits =
+        (struct classic_limits){.size_max = config_int32(config, "group.max.size"),
+                                .initial_delay_ms = config_int32(config, "group.initial.rebalance.delay.ms"),
+                                .session_timeout_min_ms = config_int32(config, "group.min.session.timeout.ms"),
+                                .session_timeout_max_ms = config_int32(config, "group.max.session.timeout.ms")};
+    group_service_init_consumers(service, config);
+    group_service_init_streams(service, config);
+    service->image = image;
+    service->retention_ms = (int64_t)config_int32(config, "offsets.retention.minutes") * 60 * 1000;
+    service->expiry_interval_ns = (uint64_t)config_int64(config, "offsets.retention.check.interval.ms") * NS_PER_MS;
+    service->offset_metadata_max = config_int32(config, "offset.metadata.max.bytes");
+    list_init(&service->answered);
+    env_hook_init(&service->answer_hook, service_answer, service);
+    coordinators_init(&service->coordinators, &GROUP_KIND, env, replicas, service,
+                      (uint64_t)config_int32(config, "offsets.commit.timeout.ms") * NS_PER_MS);
+}
+
+void group_service_stop(struct group_service *service)
+{
+    coordinators_stop(&service->coordinators);
+}
+
+bool group_service_settled(const struct group_service *service)
+{
+    return service->coordinators.jobs == 0 && service->pattern_jobs == 0 && list_empty(&service->answered);
+}
+
+void group_service_deinit(struct group_service *service)
+{
+    ASSERT(list_empty(&service->answered));
+    coordinators_deinit(&service->coordinators);
+}
+
+void group_service_look(struct group_service *service, const struct partition *partition)
+{
+    coordinators_look_at(&service->coordinators, partition);
+}
+
+int16_t group_coordinator_find(struct group_service *service, struct uuid topic_id, int32_t partition,
+                               struct group_coordinator **coordinator)
+{
+    void *machine = NULL;
+    const int16_t error = coordinators_find(&service->coordinators, topic_id, partition, &machine);
+
+    *coordinator = machine;
+    return error;
+}
+
+struct group_coordinator *group_service_next(const struct group_service *service, size_t *at, bool *loading)
+{
+    return coordinators_next(&service->coordinators, at, loading);
+}
+
+bool group_service_has(const struct group_service *service, const struct group_coordinator *groups)
+{
+    const struct group_coordinator *other;
+    bool loading = false;
+    size_t at = 0;
+
+    do {
+        other = group_service_next(service, &at, &loading);
+    } while (other != NULL && other != groups);
+    return other != NULL;
+}

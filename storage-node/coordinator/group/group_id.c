@@ -1,0 +1,13 @@
+/* Where a group belongs. */
+#include "storage-node/coordinator/group/base/java_hash_order.h"
+#include "storage-node/coordinator/group/group_coordinator.h"
+
+int32_t group_partition(struct string group_id, int32_t count)
+{
+    const uint32_t hash = java_hash(group_id);
+
+    if (hash == 0x80000000U) {
+        return 0; /* its absolute value is no int */
+    }
+    return (int32_t)((hash > INT32_MAX ? 0U - hash : hash) % (uint32_t)count);
+}

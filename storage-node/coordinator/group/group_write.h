@@ -1,0 +1,31 @@
+/* A batch with records of a group itself: its members, assignments and metadata, as opposed to its offsets.
+ *
+ * A group changes in memory before its records are written, and a failed write is not rolled back. Values are simply
+ * written again, but memory no longer names the keys of a failed write's tombstones: those of departed members, or all
+ * keys of the group's previous protocol. Such records would stay in the log for good, and a later coordinator would
+ * revive their members once compaction had removed the records that replaced them. So the group keeps these keys, and
+ * its next batch begins with their tombstones. */
+#ifndef COORDINATOR_GROUP_WRITE_H
+#define COORDINATOR_GROUP_WRITE_H
+
+#include "storage-node/coordinator/group/consumer/consumer_records.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+struct group_write;
+
+/* Takes over `batch`, which may hold offsets already, and adds the tombstones that the group owes. A write that timed
+ * out may be in the log after all, and its keys may be in use again. So with these tombstones all of a consumer or
+ * streams group counts as changed, and the caller must add the whole group or erase it. */
+struct group_write *group_write_begin(struct group_coordinator *groups, struct group *group,
+                                      struct coordinator_write *batch);
+/* A null value is a tombstone. Copies both. */
+void group_write_add(struct group_write *write, struct bytes key, struct bytes value);
+/* A sink that calls group_write_add. */
+struct consumer_sink group_write_sink(struct group_write *write);
+/* Adds tombstones for all records of the group's present kind. */
+void group_write_erase(struct group_write *write, const struct group *group);
+/* As coordinator_write_commit; `done` may be NULL. After an error all of a consumer or streams group counts as
+ * changed. */
+void group_write_commit(struct group_write *write, void (*done)(void *context, int16_t error), void *context);
+
+#endif

@@ -1,0 +1,343 @@
+/* OffsetCommit and OffsetFetch at the group's coordinator. */
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+/* A request whose offsets are on their way into the log, a part after the other. */
+struct offsets_write {
+    struct group_coordinator *groups;
+    const struct offset_commit_request *request;
+    struct group_wait *wait;
+    int64_t producer_id;    /* in whose transaction; -1: in none */
+    int16_t producer_epoch;
+    int32_t topic; /* the next to be written */
+    int32_t partition;
+};
+
+/* Says `error` for everything that had none. */
+static void commit_fail(struct offset_commit_response *response, int16_t error)
+{
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        for (int32_t k = 0; k < response->topics[i].partitions_count; k++) {
+            int16_t *code = &response->topics[i].partitions[k].error_code;
+
+            *code = *code == ERROR_NONE ? error : *code;
+        }
+    }
+}
+
+static void commit_answer(struct group_coordinator *groups, struct group_wait *wait, int16_t error)
+{
+    struct list answered;
+
+    list_init(&answered);
+    list_append(&answered, &wait->link);
+    commit_fail(wait->response, error);
+    group_answer_later(groups->service, &answered);
+}
+
+/* Requests that commit in transactions have no word for a member epoch that is not the present one. */
+static int16_t epoch_error(bool transactional, int16_t error)
+{
+    return transactional && error == ERROR_STALE_MEMBER_EPOCH ? (int16_t)ERROR_ILLEGAL_GENERATION : error;
+}
+
+static int16_t check_partition(const struct group *group, const struct offset_commit_request *request,
+                               const struct offset_commit_request_topics *topic, int32_t partition)
+{
+    const int32_t epoch = request->generation_id_or_member_epoch;
+
+    return group->streams != NULL
+               ? streams_group_check_partition(group->streams, request->member_id, epoch, topic->name, partition)
+               : consumer_group_check_partition(group->consumer, request->member_id, epoch, topic->topic_id, partition);
+}
+
+/* Partitions that the member may not commit get their error; returns the error for all. */
+static int16_t commit_error_of_modern(const struct group *group, const struct offset_commit_request *request,
+                                      bool transactional, const struct group_wait *wait)
+{
+    const int32_t epoch = request->generation_id_or_member_epoch;
+    const int16_t version = transactional ? INT16_MAX : wait->version; /* those have versions of their own */
+    struct offset_commit_response *response = wait->response;
+    bool partitions;
+    const int16_t error =
+        group->streams != NULL
+            ? streams_group_check_commit(group->streams, request->member_id, epoch, &partitions)
+            : consumer_group_check_commit(group->consumer, request->member_id, epoch, version, &partitions);
+
+    for (int32_t i = 0; error == ERROR_NONE && partitions && i < request->topics_count; i++) {
+        const struct offset_commit_request_topics *topic = &request->topics[i];
+
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            int16_t *code = &response->topics[i].partitions[k].error_code;
+
+            if (*code == ERROR_NONE) {
+                *code = epoch_error(transactional, check_partition(group, request, topic,
+                                                                   topic->partitions[k].partition_index));
+            }
+        }
+    }
+    return epoch_error(transactional, error);
+}
+
+/* Producers of old clients do not say whose offsets they commit. */
+static bool commit_is_anonymous(const struct offset_commit_request *request)
+{
+    return request->generation_id_or_member_epoch < 0 && request->member_id.size == 0 &&
+           request->group_instance_id.data == NULL;
+}
+
+/* Who is no member may commit for a group that has none, known or not. */
+static int16_t commit_error(struct group_coordinator *groups, const struct offset_commit_request *request,
+                            bool transactional, const struct group_wait *wait, const struct group_step *step)
+{
+    struct group *group = group_table_find(&groups->table, request->group_id);
+
+    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE; /* the client retries when the deletion is complete */
+    }
+    if (transactional && commit_is_anonymous(request)) {
+        return ERROR_NONE;
+    }
+    if (group != NULL && (group->consumer != NULL || group->streams != NULL)) {
+        return commit_error_of_modern(group, request, transactional, wait);
+    }
+    if (group != NULL) {
+        const int16_t error = classic_group_check_commit(&group->classic, request->member_id,
+                                                         request->group_instance_id,
+                                                         request->generation_id_or_member_epoch, step);
+
+        /* The member and its generation are valid and only SyncGroup is outstanding. That stops a consumer, which can
+         * rejoin; a producer has no way to handle the error. */
+        return transactional && error == ERROR_REBALANCE_IN_PROGRESS ? (int16_t)ERROR_NONE : error;
+    }
+    if (request->generation_id_or_member_epoch < 0) {
+        return ERROR_NONE;
+    }
+    return wait->version >= 9 ? ERROR_GROUP_ID_NOT_FOUND : ERROR_ILLEGAL_GENERATION;
+}
+
+/* Adds the next offset's record; false: it cannot be committed. */
+static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, struct coordinator_write *write)
+{
+    const struct offset_commit_request *request = commit->request;
+    const struct offset_commit_request_topics *topic = &request->topics[commit->topic];
+    const struct offset_commit_request_topics_partitions *row = &topic->partitions[commit->partition];
+    struct offset_commit_response *response = commit->wait->response;
+    int16_t *error = &response->topics[commit->topic].partitions[commit->partition].error_code;
+    const struct committed_offset offset = {
+        .partition = row->partition_index,
+        .leader_epoch = row->committed_leader_epoch,
+        .offset = row->committed_offset,
+        .commit_ms = wall_ms,
+        .expire_ms = request->retention_time_ms >= 0 ? time_ms_after(wall_ms, request->retention_time_ms) : -1};
+    struct buffer key;
+    struct buffer value;
+
+    if (*error == ERROR_NONE && row->committed_metadata.size > (size_t)commit->groups->service->offset_metadata_max) {
+        *error = ERROR_OFFSET_METADATA_TOO_LARGE;
+    }
+    if (*error != ERROR_NONE) {
+        return false;
+    }
+    buffer_init(&key);
+    buffer_init(&value);
+    group_record_of_offset(request->group_id, topic->name, topic->topic_id, &offset, row->committed_metadata, &key,
+                           &value);
+    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&value));
+    buffer_deinit(&key);
+    buffer_deinit(&value);
+    return true;
+}
+
+/* Adds records until the batch is full or there are no more; returns how many. */
+static int32_t commit_part(struct offsets_write *commit, struct coordinator_write *write)
+{
+    const struct offset_commit_request *request = commit->request;
+    const int64_t wall_ms = env_wall_ms(commit->groups->service->env);
+    int32_t count = 0;
+
+    for (; commit->topic < request->topics_count; commit->topic++) {
+        for (; commit->partition < request->topics[commit->topic].partitions_count; commit->partition++) {
+            if (count == GROUP_COMMITS_PER_BATCH) {
+                return count;
+            }
+            count += commit_one(commit, wall_ms, write) ? 1 : 0;
+        }
+        commit->partition = 0;
+    }
+    return count;
+}
+
+static void commit_end(struct offsets_write *commit, int16_t error)
+{
+    struct group_coordinator *groups = commit->groups;
+    struct group *group = groups->left ? NULL : group_table_find(&groups->table, commit->request->group_id);
+
+    if (group != NULL) {
+        group->commits--;
+    }
+    commit_answer(groups, commit->wait, error);
+    memory_free(commit);
+}
+
+static void commit_written(void *context, int16_t error);
+
+static void commit_go_on(struct offsets_write *commit)
+{
+    struct coordinator *coordinator = commit->groups->coordinator;
+    const int16_t error = commit->wait->check_write != NULL ? commit->wait->check_write(commit->wait) : ERROR_NONE;
+    struct coordinator_write *write =
+        commit->producer_id < 0 ? coordinator_write_begin(coordinator)
+                                : coordinator_write_begin_in(coordinator, commit->producer_id, commit->producer_epoch);
+
+    if (error != ERROR_NONE || commit_part(commit, write) == 0) {
+        coordinator_write_drop(write);
+        commit_end(commit, error);
+        return;
+    }
+    coordinator_write_commit(write, commit_written, commit);
+}
+
+static void commit_written(void *context, int16_t error)
+{
+    struct offsets_write *commit = context;
+
+    if (error != ERROR_NONE || commit->topic == commit->request->topics_count) {
+        commit_end(commit, error);
+    } else {
+        commit_go_on(commit);
+    }
+}
+
+void group_coordinator_commit(struct group_coordinator *groups, const struct offset_commit_request *request,
+                              struct group_wait *wait)
+{
+    group_coordinator_commit_in(groups, request, -1, -1, wait);
+}
+
+void group_coordinator_commit_in(struct group_coordinator *groups, const struct offset_commit_request *request,
+                                 int64_t producer_id, int16_t producer_epoch, struct group_wait *wait)
+{
+    struct offsets_write *commit;
+    struct group_step step;
+    int16_t error;
+
+    group_step_begin(groups, &step);
+    error = commit_error(groups, request, producer_id >= 0, wait, &step);
+    if (error != ERROR_NONE) {
+        commit_answer(groups, wait, error);
+        return;
+    }
+    group_table_make(&groups->table, request->group_id, step.wall_ms)->commits++;
+    commit = memory_alloc(sizeof(*commit));
+    *commit = (struct offsets_write){.groups = groups,
+                                      .request = request,
+                                      .wait = wait,
+                                      .producer_id = producer_id,
+                                      .producer_epoch = producer_epoch};
+    commit_go_on(commit);
+}
+
+/* --- OffsetFetch --- */
+
+static void fetch_offset(const struct committed_offset *offset, int32_t partition, struct arena *arena,
+                         struct offset_fetch_response_groups_topics_partitions *answer)
+{
+    offset_fetch_response_groups_topics_partitions_init(answer);
+    answer->partition_index = partition;
+    answer->committed_offset = -1;
+    answer->metadata = STRING("");
+    if (offset != NULL) {
+        answer->committed_offset = offset->offset;
+        answer->committed_leader_epoch = offset->leader_epoch;
+        answer->metadata = arena_copy_string(arena, (struct string){offset->metadata, offset->metadata_size});
+    }
+}
+
+/* What was committed for a partition of the topic that has the name now; NULL: nothing. `topic` may be NULL. */
+static const struct committed_offset *fetch_partition(const struct committed_topic *topic, struct uuid topic_id,
+                                                      int32_t partition)
+{
+    const struct committed_offset *offset = topic != NULL ? committed_topic_find(topic, partition) : NULL;
+
+    return offset != NULL && committed_offset_is_for(offset, topic_id) ? offset : NULL;
+}
+
+static void fetch_named(const struct group *group, const struct offset_fetch_request_groups *request,
+                        struct offset_fetch_response_groups *response, struct arena *arena)
+{
+    response->topics_count = request->topics_count;
+    response->topics = arena_need(arena, (size_t)request->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        const struct offset_fetch_request_groups_topics *wanted = &request->topics[i];
+        struct offset_fetch_response_groups_topics *answer = &response->topics[i];
+        const struct committed_topic *topic =
+            group != NULL && !uuid_is_zero(wanted->topic_id) ? group_offsets_topic(&group->offsets, wanted->name)
+                                                             : NULL;
+
+        offset_fetch_response_groups_topics_init(answer);
+        answer->name = wanted->name;
+        answer->topic_id = wanted->topic_id;
+        answer->partitions_count = wanted->partition_indexes_count;
+        answer->partitions = arena_need(arena, (size_t)answer->partitions_count, sizeof(*answer->partitions));
+        for (int32_t k = 0; k < answer->partitions_count; k++) {
+            const int32_t partition = wanted->partition_indexes[k];
+
+            fetch_offset(fetch_partition(topic, wanted->topic_id, partition), partition, arena, &answer->partitions[k]);
+        }
+    }
+}
+
+/* Offsets of deleted topics are left out: their tombstones may still be to come. */
+static void fetch_all(const struct group *group, const struct image *image,
+                      struct offset_fetch_response_groups *response, struct arena *arena)
+{
+    const struct committed_topic *topic;
+    size_t at = 0;
+
+    if (group == NULL) {
+        return;
+    }
+    response->topics = arena_need(arena, group->offsets.topics.count, sizeof(*response->topics));
+    while ((topic = map_next(&group->offsets.topics, &at)) != NULL) {
+        struct offset_fetch_response_groups_topics *answer = &response->topics[response->topics_count];
+        const struct topic_image *present = image_topic_by_name(image, topic->name);
+        const struct committed_offset *offset;
+        size_t next = 0;
+
+        if (present == NULL) {
+            continue;
+        }
+        offset_fetch_response_groups_topics_init(answer);
+        answer->name = arena_copy_string(arena, topic->name);
+        answer->topic_id = topic_image_id(present);
+        answer->partitions = arena_need(arena, topic->partitions.count, sizeof(*answer->partitions));
+        while ((offset = map_next(&topic->partitions, &next)) != NULL) {
+            if (committed_offset_is_for(offset, answer->topic_id)) {
+                fetch_offset(offset, offset->partition, arena, &answer->partitions[answer->partitions_count++]);
+            }
+        }
+        response->topics_count += answer->partitions_count > 0 ? 1 : 0;
+    }
+}
+
+void group_coordinator_fetch(struct group_coordinator *groups, const struct offset_fetch_request_groups *request,
+                             struct offset_fetch_response_groups *response, struct arena *arena)
+{
+    const struct group *group = group_table_find(&groups->table, request->group_id);
+
+    if (group != NULL && group->streams != NULL) {
+        response->error_code = streams_group_check_fetch(group->streams, request->member_id, request->member_epoch);
+    } else if (group != NULL && group->consumer != NULL) {
+        response->error_code = consumer_group_check_fetch(group->consumer, request->member_id, request->member_epoch);
+    }
+    if (response->error_code != ERROR_NONE) {
+        return;
+    }
+    if (request->topics_count < 0) {
+        fetch_all(group, *groups->service->image, response, arena);
+    } else {
+        fetch_named(group, request, response, arena);
+    }
+}

@@ -1,0 +1,30 @@
+/* Telling what groups have committed, to those who compute their lag. */
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+static size_t survey_group(const struct group *group, const struct group_survey *survey)
+{
+    const struct committed_topic *topic;
+    size_t topic_at = 0;
+
+    while ((topic = map_next(&group->offsets.topics, &topic_at)) != NULL) {
+        const struct committed_offset *offset;
+        size_t at = 0;
+
+        while ((offset = map_next(&topic->partitions, &at)) != NULL) {
+            survey->offset(survey->context, group->id, topic, offset);
+        }
+    }
+    return 1 + group->offsets.count;
+}
+
+bool group_coordinator_survey(const struct group_coordinator *groups, const struct group_survey *survey, size_t *at,
+                              size_t count)
+{
+    const struct group *group;
+    size_t done = 0;
+
+    while (done < count && (group = map_next(&groups->table.groups, at)) != NULL) {
+        done += survey_group(group, survey);
+    }
+    return done >= count;
+}

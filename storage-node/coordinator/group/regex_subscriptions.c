@@ -1,0 +1,245 @@
+/* Consumer groups that read what a pattern matches. Patterns are compiled and held against the topics' names on
+ * workers: there may be a hundred thousand names. A heartbeat that brings a new pattern waits for that; when topics
+ * have come since, the group's patterns are looked at again. */
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_members.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
+#include "storage-node/coordinator/runtime/topic_pattern.h"
+
+#define PROBLEM_MAX 256
+/* A group's patterns are not looked at again sooner than that. */
+#define REFRESH_MIN_MS 1000
+
+struct matched_pattern {
+    struct string text; /* owned */
+    int32_t count;
+    struct string *topics; /* names of the image's */
+    char problem[PROBLEM_MAX]; /* "": it is a pattern */
+};
+
+struct pattern_job {
+    struct env_job job;
+    struct group_service *service;
+    uint64_t coordinator; /* its serial number */
+    struct string group_id; /* owned */
+    struct image *image;
+    int32_t count;
+    struct matched_pattern *patterns;
+    bool fresh; /* the first one is new to the group */
+    /* The heartbeat that waits for it. */
+    struct group_wait *wait;
+    const struct consumer_group_heartbeat_request *request;
+    const struct classic_client *client;
+};
+
+/* --- on a worker --- */
+
+static void match_topics(struct matched_pattern *matched, const struct image *image)
+{
+    struct topic_pattern *pattern =
+        topic_pattern_create(matched->text.data, matched->text.size, matched->problem, sizeof(matched->problem));
+    const size_t count = image_topic_count(image);
+    size_t room = 0;
+
+    for (size_t i = 0; pattern != NULL && i < count; i++) {
+        const struct string name = topic_image_name(image_topic_at(image, i));
+
+        if (!topic_pattern_matches(pattern, name.data, name.size)) {
+            continue;
+        }
+        if ((size_t)matched->count == room) {
+            room = room > 0 ? room * 2 : 16;
+            matched->topics = memory_resize(matched->topics, room, sizeof(*matched->topics));
+        }
+        matched->topics[matched->count++] = name;
+    }
+    if (pattern != NULL) {
+        topic_pattern_destroy(pattern);
+    }
+}
+
+static void job_work(struct env_job *job)
+{
+    struct pattern_job *patterns = CONTAINER_OF(job, struct pattern_job, job);
+
+    for (int32_t i = 0; i < patterns->count; i++) {
+        match_topics(&patterns->patterns[i], patterns->image);
+    }
+}
+
+/* --- on the loop --- */
+
+static bool same_topics(const struct consumer_pattern *pattern, const struct matched_pattern *matched)
+{
+    bool same = pattern->resolved && pattern->topic_count == matched->count;
+
+    for (int32_t i = 0; same && i < matched->count; i++) {
+        same = string_equal(pattern->topics[i], matched->topics[i]); /* both ascending */
+    }
+    return same;
+}
+
+bool group_patterns_take(const struct pattern_job *job, struct consumer_group *group, int64_t wall_ms)
+{
+    bool changed = false;
+
+    for (int32_t i = 0; i < job->count; i++) {
+        const struct matched_pattern *matched = &job->patterns[i];
+        struct consumer_pattern *pattern = consumer_pattern_find(group, matched->text);
+
+        if (pattern == NULL && !(job->fresh && i == 0)) {
+            continue;
+        }
+        pattern = consumer_pattern_need(group, matched->text);
+        pattern->names_hash = image_topic_names_hash(job->image);
+        if (matched->problem[0] != '\0') {
+            continue;
+        }
+        if (!same_topics(pattern, matched)) {
+            consumer_pattern_set_topics(group, pattern, matched->topics, matched->count);
+            changed = changed || pattern->members > 0;
+            pattern->changed = true;
+        }
+        pattern->resolved = true;
+        pattern->version = image_offset(job->image);
+        pattern->resolved_ms = wall_ms;
+    }
+    return changed;
+}
+
+static struct group_coordinator *job_coordinator(const struct pattern_job *job)
+{
+    struct group_coordinator *groups;
+    bool loading = false;
+    size_t at = 0;
+
+    do {
+        groups = group_service_next(job->service, &at, &loading);
+    } while (groups != NULL && groups->serial != job->coordinator);
+    return groups;
+}
+
+static void refuse_pattern(const struct pattern_job *job, int16_t error, const char *problem)
+{
+    struct consumer_group_heartbeat_response *response = job->wait->response;
+    struct list answered;
+
+    response->error_code = error;
+    if (problem != NULL) {
+        response->error_message = arena_format(job->wait->arena, "The pattern is no regular expression: %s", problem);
+    }
+    list_init(&answered);
+    list_append(&answered, &job->wait->link);
+    group_answer_later(job->service, &answered);
+}
+
+static void job_free(struct pattern_job *job)
+{
+    for (int32_t i = 0; i < job->count; i++) {
+        free_string(job->patterns[i].text);
+        memory_free(job->patterns[i].topics);
+    }
+    memory_free(job->patterns);
+    free_string(job->group_id);
+    image_unref(job->image);
+    memory_free(job);
+}
+
+static void job_done(struct env_job *done)
+{
+    struct pattern_job *job = CONTAINER_OF(done, struct pattern_job, job);
+    struct group_coordinator *groups = job_coordinator(job);
+
+    job->service->pattern_jobs--;
+    if (groups == NULL) {
+        refuse_pattern(job, ERROR_NOT_COORDINATOR, NULL);
+    } else if (job->fresh && job->patterns[0].problem[0] != '\0') {
+        refuse_pattern(job, ERROR_INVALID_REGULAR_EXPRESSION, job->patterns[0].problem);
+    } else {
+        group_consumer_heartbeat(groups, job->request, job->client, job->wait, job);
+    }
+    job_free(job);
+}
+
+static struct pattern_job *job_make(struct group_coordinator *groups, struct string group_id, int32_t room)
+{
+    struct pattern_job *job = memory_alloc_zero(1, sizeof(*job));
+
+    job->job = (struct env_job){.work = job_work, .done = job_done};
+    job->service = groups->service;
+    job->coordinator = groups->serial;
+    job->group_id = own_string(group_id);
+    job->image = image_ref(*groups->service->image);
+    job->patterns = memory_alloc_zero((size_t)room, sizeof(*job->patterns));
+    return job;
+}
+
+/* Whether topics were created or deleted since any of the group's patterns was matched. Each pattern remembers the
+ * names behind its own result, because a job's results are dropped if its heartbeat is refused, and jobs may finish
+ * out of order. */
+static bool patterns_are_old(const struct consumer_group *group, const struct image *image, int64_t wall_ms)
+{
+    const int64_t age_ms = wall_ms - group->matched_ms; /* less than 0: the clock was set back */
+
+    if (age_ms >= 0 && age_ms < REFRESH_MIN_MS) {
+        return false;
+    }
+    LIST_EACH(link, &group->patterns)
+    {
+        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != image_topic_names_hash(image)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void job_add_known(struct pattern_job *job, struct consumer_group *group, int64_t wall_ms)
+{
+    group->matched_ms = wall_ms;
+    LIST_EACH(link, &group->patterns)
+    {
+        const struct string text = LIST_ENTRY(link, struct consumer_pattern, link)->text;
+
+        if (!job->fresh || !string_equal(text, job->patterns[0].text)) {
+            job->patterns[job->count++].text = own_string(text);
+        }
+    }
+}
+
+bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group *group,
+                        const struct consumer_group_heartbeat_request *request, const struct classic_client *client,
+                        struct group_wait *wait)
+{
+    const struct string text = request->subscribed_topic_regex;
+    const struct consumer_pattern *known = text.size > 0 && group != NULL ? consumer_pattern_find(group, text) : NULL;
+    const bool fresh = text.size > 0 && (known == NULL || !known->resolved);
+    const int64_t wall_ms = env_wall_ms(groups->service->env);
+    const bool old = group != NULL && patterns_are_old(group, *groups->service->image, wall_ms);
+    struct pattern_job *job;
+    int32_t room = 1;
+
+    if (!fresh && !old) {
+        return false;
+    }
+    for (const struct list *link = old ? group->patterns.next : NULL; old && link != &group->patterns;
+         link = link->next) {
+        room++;
+    }
+    job = job_make(groups, request->group_id, room);
+    job->fresh = fresh;
+    if (fresh) {
+        job->patterns[job->count++].text = own_string(text);
+    }
+    if (old) {
+        job_add_known(job, group, wall_ms);
+    }
+    job->wait = wait;
+    job->request = request;
+    job->client = client;
+    job->service->pattern_jobs++;
+    env_submit(job->service->env, ENV_LANE_COMPUTE, &job->job);
+    return true;
+}

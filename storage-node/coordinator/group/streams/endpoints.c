@@ -1,0 +1,69 @@
+/* The partitions by user endpoint in a streams heartbeat response: which member serves which state. */
+#include "storage-node/coordinator/group/streams/streams_group.h"
+
+#include "common/metadata/image.h"
+
+/* The partitions of the topics that the tasks read. */
+static struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *
+endpoint_partitions(const struct streams_group *group, const struct holdings *tasks, const struct image *image,
+                    struct arena *arena, int32_t *count)
+{
+    struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *rows;
+    size_t room = 0;
+
+    for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
+        room += (size_t)group->topology->value.subtopologies[i].source_topics_count +
+                (size_t)group->topology->value.subtopologies[i].repartition_source_topics_count;
+    }
+    *count = 0;
+    rows = arena_need(arena, room, sizeof(*rows));
+    for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
+        const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
+        const int32_t topics = part->source_topics_count + part->repartition_source_topics_count;
+        const struct held_topic *held = NULL;
+        struct uuid id;
+
+        if (streams_id_pack(part->subtopology_id, &id)) {
+            held = holdings_find(tasks, id);
+        }
+        for (int32_t k = 0; held != NULL && k < topics; k++) {
+            const struct string name = k < part->source_topics_count
+                                           ? part->source_topics[k]
+                                           : part->repartition_source_topics[k - part->source_topics_count].name;
+            const struct topic_image *topic = image_topic_by_name(image, name);
+            const int32_t partitions = topic != NULL ? topic_image_partition_count(topic) : 0;
+
+            rows[*count].topic = arena_copy_string(arena, name);
+            rows[*count].partitions = arena_need(arena, (size_t)held->count, sizeof(int32_t));
+            for (int32_t p = 0; p < held->count && held->partitions[p] < partitions; p++) {
+                rows[*count].partitions[rows[*count].partitions_count++] = held->partitions[p];
+            }
+            *count += rows[*count].partitions_count > 0 ? 1 : 0;
+        }
+    }
+    return rows;
+}
+
+void streams_group_show_endpoints(const struct streams_group *group, struct streams_group_heartbeat_response *response,
+                                  const struct image *image, struct arena *arena)
+{
+    response->partitions_by_user_endpoint_count = 0;
+    response->partitions_by_user_endpoint =
+        arena_need(arena, (size_t)group->member_count, sizeof(*response->partitions_by_user_endpoint));
+    LIST_EACH(link, &group->members)
+    {
+        const struct streams_member *member = LIST_ENTRY(link, struct streams_member, link);
+        struct streams_group_heartbeat_response_partitions_by_user_endpoint *row;
+
+        if (member->endpoint_host.data == NULL) {
+            continue;
+        }
+        row = &response->partitions_by_user_endpoint[response->partitions_by_user_endpoint_count++];
+        row->user_endpoint.host = arena_copy_string(arena, member->endpoint_host);
+        row->user_endpoint.port = member->endpoint_port;
+        row->active_partitions = endpoint_partitions(group, member->assigned.by_role[TASK_ACTIVE], image, arena,
+                                                     &row->active_partitions_count);
+        row->standby_partitions = endpoint_partitions(group, member->assigned.by_role[TASK_STANDBY], image, arena,
+                                                      &row->standby_partitions_count);
+    }
+}

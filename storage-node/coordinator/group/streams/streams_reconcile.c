@@ -1,0 +1,182 @@
+/* A member's way to its tasks: first it gives back what it is not to have any more, then it gets what nobody has, and
+ * the rest as others give it back. */
+#include "common/base/memory.h"
+#include "storage-node/coordinator/group/streams/streams_group.h"
+
+struct reconcile {
+    struct streams_group *group;
+    struct streams_member *member;
+    const struct streams_tasks *owned;
+    struct arena arena;
+    /* By role; in the arena. */
+    struct streams_tasks kept;
+    struct streams_tasks lost;
+    struct streams_tasks gained;
+    bool unreleased; /* others still have some of its target */
+};
+
+/* Tasks of `from` that `by` has as well, or that it has not; with the epochs of `from`, or `epoch` if it has none. */
+static struct holdings *select_tasks(struct arena *arena, const struct holdings *from, const struct holdings *by,
+                                     bool common, int32_t epoch)
+{
+    struct holdings *selected =
+        arena_need(arena, 1, sizeof(*selected) + (size_t)holdings_topic_count(from) * sizeof(selected->topics[0]));
+
+    for (int32_t i = 0; i < holdings_topic_count(from); i++) {
+        const struct held_topic *topic = &from->topics[i];
+        const struct held_topic *other = holdings_find(by, topic->id);
+        struct held_topic *row = &selected->topics[selected->count];
+
+        *row = (struct held_topic){.id = topic->id,
+                                   .partitions = arena_need(arena, (size_t)topic->count, sizeof(int32_t)),
+                                   .epochs = arena_need(arena, (size_t)topic->count, sizeof(int32_t))};
+        for (int32_t k = 0; k < topic->count; k++) {
+            if ((held_topic_find(other, topic->partitions[k]) >= 0) == common) {
+                row->partitions[row->count] = topic->partitions[k];
+                row->epochs[row->count++] = topic->epochs != NULL ? topic->epochs[k] : epoch;
+            }
+        }
+        selected->count += row->count > 0 ? 1 : 0;
+    }
+    return selected;
+}
+
+static bool tasks_meet(const struct holdings *a, const struct holdings *b)
+{
+    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
+        const struct held_topic *other = holdings_find(b, a->topics[i].id);
+
+        for (int32_t k = 0; other != NULL && k < a->topics[i].count; k++) {
+            if (held_topic_find(other, a->topics[i].partitions[k]) >= 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+static bool any_tasks(const struct streams_tasks *tasks)
+{
+    return holdings_topic_count(tasks->by_role[TASK_ACTIVE]) > 0 ||
+           holdings_topic_count(tasks->by_role[TASK_STANDBY]) > 0;
+}
+
+/* Whether the member may still work on any of these: also if it does not say what it has. */
+static bool still_owned(const struct streams_tasks *owned, const struct streams_tasks *tasks)
+{
+    if (owned == NULL) {
+        return any_tasks(tasks);
+    }
+    return tasks_meet(tasks->by_role[TASK_ACTIVE], owned->by_role[TASK_ACTIVE]) ||
+           tasks_meet(tasks->by_role[TASK_STANDBY], owned->by_role[TASK_STANDBY]);
+}
+
+/* Of what the member is to gain, what `holder` has in its way is left for later. */
+static void leave_held(struct reconcile *reconcile, const struct streams_member *holder, enum task_role role,
+                       const struct holdings *held)
+{
+    const bool neighbour = string_equal(holder->process_id, reconcile->member->process_id);
+    struct holdings **gained = reconcile->gained.by_role;
+
+    if ((neighbour || role == TASK_ACTIVE) && tasks_meet(held, gained[TASK_ACTIVE])) {
+        gained[TASK_ACTIVE] = select_tasks(&reconcile->arena, gained[TASK_ACTIVE], held, false, 0);
+        reconcile->unreleased = true;
+    }
+    if (neighbour && tasks_meet(held, gained[TASK_STANDBY])) {
+        gained[TASK_STANDBY] = select_tasks(&reconcile->arena, gained[TASK_STANDBY], held, false, 0);
+        reconcile->unreleased = true;
+    }
+}
+
+static void find_changes(struct reconcile *reconcile)
+{
+    const struct streams_member *member = reconcile->member;
+    const int32_t epoch = reconcile->group->assignment_epoch;
+
+    for (int role = 0; role < TASK_ROLES; role++) {
+        const struct holdings *has = member->assigned.by_role[role];
+        const struct holdings *target = member->target.by_role[role];
+
+        reconcile->kept.by_role[role] = select_tasks(&reconcile->arena, has, target, true, epoch);
+        reconcile->lost.by_role[role] = select_tasks(&reconcile->arena, has, target, false, epoch);
+        reconcile->gained.by_role[role] = select_tasks(&reconcile->arena, target, has, false, epoch);
+    }
+    LIST_EACH(link, &reconcile->group->members)
+    {
+        const struct streams_member *holder = LIST_ENTRY(link, struct streams_member, link);
+
+        /* What the member itself gives up it has given back before it gains anything. */
+        for (int role = 0; holder != member && role < TASK_ROLES; role++) {
+            leave_held(reconcile, holder, (enum task_role)role, holder->assigned.by_role[role]);
+            leave_held(reconcile, holder, (enum task_role)role, holder->revoking.by_role[role]);
+        }
+    }
+}
+
+/* Replaces what the member has by these, of which any may be NULL. */
+static void take_over(struct reconcile *reconcile, struct streams_tasks *into, const struct streams_tasks *one,
+                      const struct streams_tasks *other)
+{
+    for (int role = 0; role < TASK_ROLES; role++) {
+        const struct holdings *parts[] = {one != NULL ? one->by_role[role] : NULL,
+                                          other != NULL ? other->by_role[role] : NULL};
+        const int32_t count = holdings_topic_count(parts[0]) + holdings_topic_count(parts[1]);
+        struct held_topic *topics = arena_need(&reconcile->arena, (size_t)count, sizeof(*topics));
+        int32_t at = 0;
+
+        for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
+            for (int32_t k = 0; k < holdings_topic_count(parts[i]); k++) {
+                topics[at++] = parts[i]->topics[k];
+            }
+        }
+        streams_tasks_take(into, (enum task_role)role, topics, at, &reconcile->arena);
+    }
+}
+
+static enum streams_state next_state(const struct reconcile *reconcile, bool revokes)
+{
+    if (revokes) {
+        return STREAMS_UNREVOKED;
+    }
+    return reconcile->unreleased ? STREAMS_UNRELEASED : STREAMS_STABLE;
+}
+
+static bool member_advance(struct reconcile *reconcile, int64_t now_ms)
+{
+    struct streams_group *group = reconcile->group;
+    struct streams_member *member = reconcile->member;
+    const bool revokes = still_owned(reconcile->owned, &reconcile->lost);
+    const bool moved = any_tasks(&reconcile->lost) || (!revokes && any_tasks(&reconcile->gained));
+    const enum streams_state state = next_state(reconcile, revokes);
+    const int32_t epoch = revokes ? member->epoch : group->assignment_epoch;
+
+    if (!moved && state == member->state && epoch == member->epoch) {
+        return false;
+    }
+    take_over(reconcile, &member->assigned, &reconcile->kept, revokes ? NULL : &reconcile->gained);
+    take_over(reconcile, &member->revoking, revokes ? &reconcile->lost : NULL, NULL);
+    member->previous_epoch = member->epoch;
+    member->epoch = epoch;
+    member->state = state;
+    member->revoke_ms = revokes ? now_ms + member->rebalance_timeout_ms : GROUP_NEVER;
+    group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
+    streams_member_changed(group, member, CONSUMER_CHANGE_CURRENT);
+    return moved;
+}
+
+bool streams_member_reconcile(struct streams_group *group, struct streams_member *member,
+                              const struct streams_tasks *owned, int64_t now_ms)
+{
+    struct reconcile reconcile = {.group = group, .member = member, .owned = owned};
+    bool moved;
+
+    if ((member->state == STREAMS_STABLE && member->epoch == group->assignment_epoch) ||
+        (member->state == STREAMS_UNREVOKED && still_owned(owned, &member->revoking))) {
+        return false;
+    }
+    arena_init(&reconcile.arena, SIZE_MAX / 2);
+    find_changes(&reconcile);
+    moved = member_advance(&reconcile, now_ms);
+    arena_deinit(&reconcile.arena);
+    return moved;
+}

@@ -1,0 +1,249 @@
+/* A topology as it is told, written down and read again. */
+#include "storage-node/coordinator/group/streams/streams_topology.h"
+
+#include "common/base/hash.h"
+#include "common/base/memory.h"
+#include "common/metadata/topic_name.h"
+
+/* --- ids --- */
+
+bool streams_id_pack(struct string text, struct uuid *id)
+{
+    *id = (struct uuid){{0}};
+    if (text.size == 0 || text.size > STREAMS_ID_MAX) {
+        return false;
+    }
+    memcpy(id->data, text.data, text.size);
+    id->data[STREAMS_ID_MAX] = (uint8_t)text.size;
+    return true;
+}
+
+struct string streams_id_text(const struct uuid *id)
+{
+    return (struct string){(const char *)id->data, id->data[STREAMS_ID_MAX]};
+}
+
+/* --- what a member tells --- */
+
+static struct string name_problem(struct string name, struct arena *arena)
+{
+    if (!topic_name_valid(name)) {
+        return arena_format(arena, "%.*s is no name for a topic.", STRING_ARGS(name));
+    }
+    return topic_name_internal(name) ? arena_format(arena, "Applications may not use %.*s.", STRING_ARGS(name))
+                                     : STRING_NULL;
+}
+
+static struct string names_problem(const struct string *names, int32_t count, struct arena *arena)
+{
+    struct string problem = STRING_NULL;
+
+    for (int32_t i = 0; i < count && problem.data == NULL; i++) {
+        problem = name_problem(names[i], arena);
+    }
+    return problem;
+}
+
+static struct string
+topics_problem(const struct streams_group_topology_value_subtopologies_state_changelog_topics *topics, int32_t count,
+               struct arena *arena)
+{
+    struct string problem = STRING_NULL;
+
+    for (int32_t i = 0; i < count && problem.data == NULL; i++) {
+        problem = topics[i].partitions < 0 ? STRING("A topic cannot have fewer partitions than none.")
+                                           : name_problem(topics[i].name, arena);
+    }
+    return problem;
+}
+
+static bool places_good(const int16_t *places, int32_t count, int32_t end)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (places[i] < 0 || places[i] >= end) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Its id, and the places in its lists. */
+static bool part_good(const struct streams_group_topology_value_subtopologies *part)
+{
+    struct uuid id;
+
+    for (int32_t i = 0; i < part->copartition_groups_count; i++) {
+        const struct streams_group_topology_value_subtopologies_copartition_groups *group =
+            &part->copartition_groups[i];
+
+        if (!places_good(group->source_topics, group->source_topics_count, part->source_topics_count) ||
+            !places_good(group->repartition_source_topics, group->repartition_source_topics_count,
+                         part->repartition_source_topics_count)) {
+            return false;
+        }
+    }
+    return streams_id_pack(part->subtopology_id, &id);
+}
+
+static struct string part_problem(const struct streams_group_topology_value_subtopologies *part, struct arena *arena)
+{
+    struct string problem = names_problem(part->source_topics, part->source_topics_count, arena);
+
+    if (!part_good(part)) {
+        return arena_format(arena, "The id of a subtopology has 1 to %d characters, and topics with equal partitions "
+                            "are among those that it reads.", STREAMS_ID_MAX);
+    }
+    if (part->source_topic_regex_count > 0) {
+        return STRING("Source topics by pattern are not supported by the streams protocol yet.");
+    }
+    if (part->source_topics_count + part->repartition_source_topics_count == 0) {
+        return arena_format(arena, "Subtopology %.*s reads nothing.", STRING_ARGS(part->subtopology_id));
+    }
+    if (problem.data == NULL) {
+        problem = names_problem(part->repartition_sink_topics, part->repartition_sink_topics_count, arena);
+    }
+    if (problem.data == NULL) {
+        problem = topics_problem(part->repartition_source_topics, part->repartition_source_topics_count, arena);
+    }
+    return problem.data != NULL
+               ? problem
+               : topics_problem(part->state_changelog_topics, part->state_changelog_topics_count, arena);
+}
+
+struct string streams_topology_problem(const struct streams_group_topology_value *told, struct arena *arena)
+{
+    struct string problem = told->subtopologies_count == 0 ? STRING("The topology is empty.") : STRING_NULL;
+    int64_t names = 0;
+
+    for (int32_t i = 0; i < told->subtopologies_count; i++) {
+        const struct streams_group_topology_value_subtopologies *part = &told->subtopologies[i];
+
+        names += 1 + (int64_t)part->source_topics_count + part->repartition_sink_topics_count +
+                 part->repartition_source_topics_count + part->state_changelog_topics_count;
+    }
+    if (names > STREAMS_NAMES_MAX) {
+        return arena_format(arena, "The topology has more than %d subtopologies and topics.", STREAMS_NAMES_MAX);
+    }
+    for (int32_t i = 0; i < told->subtopologies_count && problem.data == NULL; i++) {
+        problem = part_problem(&told->subtopologies[i], arena);
+    }
+    return problem;
+}
+
+/* --- the record --- */
+
+struct streams_topology *streams_topology_make(const struct streams_group_topology_value *told)
+{
+    struct streams_topology *topology;
+    struct writer writer;
+
+    writer_init(&writer);
+    streams_group_topology_value_write(told, &writer, 0);
+    topology = streams_topology_read(buffer_bytes(&writer.buffer));
+    writer_deinit(&writer);
+    return topology;
+}
+
+struct streams_topology *streams_topology_read(struct bytes encoded)
+{
+    struct streams_topology *topology = memory_alloc_zero(1, sizeof(*topology));
+    struct reader reader;
+    bool good;
+
+    buffer_init(&topology->encoded);
+    buffer_append(&topology->encoded, encoded.data, encoded.size);
+    arena_init(&topology->arena, SIZE_MAX / 2);
+    reader_init(&reader, buffer_bytes(&topology->encoded), &topology->arena);
+    streams_group_topology_value_init(&topology->value);
+    streams_group_topology_value_read(&topology->value, &reader, 0);
+    good = reader_done(&reader);
+    for (int32_t i = 0; good && i < topology->value.subtopologies_count; i++) {
+        good = part_good(&topology->value.subtopologies[i]);
+    }
+    if (!good) {
+        streams_topology_destroy(topology);
+        return NULL;
+    }
+    return topology;
+}
+
+void streams_topology_destroy(struct streams_topology *topology)
+{
+    if (topology != NULL) {
+        buffer_deinit(&topology->encoded);
+        arena_deinit(&topology->arena);
+        memory_free(topology);
+    }
+}
+
+bool streams_topology_same(const struct streams_topology *a, const struct streams_topology *b)
+{
+    return a->encoded.size == b->encoded.size && memcmp(a->encoded.data, b->encoded.data, a->encoded.size) == 0;
+}
+
+/* --- its topics --- */
+
+bool streams_part_reads(const struct streams_group_topology_value_subtopologies *part, struct string topic)
+{
+    for (int32_t i = 0; i < part->source_topics_count; i++) {
+        if (string_equal(part->source_topics[i], topic)) {
+            return true;
+        }
+    }
+    for (int32_t i = 0; i < part->repartition_source_topics_count; i++) {
+        if (string_equal(part->repartition_source_topics[i].name, topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool streams_topology_reads(const struct streams_topology *topology, struct string topic)
+{
+    for (int32_t i = 0; i < topology->value.subtopologies_count; i++) {
+        if (streams_part_reads(&topology->value.subtopologies[i], topic)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static uint64_t topic_hash(const struct image *image, struct string name)
+{
+    const struct topic_image *topic = image_topic_by_name(image, name);
+    struct uuid id;
+
+    if (topic == NULL) {
+        return 0;
+    }
+    id = topic_image_id(topic);
+    return hash_u64(hash_bytes(id.data, sizeof(id.data)) + (uint64_t)topic_image_partition_count(topic));
+}
+
+static uint64_t
+topics_hash(const struct image *image,
+            const struct streams_group_topology_value_subtopologies_state_changelog_topics *topics, int32_t count)
+{
+    uint64_t hash = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        hash += topic_hash(image, topics[i].name);
+    }
+    return hash;
+}
+
+uint64_t streams_topics_hash(const struct streams_topology *topology, const struct image *image)
+{
+    uint64_t hash = 0;
+
+    for (int32_t i = 0; i < topology->value.subtopologies_count; i++) {
+        const struct streams_group_topology_value_subtopologies *part = &topology->value.subtopologies[i];
+
+        for (int32_t k = 0; k < part->source_topics_count; k++) {
+            hash += topic_hash(image, part->source_topics[k]);
+        }
+        hash += topics_hash(image, part->repartition_source_topics, part->repartition_source_topics_count);
+        hash += topics_hash(image, part->state_changelog_topics, part->state_changelog_topics_count);
+    }
+    return hash;
+}

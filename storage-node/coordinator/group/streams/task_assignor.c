@@ -1,0 +1,340 @@
+/* Who works on which task of a streams application, and who keeps it ready. Every member gets as many as any other, or
+ * one more. In this order:
+ *
+ *     1. who works on a task goes on
+ *     2. who has kept it ready takes it over: he has its state
+ *     3. what is left goes round: from process to process first, then from member to member
+ *
+ * Then the standbys likewise, on processes that do not have the task. */
+#include "common/base/memory.h"
+#include "storage-node/coordinator/group/streams/streams_group.h"
+
+#include <stdlib.h>
+
+#define NOBODY (-1)
+
+/* How many each may have: `least`, and one more for as many as `extra` says. */
+struct quota {
+    int32_t least;
+    int32_t extra;
+};
+
+struct seat {
+    struct streams_member *member;
+    int32_t process; /* a number for each */
+    int32_t rank;    /* among the members of its process */
+    int32_t active;
+    int32_t standby;
+};
+
+struct assigning {
+    struct streams_group *group;
+    struct arena arena;
+    struct seat *seats; /* from process to process */
+    int32_t seat_count;
+    int32_t part_count;
+    struct uuid *ids;    /* of subtopologies; they ascend in no order */
+    int32_t *first;      /* number of a subtopology's first task */
+    int32_t task_count;
+    int32_t *active;     /* by task: the seat */
+    int32_t standby_count;
+    int32_t *standby;    /* by task, so many each */
+    int32_t next;        /* seat whose turn it is */
+};
+
+/* --- seats --- */
+
+static int by_process(const void *left, const void *right)
+{
+    const struct seat *a = left;
+    const struct seat *b = right;
+
+    return string_compare(a->member->process_id, b->member->process_id);
+}
+
+static int by_turn(const void *left, const void *right)
+{
+    const struct seat *a = left;
+    const struct seat *b = right;
+
+    return a->rank != b->rank ? a->rank - b->rank : a->process - b->process;
+}
+
+static void gather_seats(struct assigning *assigning)
+{
+    const struct streams_group *group = assigning->group;
+    struct seat *seats = arena_need(&assigning->arena, (size_t)group->member_count, sizeof(*seats));
+    int32_t count = 0;
+
+    LIST_EACH(link, &group->members)
+    {
+        seats[count++].member = LIST_ENTRY(link, struct streams_member, link);
+    }
+    qsort(seats, (size_t)count, sizeof(*seats), by_process);
+    for (int32_t i = 1; i < count; i++) {
+        const bool neighbour = by_process(&seats[i - 1], &seats[i]) == 0;
+
+        seats[i].process = seats[i - 1].process + (neighbour ? 0 : 1);
+        seats[i].rank = neighbour ? seats[i - 1].rank + 1 : 0;
+    }
+    qsort(seats, (size_t)count, sizeof(*seats), by_turn);
+    assigning->seats = seats;
+    assigning->seat_count = count;
+}
+
+/* --- tasks --- */
+
+static void gather_tasks(struct assigning *assigning, int32_t standby_count)
+{
+    const struct streams_group_topology_value *topology = &assigning->group->topology->value;
+    const int32_t count = topology->subtopologies_count;
+
+    assigning->part_count = count;
+    assigning->ids = arena_need(&assigning->arena, (size_t)count, sizeof(*assigning->ids));
+    assigning->first = arena_need(&assigning->arena, (size_t)count + 1, sizeof(*assigning->first));
+    for (int32_t i = 0; i < count; i++) {
+        (void)streams_id_pack(topology->subtopologies[i].subtopology_id, &assigning->ids[i]);
+        assigning->first[i + 1] = assigning->first[i] + assigning->group->plan->tasks[i];
+    }
+    assigning->task_count = assigning->first[count];
+    assigning->standby_count = standby_count;
+    assigning->active = arena_need(&assigning->arena, (size_t)assigning->task_count, sizeof(int32_t));
+    assigning->standby =
+        arena_need(&assigning->arena, (size_t)assigning->task_count * (size_t)standby_count, sizeof(int32_t));
+    memset(assigning->active, 0xff, (size_t)assigning->task_count * sizeof(int32_t));
+    memset(assigning->standby, 0xff, (size_t)assigning->task_count * (size_t)standby_count * sizeof(int32_t));
+}
+
+/* The number of a task that somebody had; NOBODY: there is no such task any more. */
+static int32_t task_number(const struct assigning *assigning, struct uuid id, int32_t partition)
+{
+    for (int32_t i = 0; i < assigning->part_count; i++) {
+        if (uuid_equal(assigning->ids[i], id)) {
+            return partition < assigning->first[i + 1] - assigning->first[i] ? assigning->first[i] + partition : NOBODY;
+        }
+    }
+    return NOBODY;
+}
+
+/* Calls `each` with the tasks that the members were to have in a role until now. */
+static void each_before(struct assigning *assigning, enum task_role role, struct quota *quota,
+                        void (*each)(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota))
+{
+    for (int32_t seat = 0; seat < assigning->seat_count; seat++) {
+        const struct holdings *had = assigning->seats[seat].member->target.by_role[role];
+
+        for (int32_t i = 0; i < holdings_topic_count(had); i++) {
+            const int32_t first = task_number(assigning, had->topics[i].id, 0);
+
+            for (int32_t k = 0; first != NOBODY && k < had->topics[i].count; k++) {
+                const int32_t task = task_number(assigning, had->topics[i].id, had->topics[i].partitions[k]);
+
+                if (task != NOBODY) {
+                    each(assigning, task, seat, quota);
+                }
+            }
+        }
+    }
+}
+
+/* --- dealing out --- */
+
+static struct quota quota_make(int32_t tasks, int32_t members)
+{
+    return (struct quota){tasks / members, tasks % members};
+}
+
+/* One more for somebody who has `has`. */
+static bool quota_take(struct quota *quota, int32_t has)
+{
+    if (has == quota->least && quota->extra > 0) {
+        quota->extra--;
+        return true;
+    }
+    return has < quota->least;
+}
+
+static void take_active(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
+{
+    if (assigning->active[task] == NOBODY && quota_take(quota, assigning->seats[seat].active)) {
+        assigning->active[task] = seat;
+        assigning->seats[seat].active++;
+    }
+}
+
+static void deal_active(struct assigning *assigning)
+{
+    struct quota quota = quota_make(assigning->task_count, assigning->seat_count);
+
+    each_before(assigning, TASK_ACTIVE, &quota, take_active);
+    each_before(assigning, TASK_STANDBY, &quota, take_active);
+    for (int32_t task = 0; task < assigning->task_count; task++) {
+        while (assigning->active[task] == NOBODY) {
+            take_active(assigning, task, assigning->next, &quota);
+            assigning->next = (assigning->next + 1) % assigning->seat_count;
+        }
+    }
+}
+
+static bool process_has(const struct assigning *assigning, int32_t task, int32_t process)
+{
+    const int32_t *standby = &assigning->standby[(size_t)task * (size_t)assigning->standby_count];
+    bool has = assigning->seats[assigning->active[task]].process == process;
+
+    for (int32_t i = 0; !has && i < assigning->standby_count && standby[i] != NOBODY; i++) {
+        has = assigning->seats[standby[i]].process == process;
+    }
+    return has;
+}
+
+static bool part_has_state(const struct assigning *assigning, int32_t part)
+{
+    return assigning->group->topology->value.subtopologies[part].state_changelog_topics_count > 0;
+}
+
+/* False: it has all its standbys, or the process has the task. `quota` NULL: whatever the member has already. */
+static bool add_standby(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
+{
+    int32_t *standby = &assigning->standby[(size_t)task * (size_t)assigning->standby_count];
+    int32_t count = 0;
+
+    while (count < assigning->standby_count && standby[count] != NOBODY) {
+        count++;
+    }
+    if (count == assigning->standby_count || process_has(assigning, task, assigning->seats[seat].process) ||
+        (quota != NULL && !quota_take(quota, assigning->seats[seat].standby))) {
+        return false;
+    }
+    standby[count] = seat;
+    assigning->seats[seat].standby++;
+    return true;
+}
+
+static void take_standby(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
+{
+    int32_t part = 0;
+
+    while (assigning->first[part + 1] <= task) {
+        part++;
+    }
+    if (part_has_state(assigning, part)) {
+        (void)add_standby(assigning, task, seat, quota);
+    }
+}
+
+/* Goes round once to those who may have one more, then to anybody: with few processes some have to have more. */
+static void fill_standby(struct assigning *assigning, int32_t task, struct quota *quota)
+{
+    for (int32_t i = 0; i < assigning->standby_count; i++) {
+        bool found = false;
+
+        for (int32_t tries = 0; !found && tries < 2 * assigning->seat_count; tries++) {
+            found = add_standby(assigning, task, assigning->next, tries < assigning->seat_count ? quota : NULL);
+            assigning->next = (assigning->next + 1) % assigning->seat_count;
+        }
+        if (!found) {
+            return; /* no other process */
+        }
+    }
+}
+
+static void deal_standby(struct assigning *assigning)
+{
+    struct quota quota;
+    int32_t tasks = 0;
+
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        tasks += part_has_state(assigning, part) ? assigning->first[part + 1] - assigning->first[part] : 0;
+    }
+    quota = quota_make(tasks * assigning->standby_count, assigning->seat_count);
+    each_before(assigning, TASK_STANDBY, &quota, take_standby);
+    each_before(assigning, TASK_ACTIVE, &quota, take_standby); /* who worked on it has its state */
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        const int32_t end = part_has_state(assigning, part) ? assigning->first[part + 1] : 0;
+
+        for (int32_t task = assigning->first[part]; task < end; task++) {
+            fill_standby(assigning, task, &quota);
+        }
+    }
+}
+
+/* --- the result --- */
+
+/* Tasks of a role by seat and subtopology: `holders` has `width` seats for each task. The first time they are
+ * counted. */
+static void fill_rows(struct assigning *assigning, const int32_t *holders, int32_t width, struct held_topic *rows,
+                      bool counted)
+{
+    for (int32_t part = 0; part < assigning->part_count; part++) {
+        const int32_t first = assigning->first[part];
+
+        for (int32_t i = first * width; i < assigning->first[part + 1] * width; i++) {
+            struct held_topic *row =
+                holders[i] != NOBODY ? &rows[(size_t)holders[i] * (size_t)assigning->part_count + (size_t)part] : NULL;
+
+            if (row != NULL && counted && row->partitions == NULL) {
+                row->id = assigning->ids[part];
+                row->partitions = arena_need(&assigning->arena, (size_t)row->count, sizeof(int32_t));
+                row->count = 0;
+            }
+            if (row != NULL && counted) {
+                row->partitions[row->count] = i / width - first;
+            }
+            if (row != NULL) {
+                row->count++;
+            }
+        }
+    }
+}
+
+static void give_role(struct assigning *assigning, enum task_role role, const int32_t *holders, int32_t width,
+                      struct streams_tasks *given)
+{
+    const size_t parts = (size_t)assigning->part_count;
+    struct held_topic *rows = arena_need(&assigning->arena, (size_t)assigning->seat_count, sizeof(*rows) * parts);
+
+    fill_rows(assigning, holders, width, rows, false);
+    fill_rows(assigning, holders, width, rows, true);
+    for (int32_t seat = 0; seat < assigning->seat_count; seat++) {
+        streams_tasks_take(&given[seat], role, &rows[(size_t)seat * parts], assigning->part_count, &assigning->arena);
+    }
+}
+
+static void give(struct assigning *assigning)
+{
+    struct streams_tasks *given = arena_need(&assigning->arena, (size_t)assigning->seat_count, sizeof(*given));
+
+    give_role(assigning, TASK_ACTIVE, assigning->active, 1, given);
+    give_role(assigning, TASK_STANDBY, assigning->standby, assigning->standby_count, given);
+    for (int32_t seat = 0; seat < assigning->seat_count; seat++) {
+        struct streams_member *member = assigning->seats[seat].member;
+
+        if (streams_tasks_same(&given[seat], &member->target)) {
+            streams_tasks_free(&given[seat]);
+            continue;
+        }
+        streams_tasks_free(&member->target);
+        member->target = given[seat];
+        streams_member_changed(assigning->group, member, CONSUMER_CHANGE_TARGET);
+    }
+}
+
+void streams_group_assign(struct streams_group *group, int32_t standby_count, int64_t wall_ms)
+{
+    struct assigning assigning = {.group = group};
+
+    if (group->member_count > 0) {
+        arena_init(&assigning.arena, SIZE_MAX / 2);
+        gather_seats(&assigning);
+        gather_tasks(&assigning, standby_count);
+        deal_active(&assigning);
+        if (standby_count > 0) {
+            deal_standby(&assigning);
+        }
+        give(&assigning);
+        arena_deinit(&assigning.arena);
+    }
+    group->assignment_epoch = group->epoch;
+    group->assignment_ms = wall_ms;
+    group->assignment_changed = true;
+}

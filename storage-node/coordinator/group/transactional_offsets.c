@@ -1,0 +1,47 @@
+/* Offsets that groups commit in transactions: they count when the transaction commits. */
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record)
+{
+    pending_offsets_add(&((struct group_coordinator *)machine)->pending, producer_id, record);
+}
+
+static void replay_now(void *context, const struct record *record)
+{
+    group_table_replay(context, record, false);
+}
+
+void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live)
+{
+    struct group_coordinator *groups = machine;
+
+    (void)live; /* offsets are all that there is in transactions */
+    pending_offsets_end(&groups->pending, producer_id, commit ? replay_now : NULL, &groups->table);
+}
+
+void group_coordinator_end_transaction(struct group_coordinator *groups, const struct transaction_marker *marker,
+                                       void (*done)(void *context, int16_t error), void *context)
+{
+    coordinator_write_marker(groups->coordinator, marker, done, context);
+}
+
+void group_coordinator_mark_unstable(const struct group_coordinator *groups,
+                                     struct offset_fetch_response_groups *response)
+{
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct offset_fetch_response_groups_topics *topic = &response->topics[i];
+
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            struct offset_fetch_response_groups_topics_partitions *row = &topic->partitions[k];
+
+            if (topic->name.data != NULL &&
+                pending_offsets_has(&groups->pending, response->group_id, topic->name, row->partition_index)) {
+                row->error_code = ERROR_UNSTABLE_OFFSET_COMMIT;
+                row->committed_offset = -1;
+                row->committed_leader_epoch = -1;
+                row->metadata = STRING("");
+            }
+        }
+    }
+}

@@ -1,0 +1,223 @@
+/* The log of a coordinator's partition is replayed by workers, a part at a time: what they read nobody changes, and the
+ * machine is theirs until it is back. Reading and replaying are jobs of their own: a slow disk holds up nobody's
+ * computing, a long replay nobody's reading. */
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/env/disk.h"
+#include "common/trace/trace.h"
+#include "storage-node/coordinator/runtime/coordinator_private.h"
+
+/* So much of the log is one part. */
+#define PART_SIZE THRESHOLD("coordinator.load_bytes", (size_t)1024 * 1024, 1, 2000)
+#define RETRY_NS NS_PER_SECOND
+#define LOG_AWAY_NS (10 * NS_PER_MS)
+/* Of one batch; our own are not compressed, but the topic may have been Kafka's. */
+#define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
+
+struct load_job {
+    struct env_job job;
+    uint8_t *data; /* of the slice, when it was read */
+    size_t size;
+    struct coordinator *coordinator;
+    const struct coordinator_kind *kind;
+    void *machine;
+    struct log_slice slice; /* file NULL: all is replayed */
+    bool cold;              /* only to be brought into memory, so that it can be found */
+    int64_t start;          /* records below were replayed */
+    uint64_t now_ns;
+    enum status status;
+};
+
+static void replay_marker(const struct coordinator_kind *kind, void *machine, const struct batch_header *header,
+                          const struct record *record, bool live)
+{
+    struct control_record control;
+
+    if (kind->replay_end != NULL && control_record_read(record, &control) == STATUS_OK &&
+        (control.type == CONTROL_COMMIT || control.type == CONTROL_ABORT)) {
+        kind->replay_end(machine, header->producer_id, control.type == CONTROL_COMMIT, live);
+    }
+}
+
+enum status coordinator_replay(const struct coordinator_kind *kind, void *machine, const struct batch_header *header,
+                               struct bytes records, int64_t start, bool live)
+{
+    struct record_iterator iterator;
+    struct record record;
+    enum status status;
+
+    record_iterator_init(&iterator, header, records);
+    while ((status = record_next(&iterator, &record)) == STATUS_OK) {
+        if (record.offset < start) {
+            continue;
+        }
+        if (header->control) {
+            replay_marker(kind, machine, header, &record, live);
+        } else if (header->transactional && kind->replay_pending != NULL) {
+            kind->replay_pending(machine, header->producer_id, &record);
+        } else {
+            kind->replay(machine, &record, live);
+        }
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static void load_batch(struct load_job *load, struct bytes batch, struct buffer *scratch)
+{
+    struct batch_header header;
+    struct bytes records;
+    enum status status = batch_crc_matches(batch) ? batch_header_read(batch, &header) : STATUS_CORRUPT;
+
+    if (status == STATUS_OK) {
+        status = batch_records(batch, &header, NULL, DECOMPRESSED_MAX, scratch, &records);
+    }
+    if (status == STATUS_OK) {
+        status = coordinator_replay(load->kind, load->machine, &header, records, load->start, false);
+    }
+    load->status = status == STATUS_OK ? load->status : status;
+}
+
+static void load_read(struct env_job *base)
+{
+    struct load_job *load = CONTAINER_OF(base, struct load_job, job);
+
+    if (load->cold) {
+        file_warm(load->slice.file, load->slice.position, load->slice.size);
+        return;
+    }
+    load->data = memory_alloc(load->slice.size);
+    load->status = file_read(load->slice.file, load->slice.position, load->data, load->slice.size, &load->size);
+}
+
+static void load_replay(struct env_job *base)
+{
+    struct load_job *load = CONTAINER_OF(base, struct load_job, job);
+    struct bytes rest = bytes_of(load->data, load->size);
+    struct buffer scratch;
+    struct bytes batch;
+
+    if (load->slice.file == NULL) {
+        load->kind->loaded(load->machine, load->now_ns);
+        return;
+    }
+    buffer_init(&scratch);
+    while (load->status == STATUS_OK && batch_next(&rest, &batch) == STATUS_OK) {
+        load_batch(load, batch, &scratch);
+    }
+    buffer_deinit(&scratch);
+}
+
+/* Without what lies there it does not serve: groups would go back to what they had committed before, or to nothing.
+ * Another replica may take over. */
+static void load_again(struct coordinator *coordinator, enum status why)
+{
+    trace_error("coordinator_not_loaded", T_TEXT("topic", coordinator->set->kind->topic),
+                T_INT("partition", coordinator->index), T_INT("offset", coordinator->loaded), T_STATUS("why", why));
+    env_timer_start(coordinator->set->env, &coordinator->timer, RETRY_NS);
+}
+
+static void load_done(struct env_job *base)
+{
+    struct load_job *load = CONTAINER_OF(base, struct load_job, job);
+    struct coordinator *coordinator = load->coordinator;
+    const bool all = load->slice.file == NULL;
+    const enum status status = load->status;
+
+    if (!all) {
+        file_unref(load->slice.file);
+        coordinator->loaded = load->cold || status != STATUS_OK ? coordinator->loaded : load->slice.next_offset;
+    }
+    memory_free(load->data);
+    memory_free(load);
+    coordinator->set->jobs--;
+    coordinator->loading = false;
+    if (coordinator->state == COORDINATOR_LOADING) {
+        if (status != STATUS_OK) {
+            load_again(coordinator, status);
+        } else if (all) {
+            coordinator_serve(coordinator);
+        } else {
+            coordinator_load(coordinator);
+        }
+    }
+    coordinator_release(coordinator);
+}
+
+/* What was read is replayed, unless nobody wants it any more. */
+static void load_was_read(struct env_job *base)
+{
+    struct load_job *load = CONTAINER_OF(base, struct load_job, job);
+
+    if (load->cold || load->status != STATUS_OK || load->coordinator->state != COORDINATOR_LOADING) {
+        load_done(base);
+        return;
+    }
+    load->job.work = load_replay;
+    load->job.done = load_done;
+    env_submit(load->coordinator->set->env, ENV_LANE_COMPUTE, &load->job);
+}
+
+static void load_submit(struct coordinator *coordinator, const struct log_slice *slice, bool cold)
+{
+    struct load_job *load = memory_alloc_zero(1, sizeof(*load));
+
+    load->job.work = slice->file != NULL ? load_read : load_replay;
+    load->job.done = slice->file != NULL ? load_was_read : load_done;
+    load->coordinator = coordinator;
+    load->kind = coordinator->set->kind;
+    load->machine = coordinator->machine;
+    load->slice = *slice;
+    load->cold = cold;
+    load->start = coordinator->loaded;
+    load->now_ns = env_now_ns(coordinator->set->env);
+    coordinator->references++;
+    coordinator->set->jobs++;
+    coordinator->loading = true;
+    if (slice->file != NULL) {
+        env_submit_to(coordinator->set->env, ENV_LANE_READ, slice->file->drive, &load->job);
+    } else {
+        env_submit(coordinator->set->env, ENV_LANE_COMPUTE, &load->job);
+    }
+}
+
+void coordinator_load(struct coordinator *coordinator)
+{
+    struct partition *partition = coordinator->partition;
+    struct log_slice slice = {0};
+    struct log_slice cold = {0};
+    enum status status;
+    int64_t start;
+
+    if (partition->log == NULL) {
+        /* A worker has the log while it moves to another log directory. */
+        env_timer_start(coordinator->set->env, &coordinator->timer, LOG_AWAY_NS);
+        return;
+    }
+    start = partition_log_start_offset(partition->log);
+    coordinator->loaded = coordinator->loaded < start ? start : coordinator->loaded;
+    if (coordinator->loaded >= coordinator->load_end) {
+        if (coordinator->load_end == start) {
+            coordinator_serve(coordinator); /* nothing was replayed */
+        } else {
+            load_submit(coordinator, &slice, false);
+        }
+        return;
+    }
+    if (coordinator->loaded >= partition->high_watermark) {
+        /* What is not committed yet is waited for: woken when it is. */
+        coordinator_watch(coordinator, coordinator->loaded);
+        return;
+    }
+    partition_log_avoid_disk(partition->log, &cold);
+    status =
+        partition_log_read(partition->log, coordinator->loaded, partition->high_watermark, PART_SIZE, true, &slice);
+    partition_log_avoid_disk(partition->log, NULL);
+    if (status == STATUS_COLD) {
+        load_submit(coordinator, &cold, true);
+    } else if (status == STATUS_OK && slice.file != NULL) {
+        load_submit(coordinator, &slice, false);
+    } else {
+        /* Committed records that the log lacks: it has lost them, and will not lead for long. */
+        load_again(coordinator, status == STATUS_OK ? STATUS_NOT_FOUND : status);
+    }
+}

@@ -1,0 +1,251 @@
+/* The transactional ids of one partition, replayed. */
+#include "storage-node/coordinator/transaction/transaction_table.h"
+
+#include "common/base/memory.h"
+#include "common/env/env.h"
+#include "common/wire/reader.h"
+#include "common/wire/writer.h"
+
+/* What decoding one record may take: a transaction may have a hundred thousand partitions. */
+#define RECORD_ARENA_MAX ((size_t)64 * 1024 * 1024)
+#define KEY_VERSION 0
+#define VALUE_VERSION 1
+
+static bool transaction_has_id(const void *value, const void *key)
+{
+    return string_equal(((const struct transaction *)value)->id, *(const struct string *)key);
+}
+
+void transaction_table_init(struct transaction_table *table, int64_t wall_ms)
+{
+    *table = (struct transaction_table){.begun_ms = wall_ms};
+    map_init(&table->transactions);
+    heap_init(&table->due);
+    list_init(&table->ending);
+}
+
+static void transaction_free(struct transaction *transaction)
+{
+    memory_free((char *)(uintptr_t)transaction->id.data);
+    memory_free(transaction->memory);
+    free_string(transaction->client);
+    memory_free(transaction);
+}
+
+void transaction_table_deinit(struct transaction_table *table)
+{
+    struct transaction *transaction;
+    size_t at = 0;
+
+    while ((transaction = map_next(&table->transactions, &at)) != NULL) {
+        transaction_free(transaction);
+    }
+    map_deinit(&table->transactions);
+    heap_deinit(&table->due);
+}
+
+struct transaction *transaction_table_find(const struct transaction_table *table, struct string id)
+{
+    return map_find(&table->transactions, hash_keyed(id.data, id.size), transaction_has_id, &id);
+}
+
+struct transaction *transaction_table_make(struct transaction_table *table, struct string id)
+{
+    struct transaction *transaction = memory_alloc_zero(1, sizeof(*transaction));
+
+    transaction->id = (struct string){memory_copy_text(id.data, id.size), id.size};
+    transaction->due.place = HEAP_NOWHERE;
+    transaction->view.busy = true;
+    transaction->view.last_epoch = -1;
+    transaction_log_value_init(&transaction->view.value);
+    transaction->view.value.producer_id = -1; /* until the log knows of it */
+    list_init(&transaction->ending);
+    map_insert(&table->transactions, hash_keyed(id.data, id.size), transaction);
+    return transaction;
+}
+
+void transaction_table_remove(struct transaction_table *table, struct transaction *transaction)
+{
+    if (transaction->due.place != HEAP_NOWHERE) {
+        heap_remove(&table->due, &transaction->due);
+    }
+    list_remove(&transaction->ending);
+    map_remove(&table->transactions, hash_keyed(transaction->id.data, transaction->id.size), transaction);
+    transaction_free(transaction);
+}
+
+/* --- replay --- */
+
+void *transaction_value_keep(struct transaction_log_value *value)
+{
+    const int32_t count = value->transaction_partitions_count;
+    struct transaction_topic *topics;
+    size_t names = 0;
+    size_t ids = 0;
+    int32_t *id;
+    char *name;
+
+    if (count <= 0) {
+        value->transaction_partitions = NULL;
+        return NULL;
+    }
+    for (int32_t i = 0; i < count; i++) {
+        names += value->transaction_partitions[i].topic.size;
+        ids += (size_t)value->transaction_partitions[i].partition_ids_count;
+    }
+    topics = memory_alloc((size_t)count * sizeof(*topics) + ids * sizeof(*id) + names);
+    id = (int32_t *)(topics + count);
+    name = (char *)(id + ids);
+    for (int32_t i = 0; i < count; i++) {
+        const struct transaction_topic *from = &value->transaction_partitions[i];
+        const size_t size = (size_t)from->partition_ids_count * sizeof(*id);
+
+        topics[i] = (struct transaction_topic){.topic = {name, from->topic.size},
+                                        .partition_ids = id,
+                                        .partition_ids_count = from->partition_ids_count};
+        if (size > 0) {
+            memcpy(id, from->partition_ids, size);
+        }
+        memcpy(name, from->topic.data, from->topic.size);
+        id += from->partition_ids_count;
+        name += from->topic.size;
+    }
+    value->transaction_partitions = topics;
+    return topics;
+}
+
+/* False: from a later release, or damaged. */
+static bool replay_value(struct transaction_table *table, struct string id, int64_t offset, struct reader *reader)
+{
+    const int16_t version = read_int16(reader);
+    struct transaction_log_value value;
+    struct transaction *transaction;
+
+    if (version < 0 || version > VALUE_VERSION) {
+        return false;
+    }
+    transaction_log_value_init(&value);
+    transaction_log_value_read(&value, reader, version);
+    if (!reader_done(reader) || value.transaction_status < TRANSACTION_EMPTY ||
+        value.transaction_status > TRANSACTION_COMPLETE_ABORT) {
+        return false;
+    }
+    if (value.producer_epoch < 0 && value.producer_id >= 0) {
+        /* Earlier releases counted past INT16_MAX. No leader accepts such a marker, so the transaction is still open in
+         * that epoch. */
+        value.producer_epoch = INT16_MAX;
+    }
+    transaction = transaction_table_find(table, id);
+    if (transaction == NULL) {
+        transaction = transaction_table_make(table, id);
+        transaction->view.busy = false;
+    }
+    memory_free(transaction->memory);
+    transaction->memory = transaction_value_keep(&value);
+    transaction->view.value = value;
+    transaction->offset = offset;
+    return true;
+}
+
+void transaction_table_replay(struct transaction_table *table, const struct record *record)
+{
+    struct transaction_log_key key;
+    struct transaction *transaction;
+    struct reader reader;
+    struct arena arena;
+    bool understood;
+
+    arena_init(&arena, RECORD_ARENA_MAX);
+    reader_init(&reader, record->key, &arena);
+    understood = read_int16(&reader) == KEY_VERSION;
+    transaction_log_key_read(&key, &reader, 0);
+    understood = understood && reader_done(&reader);
+    if (understood && record->value.data != NULL) {
+        reader_init(&reader, record->value, &arena);
+        understood = replay_value(table, key.transactional_id, record->offset, &reader);
+    } else if (understood && (transaction = transaction_table_find(table, key.transactional_id)) != NULL) {
+        transaction_table_remove(table, transaction);
+    }
+    table->skipped += understood ? 0 : 1;
+    arena_deinit(&arena);
+}
+
+void transaction_table_settle(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
+                              int64_t wall_ms)
+{
+    const struct transaction_log_value *value = &transaction->view.value;
+    const bool ongoing = value->transaction_status == TRANSACTION_ONGOING;
+    int64_t left_ms = value->transaction_timeout_ms;
+
+    if (ongoing == (transaction->due.place != HEAP_NOWHERE)) {
+        return;
+    }
+    if (!ongoing) {
+        heap_remove(&table->due, &transaction->due);
+        return;
+    }
+    /* From now on the monotonic clock counts. */
+    if (wall_ms > value->transaction_start_timestamp_ms && value->transaction_start_timestamp_ms >= 0) {
+        left_ms -= wall_ms - value->transaction_start_timestamp_ms;
+    }
+    transaction->due.key = (uint64_t)(now_ms + (left_ms > 0 ? left_ms : 0));
+    heap_insert(&table->due, &transaction->due);
+}
+
+void transaction_table_begin(struct transaction_table *table, int64_t now_ms)
+{
+    struct transaction *transaction;
+    size_t at = 0;
+
+    while ((transaction = map_next(&table->transactions, &at)) != NULL) {
+        transaction_table_settle(table, transaction, now_ms, table->begun_ms);
+        if (transaction_is_ending(&transaction->view.value)) {
+            list_append(&table->ending, &transaction->ending);
+        }
+    }
+}
+
+void transaction_table_put_off(struct transaction_table *table, struct transaction *transaction, int64_t at_ms)
+{
+    heap_remove(&table->due, &transaction->due);
+    transaction->due.key = (uint64_t)at_ms;
+    heap_insert(&table->due, &transaction->due);
+}
+
+struct transaction *transaction_table_next(const struct transaction_table *table, int64_t *at_ms)
+{
+    struct heap_node *first = heap_first(&table->due);
+
+    if (first == NULL) {
+        return NULL;
+    }
+    *at_ms = (int64_t)first->key;
+    return CONTAINER_OF(first, struct transaction, due);
+}
+
+/* --- records --- */
+
+void transaction_record_key(struct string id, struct buffer *key)
+{
+    const struct transaction_log_key name = {.transactional_id = id};
+    struct writer writer;
+
+    writer_init(&writer);
+    write_int16(&writer, KEY_VERSION);
+    transaction_log_key_write(&name, &writer, 0);
+    buffer_append(key, writer.buffer.data, writer.buffer.size);
+    writer_deinit(&writer);
+}
+
+void transaction_record(struct string id, const struct transaction_log_value *value, struct buffer *key,
+                        struct buffer *body)
+{
+    struct writer writer;
+
+    transaction_record_key(id, key);
+    writer_init(&writer);
+    write_int16(&writer, VALUE_VERSION);
+    transaction_log_value_write(value, &writer, VALUE_VERSION);
+    buffer_append(body, writer.buffer.data, writer.buffer.size);
+    writer_deinit(&writer);
+}
