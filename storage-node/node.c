@@ -20,15 +20,15 @@
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node_private.h"
-#include "storage-node/server/conversion.h"
-#include "storage-node/server/features.h"
-#include "storage-node/server/fetch_session.h"
-#include "storage-node/server/handlers/access.h"
-#include "storage-node/server/handlers/handlers.h"
-#include "storage-node/server/produce_relay.h"
+#include "storage-node/server/admin/features.h"
+#include "storage-node/server/fetch/fetch_session.h"
+#include "storage-node/server/fetch/wakeups.h"
+#include "storage-node/server/produce/conversion.h"
+#include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/request_order.h"
-#include "storage-node/server/topic_wish.h"
-#include "storage-node/server/wakes.h"
+#include "storage-node/server/route_access.h"
+#include "storage-node/server/routes.h"
+#include "storage-node/server/shard/auto_topic_creation.h"
 
 #include <stdio.h>
 

@@ -17,7 +17,7 @@
 #include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/node_private.h"
-#include "storage-node/server/produce_relay.h"
+#include "storage-node/server/produce/produce_relay.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,8 +8,8 @@
 #include "storage-node/cluster/incarnation.h"
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/node.h"
-#include "storage-node/server/round.h"
-#include "storage-node/server/service.h"
+#include "storage-node/server/shard/broadcast.h"
+#include "storage-node/server/shard/service.h"
 
 enum node_state { NODE_NEW, NODE_STARTING, NODE_RUNNING, NODE_STOPPING, NODE_STOPPED };
 

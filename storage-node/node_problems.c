@@ -4,7 +4,7 @@
 #include "common/config/members.h"
 #include "common/rpc/problems.h"
 #include "storage-node/node_private.h"
-#include "storage-node/server/features.h"
+#include "storage-node/server/admin/features.h"
 
 static void check_controllers(const struct node *node, struct problems *problems)
 {

@@ -2,7 +2,7 @@
 #include "storage-node/lag/lag_service.h"
 
 #include "common/base/memory.h"
-#include "storage-node/server/service.h"
+#include "storage-node/server/shard/service.h"
 
 #define ROUND_NS NS_PER_SECOND
 

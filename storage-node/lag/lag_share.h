@@ -3,7 +3,7 @@
 #define LAG_LAG_SHARE_H
 
 #include "storage-node/lag/lag_table.h"
-#include "storage-node/server/shard.h"
+#include "storage-node/server/shard/shard.h"
 
 struct lag_share {
     struct shard *shard;

@@ -5,7 +5,7 @@
 #define MONITOR_SHARD_FACTS_H
 
 #include "common/http/handout.h"
-#include "storage-node/server/shard.h"
+#include "storage-node/server/shard/shard.h"
 
 /* A replica that this node has. */
 struct partition_fact {

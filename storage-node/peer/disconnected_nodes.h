@@ -1,5 +1,5 @@
 /* Nodes whose connection broke a moment ago: most probably they are gone, and the controllers are about to say who
- * leads instead. Until then clients who ask for leaders are let wait for a moment (next_leaders.h), and then told that
+ * leads instead. Until then clients who ask for leaders are let wait for a moment (election_wait.h), and then told that
  * there is none; those who were sent to the dead one would find out by themselves, and ask a second later.
  *
  * For all loops of a process. A place may be taken over by another node: that one's clients only ask later. */

@@ -93,7 +93,11 @@ class Tidy(unittest.TestCase):
                          ["storage-node/log includes storage-node/replica, which is not below it"])
         self.assertEqual(include("storage-node/server/a.c", "controller/state/a.h"),
                          ["storage-node/server includes controller/state"])
-        self.assertEqual(include("storage-node/server/handlers/a.c", "storage-node/server/a.h"), [])
+        self.assertEqual(include("storage-node/server/fetch/a.c", "storage-node/server/shard/a.h"), [])
+        self.assertEqual(include("storage-node/server/fetch/a.c", "storage-node/server/produce/a.h"),
+                         ["storage-node/server/fetch includes storage-node/server/produce, which is not below it"])
+        self.assertEqual(include("storage-node/server/fetch/a.c", "storage-node/server/a.h"),
+                         ["storage-node/server/fetch includes storage-node/server, which is not below it"])
         self.assertEqual(include("storage-node/server/a.c", "common/runtime/loop.h"),
                          ["common/runtime outside a program's top folder"])
         self.assertEqual(include("storage-node/main.c", "common/runtime/loop.h"), [])

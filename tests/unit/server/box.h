@@ -4,7 +4,7 @@
 #define TESTS_UNIT_SERVER_BOX_H
 
 #include "storage-node/cluster/controller_link.h"
-#include "storage-node/server/service.h"
+#include "storage-node/server/shard/service.h"
 #include "tests/support/memory_disk.h"
 #include "tests/unit/rpc/world.h"
 #include "tests/unit/server/images.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/memory.h"
 #include "storage-node/replica/partition.h"
-#include "storage-node/server/conversion.h"
+#include "storage-node/server/produce/conversion.h"
 #include "tests/unit/rpc/world.h"
 #include "tests/unit/server/batches.h"
 

@@ -8,7 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/batch/record.h"
-#include "storage-node/server/convert.h"
+#include "storage-node/server/produce/convert.h"
 #include "tests/unit/server/batches.h"
 
 #define NOW 1700000000000

@@ -9,7 +9,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/server/fetch_session.h"
+#include "storage-node/server/fetch/fetch_session.h"
 #include "tests/unit/server/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"

@@ -9,7 +9,7 @@
 #include "common/base/arena.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/server/fetch_session.h"
+#include "storage-node/server/fetch/fetch_session.h"
 #include "wire/fetch.h"
 
 #define SECOND UINT64_C(1000000000)

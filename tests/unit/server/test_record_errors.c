@@ -2,7 +2,7 @@
 #include "tests/unit/server/talk.h"
 
 #include "common/wire/error.h"
-#include "storage-node/server/convert.h"
+#include "storage-node/server/produce/convert.h"
 
 #define COMPACTED 3
 #define VERSION 9

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
-#include "storage-node/server/round.h"
-#include "storage-node/server/service.h"
+#include "storage-node/server/shard/broadcast.h"
+#include "storage-node/server/shard/service.h"
 #include "tests/unit/rpc/world.h"
 
 #define VISITS_MAX 16

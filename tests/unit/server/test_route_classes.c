@@ -11,7 +11,7 @@
 #include "common/rpc/server/access.h"
 #include "common/wire/error.h"
 #include "controller/api/api.h"
-#include "storage-node/server/handlers/handlers.h"
+#include "storage-node/server/routes.h"
 #include "tests/unit/server/box.h"
 #include "wire/add_partitions_to_txn.h"
 #include "wire/fetch.h"

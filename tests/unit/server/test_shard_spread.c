@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "storage-node/server/shard.h"
+#include "storage-node/server/shard/shard.h"
 
 #define LOOPS_MAX 16
 

@@ -4,7 +4,7 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/peer/peer_endpoint.h"
-#include "storage-node/server/transaction_gate.h"
+#include "storage-node/server/shard/transaction_verifier.h"
 #include "tests/unit/server/images.h"
 #include "tests/unit/server/peer.h"
 #include "wire/add_partitions_to_txn.h"

@@ -8,7 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/server/wakes.h"
+#include "storage-node/server/fetch/wakeups.h"
 #include "tests/unit/server/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"

@@ -1,0 +1,121 @@
+/* AlterReplicaLogDirs (KIP-113): replicas go to other log directories of this node. Answered when the moves have begun.
+ * The first loop knows the directories, then every loop is visited for its partitions. */
+#include "common/rpc/server/image_request.h"
+#include "common/wire/error.h"
+#include "storage-node/log_dirs/directories.h"
+#include "storage-node/replica/replica_set.h"
+#include "storage-node/server/admin/admin_handlers.h"
+#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/alter_replica_log_dirs.h"
+
+/* A directory of the request. */
+struct target {
+    uint16_t directory;
+    const char *path;
+    int16_t error;
+};
+
+/* A partition that is to go there. */
+struct wanted_move {
+    const struct target *target;
+    int32_t partition;
+};
+
+static void move_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+{
+    const struct wanted_move *wanted = stop->wanted;
+    struct alter_replica_log_dirs_response_results_partitions *answer = stop->answer;
+    struct partition *partition = replica_set_find(&shard->replicas, stop->topic_id, wanted->partition);
+
+    (void)tour;
+    if (partition != NULL && partition->state == PARTITION_OFFLINE) {
+        answer->error_code = ERROR_KAFKA_STORAGE_ERROR;
+    } else if (partition == NULL || shard->replicas.stopping ||
+               /* It arrives elsewhere just now. */
+               !replica_set_move(&shard->replicas, partition, wanted->target->directory, wanted->target->path)) {
+        answer->error_code = ERROR_REPLICA_NOT_AVAILABLE;
+    }
+}
+
+static void move_plan_topic(struct rpc_request *request, const struct image *image, struct tour_stops *stops,
+                            const struct target *target,
+                            const struct alter_replica_log_dirs_request_dirs_topics *topic,
+                            struct alter_replica_log_dirs_response_results *result)
+{
+    const struct topic_image *known = image_topic_by_name(image, topic->name);
+    struct wanted_move *wanted = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*wanted));
+    struct partition_image row;
+
+    alter_replica_log_dirs_response_results_init(result);
+    result->topic_name = topic->name;
+    result->partitions_count = topic->partitions_count;
+    result->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*result->partitions));
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        alter_replica_log_dirs_response_results_partitions_init(&result->partitions[i]);
+        result->partitions[i].partition_index = topic->partitions[i];
+        result->partitions[i].error_code = target->error;
+        if (target->error == ERROR_NONE &&
+            (known == NULL || !topic_image_partition(known, topic->partitions[i], &row))) {
+            result->partitions[i].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+        } else if (target->error == ERROR_NONE) {
+            wanted[i] = (struct wanted_move){.target = target, .partition = topic->partitions[i]};
+            tour_add_known(request, stops, topic_image_id(known), topic->partitions[i], &wanted[i],
+                           &result->partitions[i]);
+        }
+    }
+}
+
+static void move_plan(struct rpc_request *request, const struct image *image)
+{
+    const struct alter_replica_log_dirs_request *body = request->body;
+    struct alter_replica_log_dirs_response *response = request->response;
+    const struct target *targets = request->aside;
+    struct tour_stops *stops = tour_plan(request, move_visit);
+    size_t topics = 0;
+
+    for (int32_t i = 0; i < body->dirs_count; i++) {
+        topics += (size_t)body->dirs[i].topics_count;
+    }
+    response->results = arena_need(&request->arena, topics, sizeof(*response->results));
+    for (int32_t i = 0; i < body->dirs_count; i++) {
+        for (int32_t j = 0; j < body->dirs[i].topics_count; j++) {
+            move_plan_topic(request, image, stops, &targets[i], &body->dirs[i].topics[j],
+                            &response->results[response->results_count++]);
+        }
+    }
+    tour_begin(request, stops);
+}
+
+static void move_come_home(struct rpc_request *request)
+{
+    rpc_request_look(request, shard_of_request(request)->image, request->named, move_plan);
+}
+
+/* On the first loop. */
+static void move_find_targets(struct rpc_request *request)
+{
+    const struct alter_replica_log_dirs_request *body = request->body;
+    const struct directories *directories = shard_of_request(request)->service->directories;
+    struct target *targets = arena_need(&request->arena, (size_t)body->dirs_count, sizeof(*targets));
+
+    for (int32_t i = 0; i < body->dirs_count; i++) {
+        targets[i] = (struct target){.error = ERROR_LOG_DIR_NOT_FOUND};
+        for (size_t j = 0; j < directories_count(directories); j++) {
+            if (string_is(body->dirs[i].path, directories_path(directories, j))) {
+                targets[i] = (struct target){
+                    .directory = (uint16_t)j,
+                    .path = directories_path(directories, j),
+                    .error = directories_failed(directories, j) ? ERROR_KAFKA_STORAGE_ERROR : ERROR_NONE,
+                };
+            }
+        }
+    }
+    request->aside = targets;
+    rpc_request_run_on(request, request->env, move_come_home);
+}
+
+void handle_alter_replica_log_dirs(struct rpc_request *request)
+{
+    rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, move_find_targets);
+}

@@ -1,0 +1,66 @@
+/* DescribeCluster (KIP-700, KIP-919): who is in the cluster, as a node sees it. */
+#include "storage-node/server/admin/admin_handlers.h"
+
+#include "common/rpc/problems.h"
+#include "common/wire/error.h"
+#include "storage-node/server/shard/authorized_operations.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/describe_cluster.h"
+
+#define ENDPOINT_BROKERS 1
+
+/* On the first loop, which owns the state that the checks read. */
+static void add_problems(struct rpc_request *request)
+{
+    struct service *service = shard_of_request(request)->service;
+
+    service->find_problems(service, &(struct problems){.arena = &request->arena, .response = request->response});
+    rpc_request_complete(request);
+}
+
+void handle_describe_cluster(struct rpc_request *request)
+{
+    const struct describe_cluster_request *body = request->body;
+    struct describe_cluster_response *response = request->response;
+    struct shard *shard = shard_of_request(request);
+    const size_t count = image_broker_count(shard->image);
+
+    response->endpoint_type = body->endpoint_type;
+    response->cluster_authorized_operations =
+        body->include_cluster_authorized_operations ? AUTHORIZED_CLUSTER : AUTHORIZED_UNKNOWN;
+    if (body->endpoint_type != ENDPOINT_BROKERS) {
+        response->error_code = ERROR_MISMATCHED_ENDPOINT_TYPE;
+        response->error_message = STRING("this is a storage node; controllers are asked at their own listener");
+        rpc_request_complete(request);
+        return;
+    }
+    describe_hold_image(shard->image, request);
+    response->cluster_id = string_of(shard->service->cluster_id);
+    response->controller_id = -1;
+    response->brokers = arena_need(&request->arena, count, sizeof(*response->brokers));
+    for (size_t i = 0; i < count; i++) {
+        const struct broker_image *broker = image_broker_at(shard->image, i);
+        const struct endpoint_image *endpoint = describe_endpoint(shard, broker, request->listener);
+        const bool in_service = describe_in_service(shard, shard->image, broker);
+
+        if (endpoint == NULL || (!in_service && !body->include_fenced_brokers)) {
+            continue;
+        }
+        describe_cluster_response_brokers_init(&response->brokers[response->brokers_count]);
+        response->brokers[response->brokers_count++] =
+            (struct describe_cluster_response_brokers){.broker_id = broker->id,
+                                                       .host = endpoint->host,
+                                                       .port = endpoint->port,
+                                                       .rack = broker->rack,
+                                                       .is_fenced = broker->fenced};
+        if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
+            response->controller_id = broker->id;
+        }
+    }
+    if (body->include_problems && shard->service->find_problems != NULL) {
+        rpc_request_run_on(request, shard_at(shard, 0)->env, add_problems);
+        return;
+    }
+    rpc_request_complete(request);
+}

@@ -1,0 +1,127 @@
+/* Administration that clients send to a node is passed on to the controllers. The tie to them is the first loop's, so
+ * the request goes there; the answer goes back by itself.
+ *
+ * A few at a time: the controllers have those of all nodes to decide, and answer in order. One of each connection:
+ * others have their turn between them. */
+#include "common/rpc/client/forward.h"
+
+#include "common/base/threshold.h"
+#include "common/rpc/server/error_response.h"
+#include "common/wire/error.h"
+#include "storage-node/cluster/controller_link.h"
+#include "storage-node/server/admin/admin_handlers.h"
+#include "storage-node/server/shard/service.h"
+
+#define FORWARD_TIMEOUT_MS 30000
+#define FORWARDS_MAX THRESHOLD("forward.in_flight", 4, 1, 2)
+
+/* A request that waits for its turn, then for the controllers; in its arena. It is never cancelled, so that place is
+ * free to find this by. */
+struct forward_wait {
+    struct forward_wait *next;
+    struct rpc_request *request;
+    void (*amend)(struct rpc_request *request, void *context);
+    void *context;
+};
+
+static void forward_amend(struct rpc_request *request)
+{
+    const struct forward_wait *wait = request->cancel_context;
+
+    if (wait->amend != NULL) {
+        wait->amend(request, wait->context);
+    }
+}
+
+static void forward_failed(struct rpc_request *request, enum status why)
+{
+    rpc_answer_failure(request, why == STATUS_TIMEOUT ? ERROR_REQUEST_TIMED_OUT : ERROR_NOT_CONTROLLER,
+                   "the controllers cannot be reached now, try again");
+    forward_amend(request);
+    rpc_request_complete(request);
+}
+
+static void forward_next(struct service *service);
+
+static void forward_answered(struct rpc_request *request)
+{
+    struct service *service = shard_of_request(request)->service;
+
+    forward_amend(request);
+    service->forwards.count--;
+    forward_next(service);
+}
+
+static void forward_lost(struct rpc_request *request, enum status why)
+{
+    struct service *service = shard_of_request(request)->service;
+
+    forward_failed(request, why);
+    service->forwards.count--;
+    forward_next(service);
+}
+
+static void forward_pass(struct service *service, struct rpc_request *request)
+{
+    struct rpc_client *client = controller_link_client(service->link);
+
+    if (service->shards[0].replicas.stopping) {
+        forward_failed(request, STATUS_CLOSED); /* a stop does not wait for all that wait */
+        return;
+    }
+    if (env_now_ns(service->shards[0].env) > request->received_ns + FORWARD_TIMEOUT_MS * NS_PER_MS) {
+        forward_failed(request, STATUS_TIMEOUT);
+        return;
+    }
+    /* Only in the version it came in: another could not say all that the request says. */
+    if (client == NULL ||
+        rpc_client_version(client, request->api->key, request->version) != request->version) {
+        forward_failed(request, STATUS_CLOSED);
+        return;
+    }
+    service->forwards.count++;
+    rpc_forward(request, client, FORWARD_TIMEOUT_MS, forward_lost, forward_answered);
+}
+
+static void forward_next(struct service *service)
+{
+    struct forwards *forwards = &service->forwards;
+
+    while (forwards->first != NULL && forwards->count < FORWARDS_MAX) {
+        struct rpc_request *request = forwards->first->request;
+
+        forwards->first = forwards->first->next;
+        forward_pass(service, request);
+    }
+}
+
+static void forward_start(struct rpc_request *request)
+{
+    struct service *service = shard_of_request(request)->service;
+    struct forwards *forwards = &service->forwards;
+    struct forward_wait *wait = request->cancel_context;
+
+    if (forwards->first == NULL) {
+        forwards->first = wait;
+    } else {
+        forwards->last->next = wait;
+    }
+    forwards->last = wait;
+    forward_next(service);
+}
+
+void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
+                       void *context)
+{
+    struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
+
+    *wait = (struct forward_wait){.request = request, .amend = amend, .context = context};
+    request->cancel_context = wait;
+    rpc_request_hold_back(request);
+    rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
+}
+
+void handle_forward(struct rpc_request *request)
+{
+    forward_and_amend(request, NULL, NULL);
+}

@@ -1,0 +1,271 @@
+/* Metadata 0-13: brokers, topics, leaders. Answered from the loop's image; topics that do not exist may be created on
+ * the way (auto.create.topics.enable), by the controller. */
+#include "storage-node/server/admin/admin_handlers.h"
+
+#include "common/metadata/topic_name.h"
+#include "common/rpc/server/image_request.h"
+#include "common/wire/error.h"
+#include "storage-node/server/admin/election_wait.h"
+#include "storage-node/server/shard/authorized_operations.h"
+#include "storage-node/server/shard/auto_topic_creation.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/metadata.h"
+
+#include <stdlib.h>
+
+/* Topics that one request may make by asking for them. */
+#define METADATA_WISHES_MAX 100
+
+static void metadata_brokers(struct rpc_request *request, const struct image *image)
+{
+    const struct shard *shard = shard_of_request(request);
+    struct metadata_response *response = request->response;
+    const size_t count = image_broker_count(image);
+
+    response->controller_id = -1;
+    response->brokers = arena_need(&request->arena, count, sizeof(*response->brokers));
+    for (size_t i = 0; i < count; i++) {
+        const struct broker_image *broker = image_broker_at(image, i);
+        const struct endpoint_image *endpoint = describe_endpoint(shard, broker, request->listener);
+        const bool in_service = describe_in_service(shard, image, broker);
+
+        if (endpoint == NULL ||
+            !(in_service || lost_nodes_just_fenced(&shard->service->lost, broker->id, shard->env))) {
+            continue;
+        }
+        metadata_response_brokers_init(&response->brokers[response->brokers_count]);
+        response->brokers[response->brokers_count++] = (struct metadata_response_brokers){
+            .node_id = broker->id, .host = endpoint->host, .port = endpoint->port, .rack = broker->rack};
+        /* Clients may send administration to any node: as in Kafka some live one is named. */
+        if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
+            response->controller_id = broker->id;
+        }
+    }
+}
+
+static void metadata_partitions(struct rpc_request *request, const struct image *image, const struct topic_image *topic,
+                                struct metadata_response_topics *answer)
+{
+    const int32_t count = topic_image_partition_count(topic);
+
+    answer->partitions_count = count;
+    answer->partitions = arena_need(&request->arena, (size_t)count, sizeof(*answer->partitions));
+    for (int32_t i = 0; i < count; i++) {
+        struct metadata_response_topics_partitions *partition = &answer->partitions[i];
+        struct partition_image row;
+        int32_t *offline;
+
+        metadata_response_topics_partitions_init(partition);
+        if (!topic_image_partition(topic, i, &row)) {
+            continue;
+        }
+        partition->partition_index = i;
+        partition->leader_epoch = row.leader_epoch;
+        partition->error_code =
+            describe_leader(shard_of_request(request), image, &row, request->listener, &partition->leader_id);
+        partition->replica_nodes_count = row.replica_count;
+        partition->replica_nodes = (int32_t *)(uintptr_t)row.replicas;
+        partition->isr_nodes_count = row.isr_count;
+        partition->isr_nodes = (int32_t *)(uintptr_t)row.isr;
+        partition->offline_replicas_count = describe_offline(shard_of_request(request), image, &request->arena, &row,
+                                                             request->listener, &offline);
+        partition->offline_replicas = offline;
+    }
+}
+
+static void metadata_topic(struct rpc_request *request, const struct image *image, const struct topic_image *topic,
+                           struct metadata_response_topics *answer)
+{
+    const struct metadata_request *body = request->body;
+
+    metadata_response_topics_init(answer);
+    answer->name = topic_image_name(topic);
+    answer->topic_id = topic_image_id(topic);
+    answer->is_internal = topic_name_internal(answer->name);
+    answer->topic_authorized_operations =
+        body->include_topic_authorized_operations ? AUTHORIZED_TOPIC : AUTHORIZED_UNKNOWN;
+    metadata_partitions(request, image, topic, answer);
+}
+
+static void metadata_all_topics(struct rpc_request *request, const struct image *image)
+{
+    struct metadata_response *response = request->response;
+    const size_t count = image_topic_count(image);
+
+    response->topics_count = (int32_t)count;
+    response->topics = arena_need(&request->arena, count, sizeof(*response->topics));
+    for (size_t i = 0; i < count; i++) {
+        metadata_topic(request, image, image_topic_at(image, i), &response->topics[i]);
+    }
+}
+
+/* Whether the request may make topics that it names. */
+static bool metadata_may_create(const struct shard *shard, const struct rpc_request *request)
+{
+    const struct metadata_request *body = request->body;
+
+    return shard->service->auto_create && (request->version < 4 || body->allow_auto_topic_creation);
+}
+
+/* By id; by name only where there is none. 0: both mean the same topic. */
+static int metadata_compare_meaning(const struct metadata_request_topics *x, const struct metadata_request_topics *y)
+{
+    const int order = uuid_compare(x->topic_id, y->topic_id);
+
+    return order == 0 && uuid_is_zero(x->topic_id) ? string_compare(x->name, y->name) : order;
+}
+
+static int metadata_compare_topics(const void *a, const void *b)
+{
+    const struct metadata_request_topics *x = *(const struct metadata_request_topics *const *)a;
+    const struct metadata_request_topics *y = *(const struct metadata_request_topics *const *)b;
+    const int order = metadata_compare_meaning(x, y);
+
+    return order != 0 ? order : (x > y) - (x < y);
+}
+
+/* Drops topics that are named before: an answer of many partitions for each time would be out of all proportion. */
+static void metadata_drop_repeated(struct arena *arena, struct metadata_request *body)
+{
+    struct metadata_request_topics **sorted = arena_need(arena, (size_t)body->topics_count,
+                                                         sizeof(struct metadata_request_topics *));
+    bool *repeated = arena_need(arena, (size_t)body->topics_count, sizeof(bool));
+    int32_t kept = 0;
+
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        sorted[i] = &body->topics[i];
+    }
+    if (body->topics_count > 1) {
+        qsort(sorted, (size_t)body->topics_count, sizeof(struct metadata_request_topics *), metadata_compare_topics);
+    }
+    for (int32_t i = 1; i < body->topics_count; i++) {
+        repeated[sorted[i] - body->topics] = metadata_compare_meaning(sorted[i], sorted[i - 1]) == 0;
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        if (!repeated[i]) {
+            body->topics[kept++] = body->topics[i];
+        }
+    }
+    body->topics_count = kept;
+}
+
+/* Names that were asked for and are no topics yet; in the request's arena. */
+struct metadata_wishes {
+    int32_t count;
+    struct string names[METADATA_WISHES_MAX];
+};
+
+/* The client asks again; by then they are there. */
+static void metadata_wish(struct rpc_request *request)
+{
+    const struct metadata_wishes *wishes = request->aside;
+
+    for (int32_t i = 0; i < wishes->count; i++) {
+        topic_wish(shard_of_request(request), wishes->names[i]);
+    }
+    rpc_request_complete(request);
+}
+
+static int16_t metadata_absent(struct rpc_request *request, struct string name, struct metadata_wishes *wishes)
+{
+    if (!topic_name_valid(name)) {
+        return ERROR_INVALID_TOPIC_EXCEPTION;
+    }
+    if (metadata_may_create(shard_of_request(request), request) && wishes->count < METADATA_WISHES_MAX) {
+        wishes->names[wishes->count++] = name;
+    }
+    return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+}
+
+static void metadata_named_topics(struct rpc_request *request, const struct image *image,
+                                  struct metadata_wishes *wishes)
+{
+    struct metadata_request *body = request->body;
+    struct metadata_response *response = request->response;
+
+    metadata_drop_repeated(&request->arena, body);
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct metadata_request_topics *wanted = &body->topics[i];
+        struct metadata_response_topics *answer = &response->topics[i];
+        const bool by_id = !uuid_is_zero(wanted->topic_id);
+        const struct topic_image *topic = by_id ? image_topic_by_id(image, wanted->topic_id)
+                                                : image_topic_by_name(image, wanted->name);
+
+        if (topic != NULL) {
+            metadata_topic(request, image, topic, answer);
+            continue;
+        }
+        metadata_response_topics_init(answer);
+        answer->topic_id = wanted->topic_id;
+        answer->name = request->version >= 12 && by_id ? STRING_NULL : wanted->name;
+        answer->topic_authorized_operations =
+            body->include_topic_authorized_operations ? AUTHORIZED_TOPIC : AUTHORIZED_UNKNOWN;
+        answer->error_code = by_id ? ERROR_UNKNOWN_TOPIC_ID : metadata_absent(request, wanted->name, wishes);
+    }
+}
+
+/* In version 0 an empty list asks for all topics, later null does. */
+static bool metadata_wants_all(const struct rpc_request *request)
+{
+    const struct metadata_request *body = request->body;
+
+    return body->topics_count < 0 || (request->version == 0 && body->topics_count == 0);
+}
+
+static void metadata_look(struct rpc_request *request, const struct image *image)
+{
+    const struct metadata_request *body = request->body;
+    struct metadata_response *response = request->response;
+    struct metadata_wishes *wishes = arena_need(&request->arena, 1, sizeof(*wishes));
+
+    describe_hold_image(image, request);
+    metadata_brokers(request, image);
+    response->cluster_id = string_of(shard_of_request(request)->service->cluster_id);
+    response->cluster_authorized_operations =
+        body->include_cluster_authorized_operations ? AUTHORIZED_CLUSTER : AUTHORIZED_UNKNOWN;
+    if (metadata_wants_all(request)) {
+        metadata_all_topics(request, image);
+    } else {
+        metadata_named_topics(request, image, wishes);
+    }
+    if (wishes->count > 0) {
+        request->aside = wishes;
+        rpc_request_run_on(request, request->env, metadata_wish);
+    } else {
+        rpc_request_complete(request);
+    }
+}
+
+/* Topics and partitions that the answer names, as long as these are few. */
+static size_t metadata_size(const struct rpc_request *request, const struct image *image)
+{
+    const struct metadata_request *body = request->body;
+    size_t size = request->named;
+
+    if (metadata_wants_all(request)) {
+        return image_topic_count(image) + image_partition_count(image);
+    }
+    for (int32_t i = 0; i < body->topics_count && size <= RPC_LOOK_AT_ONCE; i++) {
+        const struct topic_image *topic = uuid_is_zero(body->topics[i].topic_id)
+                                              ? image_topic_by_name(image, body->topics[i].name)
+                                              : image_topic_by_id(image, body->topics[i].topic_id);
+
+        size += topic != NULL ? (size_t)topic_image_partition_count(topic) : 0;
+    }
+    return size;
+}
+
+static void metadata_begin(struct rpc_request *request)
+{
+    struct image *image = shard_of_request(request)->image;
+
+    rpc_request_look(request, image, metadata_size(request, image), metadata_look);
+}
+
+void handle_metadata(struct rpc_request *request)
+{
+    next_leaders_await(request, metadata_begin);
+}

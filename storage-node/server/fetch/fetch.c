@@ -1,0 +1,393 @@
+/* Fetch (KIP-74, KIP-227, KIP-320, KIP-516, KIP-951): batches from log files to sockets.
+ *
+ *     home loop     session, resolve, split by owning loop
+ *     owning loop   READ: what can be had now, as slices of segment files; nothing is copied
+ *     home loop     enough (min_bytes), or an error, or time is up?  -> answer: header bytes and sendfile
+ *                   What the page cache does not have a worker reads first: the loop waits for no disk
+ *                   else WATCH: every share looks out for a higher high watermark; a sign of it, or the timer: READ
+ *
+ * A partition that is being opened has nothing yet: the fetch waits for it as for data, but at least for a moment, as
+ * produce does, even if its client would not wait at all.
+ *
+ * A share's READ ends its watch first, and a watch that finds data at once wakes at once, so no append between look-up
+ * and watch is missed. Wake-ups that arrive while a READ is under way are ignored: that READ sees what they
+ * announced. */
+#include "common/base/assert.h"
+#include "common/rpc/server/image_request.h"
+#include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch.h"
+#include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/fetch/replica_fetch.h"
+#include "storage-node/server/fetch/subscribed_fetch.h"
+#include "storage-node/server/fetch/wakeups.h"
+#include "storage-node/server/shard/replica_selector.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/fetch.h"
+
+static void fetch_read(struct fetch *fetch);
+
+/* How many bytes must come to one of the partitions at least before there may be enough: a fetch that waits for much is
+ * not woken by each record. A partition gives no more than the client allows for it. */
+static int64_t fetch_bytes_each(const struct fetch *fetch, int64_t bytes)
+{
+    int64_t each = (fetch->min_bytes - bytes) / (int64_t)fetch->item_count;
+
+    for (uint32_t i = 0; i < fetch->home->count; i++) {
+        const struct fetch_part *part = &fetch->parts[i];
+
+        each = part->items != NULL && part->room < each ? part->room : each;
+    }
+    return each > 1 ? each : 1;
+}
+
+/* Nothing was enough: what was found is read again. */
+static void fetch_drop_slices(struct fetch_part *part)
+{
+    for (struct fetch_item *item = part->sliced; item != NULL; item = item->next_sliced) {
+        fetch_drop_slice(item);
+    }
+    part->sliced = NULL;
+}
+
+/* All parts have read: is it enough? */
+static void fetch_judge(struct fetch *fetch)
+{
+    const uint64_t now_ns = env_now_ns(fetch->home->env);
+    const uint64_t patience_ns = fetch->request->received_ns + SHARD_LOAD_PATIENCE_NS;
+    uint64_t deadline_ns = fetch->deadline_ns;
+    int64_t bytes = 0;
+    bool urgent = fetch->hurry || fetch->item_count == 0 || fetch->refused;
+    bool loading = false;
+    bool good = false;
+
+    for (uint32_t i = 0; i < fetch->home->count; i++) {
+        const struct fetch_part *part = &fetch->parts[i];
+
+        bytes += part->bytes;
+        loading |= part->loading;
+        good |= part->good;
+        /* Where partitions were left out because too many have data, it will not become less by waiting. */
+        urgent |= part->urgent || part->slices == FETCH_SLICES_MAX;
+    }
+    urgent |= !good && fetch->session == NULL;
+    if (loading && deadline_ns < patience_ns) {
+        deadline_ns = patience_ns;
+    }
+    if (urgent || (bytes >= fetch->min_bytes && (bytes > 0 || !loading)) || now_ns >= deadline_ns) {
+        fetch_answer(fetch);
+        return;
+    }
+    fetch->bytes_each = fetch_bytes_each(fetch, bytes);
+    fetch->state = FETCH_WATCHING;
+    if (!env_timer_active(&fetch->timer)) {
+        env_timer_start(fetch->home->env, &fetch->timer, deadline_ns - now_ns);
+    }
+    for (uint32_t i = 0; i < fetch->home->count; i++) {
+        struct fetch_part *part = &fetch->parts[i];
+
+        if (part->items == NULL) {
+            continue;
+        }
+        fetch_drop_slices(part);
+        if (part->shard == fetch->home) {
+            fetch_part_watch(&part->watch);
+        } else {
+            part->watch.deliver = fetch_part_watch;
+            env_post(part->shard->env, &part->watch);
+        }
+    }
+}
+
+void fetch_part_was_read(struct env_message *message)
+{
+    struct fetch *fetch = CONTAINER_OF(message, struct fetch_part, message)->fetch;
+
+    fetch->pending--;
+    if (fetch->pending == 0) {
+        fetch_judge(fetch);
+    }
+}
+
+/* A READ's reports overtake no wake-up that another loop sent before; one that is in our own queue could be overtaken,
+ * and would then find the request gone. So that one is waited for. */
+static void fetch_woken(struct wake *wake)
+{
+    struct fetch *fetch = CONTAINER_OF(wake, struct fetch, wake);
+
+    if (!fetch->home_wake) {
+        fetch_read(fetch);
+    }
+}
+
+/* The fetch is to look again when its turn comes. */
+static void fetch_wake(struct fetch *fetch)
+{
+    if (fetch->state == FETCH_WATCHING && !fetch->home_wake && list_empty(&fetch->wake.link)) {
+        wakes_add(fetch->home->wakes, &fetch->wake);
+    }
+}
+
+void fetch_part_woke(struct env_message *message)
+{
+    struct fetch_part *part = CONTAINER_OF(message, struct fetch_part, wake);
+    struct fetch *fetch = part->fetch;
+
+    if (part->shard == fetch->home) {
+        fetch->home_wake = false;
+    }
+    fetch_wake(fetch);
+}
+
+static void fetch_time_is_up(void *context)
+{
+    struct fetch *fetch = context;
+
+    fetch->hurry = true;
+    fetch_wake(fetch);
+}
+
+static void fetch_cancel(struct rpc_request *request)
+{
+    fetch_time_is_up(request->cancel_context);
+}
+
+static void fetch_read(struct fetch *fetch)
+{
+    fetch->state = FETCH_READING;
+    /* One more than the parts, so that none of them ends the round before all have their order. */
+    fetch->pending = 1;
+    for (uint32_t i = 0; i < fetch->home->count; i++) {
+        struct fetch_part *part = &fetch->parts[i];
+
+        if (part->items == NULL) {
+            continue;
+        }
+        fetch->pending++;
+        if (part->shard == fetch->home) {
+            fetch_part_read(&part->message);
+        } else {
+            part->message.deliver = fetch_part_read;
+            env_post(part->shard->env, &part->message);
+        }
+    }
+    fetch->pending--;
+    if (fetch->pending == 0) {
+        fetch_judge(fetch);
+    }
+}
+
+/* What the metadata says of the item's partition. */
+static void fetch_resolve(const struct fetch *fetch, const struct image *image, struct fetch_item *item)
+{
+    struct session_partition *session = item->session;
+    const struct topic_image *topic;
+    const struct string rack = ((const struct fetch_request *)fetch->request->body)->rack_id;
+    const bool nearest = nearest_is_wanted(fetch->home, rack);
+    struct partition_image row;
+
+    item->nearest = -1;
+    if (session != NULL && session->resolved_at == image_offset(image) && !nearest) {
+        item->error = session->resolved_error;
+        item->real_topic_id = session->real_topic_id;
+        return;
+    }
+    item->error = shard_resolve(fetch->home, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
+                                item->topic_id, item->partition, &topic, &row);
+    if (topic != NULL) {
+        item->real_topic_id = topic_image_id(topic);
+    }
+    if (nearest && item->error == ERROR_NONE) {
+        item->nearest = nearest_replica(fetch->home, image, &row, rack);
+    } else if (nearest && item->error == ERROR_NOT_LEADER_OR_FOLLOWER && nearest_is_here(fetch->home, &row)) {
+        item->follows = true;
+        item->error = ERROR_NONE;
+    }
+    if (session != NULL) {
+        session->resolved_at = image_offset(image);
+        session->resolved_error = item->error;
+        session->real_topic_id = item->real_topic_id;
+    }
+}
+
+/* Puts one partition to the loop that owns it. */
+static void fetch_add(struct fetch *fetch, const struct image *image, struct fetch_item *item)
+{
+    struct shard *home = fetch->home;
+    struct fetch_part *part;
+
+    item->high_watermark = -1;
+    item->shown_watermark = -1;
+    item->log_start_offset = -1;
+    item->diverging_epoch = -1;
+    item->diverging_end = -1;
+    if (item->bytes_max < 0) {
+        item->bytes_max = 0;
+    }
+    if (item->bytes_max > fetch->bytes_max) {
+        item->bytes_max = (int32_t)fetch->bytes_max;
+    }
+    fetch_resolve(fetch, image, item);
+    if (item->error != ERROR_NONE) {
+        fetch->refused |= fetch_error_hurries(item);
+        return;
+    }
+    part = &fetch->parts[shard_of(home, item->real_topic_id, item->partition)];
+    part->fetch = fetch;
+    part->shard = shard_at(home, (uint32_t)(part - fetch->parts));
+    item->part = part;
+    if (part->items == NULL) {
+        part->items = item;
+        list_init(&part->step.link);
+    } else {
+        part->last->next = item;
+    }
+    part->last = item;
+}
+
+static void fetch_add_request(struct fetch *fetch, const struct image *image, const struct fetch_request *body)
+{
+    struct arena *arena = &fetch->request->arena;
+    size_t at = 0;
+
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        fetch->item_count += (size_t)body->topics[i].partitions_count;
+    }
+    fetch->items = arena_need(arena, fetch->item_count, sizeof(*fetch->items));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct fetch_request_topics *topic = &body->topics[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct fetch_request_topics_partitions *partition = &topic->partitions[j];
+            struct fetch_item *item = &fetch->items[at++];
+
+            item->topic = topic->topic;
+            item->topic_id = topic->topic_id;
+            item->partition = partition->partition;
+            item->fetch_offset = partition->fetch_offset;
+            item->current_leader_epoch = partition->current_leader_epoch;
+            item->last_fetched_epoch = partition->last_fetched_epoch;
+            item->bytes_max = partition->partition_max_bytes;
+            fetch_add(fetch, image, item);
+        }
+    }
+}
+
+static void fetch_add_session(struct fetch *fetch, const struct image *image)
+{
+    size_t at = 0;
+
+    fetch->item_count = fetch->session->by_partition.count;
+    fetch->items = arena_need(&fetch->request->arena, fetch->item_count, sizeof(*fetch->items));
+    LIST_EACH(link, &fetch->session->partitions)
+    {
+        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
+        struct fetch_item *item = &fetch->items[at++];
+
+        item->session = partition;
+        item->topic = partition->topic;
+        item->topic_id = partition->topic_id;
+        item->partition = partition->partition;
+        item->fetch_offset = partition->fetch_offset;
+        item->current_leader_epoch = partition->current_leader_epoch;
+        item->last_fetched_epoch = partition->last_fetched_epoch;
+        item->bytes_max = partition->partition_max_bytes;
+        fetch_add(fetch, image, item);
+    }
+    ASSERT(at == fetch->item_count);
+}
+
+static void fetch_begin(struct rpc_request *request)
+{
+    struct fetch *fetch = request->release_context;
+
+    fetch->hurry = fetch->hurry || rpc_request_is_deserted(request);
+    fetch->wake.partitions = fetch->item_count;
+    fetch_read(fetch);
+}
+
+/* Puts each partition to the loop that owns it. */
+static void fetch_plan(struct rpc_request *request, const struct image *image)
+{
+    struct fetch *fetch = request->release_context;
+
+    if (fetch->session != NULL) {
+        fetch_add_session(fetch, image);
+    } else {
+        fetch_add_request(fetch, image, request->body);
+    }
+    rpc_request_run_on(request, request->env, fetch_begin);
+}
+
+/* Tells the session what the request changes. */
+static void fetch_update(struct rpc_request *request)
+{
+    struct fetch *fetch = request->release_context;
+
+    switch (fetch_session_update(fetch->home->sessions, fetch->session, request->body, &fetch->place)) {
+    case SESSION_UPDATED:
+        if (!fetch->full && fetch_news_suits(request, fetch->session)) {
+            fetch_news_serve(request, fetch->session);
+            break;
+        }
+        fetch_session_set_news(fetch->session, NULL);
+        rpc_request_look(request, fetch->home->image, fetch->session->by_partition.count, fetch_plan);
+        break;
+    case SESSION_UPDATING:
+        rpc_request_run_later(request, fetch_update);
+        break;
+    case SESSION_FULL:
+        fetch->session = NULL;
+        if (fetch->full) {
+            rpc_request_look(request, fetch->home->image, request->named, fetch_plan);
+            break;
+        }
+        ((struct fetch_response *)request->response)->error_code = ERROR_FETCH_SESSION_ID_NOT_FOUND;
+        rpc_request_complete(request);
+        break;
+    }
+}
+
+void handle_fetch(struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+    struct fetch_response *response = request->response;
+    struct shard *home = shard_of_request(request);
+    struct fetch *fetch;
+
+    if (body->replica_id >= 0 || body->replica_state.replica_id >= 0) {
+        handle_replica_fetch(request);
+        return;
+    }
+    fetch = arena_need(&request->arena, 1, sizeof(*fetch));
+    fetch->request = request;
+    fetch->home = home;
+    fetch->committed = body->isolation_level == 1;
+    fetch->bytes_max = home->service->fetch_bytes_max;
+    fetch->bytes_max = body->max_bytes < fetch->bytes_max ? body->max_bytes : fetch->bytes_max;
+    if (fetch->bytes_max < 0) {
+        fetch->bytes_max = 0;
+    }
+    /* Waiting for more than an answer may hold would only ever end with the time. */
+    fetch->min_bytes = body->min_bytes < fetch->bytes_max ? body->min_bytes : (int32_t)fetch->bytes_max;
+    fetch->deadline_ns = request->received_ns + (body->max_wait_ms > 0 ? (uint64_t)body->max_wait_ms * NS_PER_MS : 0);
+    response->error_code = fetch_session_begin(home->sessions, body, request->version, env_now_ns(home->env),
+                                               &fetch->session, &fetch->full);
+    if (response->error_code != ERROR_NONE) {
+        rpc_request_complete(request);
+        return;
+    }
+    rpc_request_hold_back(request);
+    list_init(&fetch->wake.link);
+    fetch->wake.look = fetch_woken;
+    env_timer_init(&fetch->timer, fetch_time_is_up, fetch);
+    fetch->parts = arena_need(&request->arena, home->count, sizeof(*fetch->parts));
+    request->release = fetch_release;
+    request->release_context = fetch;
+    request->cancel = fetch_cancel;
+    request->cancel_context = fetch;
+    if (fetch->session != NULL) {
+        fetch_update(request);
+    } else {
+        rpc_request_look(request, home->image, request->named, fetch_plan);
+    }
+}

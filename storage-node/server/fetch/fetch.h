@@ -1,0 +1,137 @@
+/* A fetch on its way between the loops; fetch.c tells the whole of it. */
+#ifndef SERVER_FETCH_H
+#define SERVER_FETCH_H
+
+#include "common/base/threshold.h"
+#include "storage-node/server/fetch/fetch_session.h"
+#include "storage-node/server/fetch/wakeups.h"
+#include "storage-node/server/shard/shard.h"
+#include "wire/fetch.h"
+
+/* One aborted transaction, as an answer tells of it. */
+#define fetch_aborted fetch_response_responses_partitions_aborted_transactions
+
+/* Slices of one share: each holds a file open until the answer is sent. What is left out comes with the next fetch. */
+#define FETCH_SLICES_MAX THRESHOLD("fetch.slices", 512, 1, 3)
+/* So often what a look-up needs is brought into memory; then it waits for the disk: memory must be very short. */
+#define FETCH_WARMINGS_MAX THRESHOLD("fetch.warmings", 32, 0, 2)
+
+enum fetch_state { FETCH_READING, FETCH_WATCHING, FETCH_WARMING, FETCH_ANSWERED };
+
+struct fetch_part;
+
+/* One partition of the fetch. Lives in the request's arena. */
+struct fetch_item {
+    struct fetch_watch watch;
+    struct load_watch load;
+    struct fetch_part *part; /* NULL: `error` was plain at home */
+    struct fetch_item *next; /* of the same part */
+    struct fetch_item *next_sliced; /* of the same part, with a slice, or with none after all */
+    struct session_partition *session;
+    struct string topic;
+    struct uuid topic_id;      /* as the request names it */
+    struct uuid real_topic_id; /* for looking it up */
+    int64_t fetch_offset;
+    int64_t high_watermark;
+    int64_t shown_watermark; /* -1: it may have been higher under another leader */
+    int64_t stable_end;      /* the last stable offset */
+    int64_t read_end;        /* this reader is shown nothing from here on: one of these two */
+    struct fetch_aborted *aborted; /* with records in `slice`, by first offset; NULL: none. memory_free */
+    int32_t aborted_count;
+    int64_t log_start_offset;
+    uint64_t readable; /* the partition's bytes_readable when it was read */
+    struct log_slice slice;
+    int32_t partition;
+    int32_t current_leader_epoch;
+    int32_t last_fetched_epoch;
+    int32_t bytes_max;
+    int32_t diverging_epoch;
+    int64_t diverging_end;
+    int32_t nearest; /* where the client is to read instead; -1: here */
+    int16_t error;
+    bool follows;  /* another node leads it, and the client may read here all the same */
+    bool listed;   /* among the part's `sliced` */
+    bool cold;     /* `slice` is what the look-up needs in memory */
+    bool watching; /* `watch` or, if it is `loading`, `load` is linked */
+    bool loading;  /* with `error` for the case that it has to be answered */
+};
+
+/* What one loop does of a fetch. */
+struct fetch_part {
+    struct env_message message; /* the order to read, and the report that it is done */
+    struct env_message watch;   /* the order to watch; nothing is reported, the next order to read comes behind it */
+    struct env_message wake;    /* something is readable */
+    struct fetch *fetch;
+    struct shard *shard;
+    struct fetch_item *items;
+    struct fetch_item *last;
+    struct fetch_item *unread; /* where the READ, or the watching, goes on */
+    struct env_step step;      /* does that in a later turn */
+    struct env_job warming;    /* brings into memory what look-ups need */
+    uint32_t warmings;         /* of this READ */
+    bool woken;                /* since the watch began, or not to be woken */
+    /* What the READ has found so far. */
+    struct fetch_item *sliced; /* in their order */
+    struct fetch_item *last_sliced;
+    int64_t bytes;
+    int64_t room; /* the least that a partition may still give */
+    int32_t slices;
+    bool urgent;  /* waiting would not make the answer better */
+    bool good;    /* a partition may bring records */
+    bool loading; /* a partition is being opened */
+    bool cold;    /* a look-up needs something that is not in memory, ... */
+    uint16_t drive; /* ... the last one from here */
+};
+
+struct fetch {
+    struct rpc_request *request;
+    struct shard *home;
+    struct fetch_session *session;
+    struct fetch_part *parts; /* one for each shard, used or not */
+    struct fetch_item *items;
+    size_t item_count;
+    struct fetch_item **sliced; /* of the answer, in the order of the request */
+    size_t sliced_count;
+    struct env_timer timer;
+    uint64_t deadline_ns;
+    struct wake wake; /* it was woken, and its turn comes */
+    int64_t bytes_max;
+    int64_t bytes_each; /* while it watches: with less than this from every partition there is not enough */
+    int32_t min_bytes;
+    struct env_job warming;
+    uint32_t pending; /* parts with an order */
+    enum fetch_state state;
+    bool home_wake; /* a wake-up of the home part is in this loop's queue: the next READ starts when it arrives */
+    struct session_place place; /* how far the session knows what the request says */
+    bool refused;    /* a partition had an error at home that its client must know now */
+    bool leaderless; /* the answer says of a partition that another node leads it */
+    bool full;
+    bool committed; /* nothing of transactions that are open or aborted (read_committed) */
+    bool hurry; /* time is up or the connection is gone: answer with what there is */
+};
+
+/* Orders to a part, delivered on the loop that owns its partitions. READ: what can be had now, then
+ * `fetch_part_was_read` at home. */
+void fetch_part_read(struct env_message *message);
+/* WATCH: `fetch_part_woke` at home, once, when one of them has something new, or has already. */
+void fetch_part_watch(struct env_message *message);
+/* What they report, in fetch.c. */
+void fetch_part_was_read(struct env_message *message);
+void fetch_part_woke(struct env_message *message);
+
+/* Whether the item's error must be told now. One that lasts is no reason to end the wait for other partitions: the
+ * client would ask again at once, and go on so. A session hears of it at once, but once. */
+bool fetch_error_hurries(const struct fetch_item *item);
+/* The slice is not needed. */
+void fetch_drop_slice(struct fetch_item *item);
+/* aborted_transactions.c: finds the aborted transactions of the item's slice, for a reader who wants nothing of
+ * them. */
+void fetch_find_aborted(struct fetch_item *item, struct partition *partition);
+/* Answers with what was read last; the request is gone then, or soon. */
+void fetch_answer(struct fetch *fetch);
+/* Adds to a complete answer who leads the partitions that this node does not (KIP-951). */
+void fetch_name_leaders(struct shard *home, struct rpc_request *request);
+/* The request's `release`. */
+void fetch_release(struct rpc_request *request);
+
+#endif

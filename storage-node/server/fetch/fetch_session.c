@@ -1,0 +1,400 @@
+/* Incremental fetch sessions (KIP-227). */
+#include "storage-node/server/fetch/fetch_session.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/metadata/topic_name.h"
+#include "common/wire/error.h"
+#include "wire/fetch.h"
+
+/* Partitions of a session whose memory is given back by the loop itself. */
+#define SESSION_FREED_AT_ONCE THRESHOLD("fetch.session_freed_on_loop", 16, 0, 2)
+
+struct session_key {
+    struct string topic;
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+static bool session_is(const void *value, const void *key)
+{
+    return ((const struct fetch_session *)value)->id == *(const int32_t *)key;
+}
+
+static bool session_partition_is(const void *value, const void *key)
+{
+    const struct session_partition *partition = value;
+    const struct session_key *wanted = key;
+
+    return partition->partition == wanted->partition && uuid_equal(partition->topic_id, wanted->topic_id) &&
+           (wanted->topic.data == NULL || string_equal(partition->topic, wanted->topic));
+}
+
+static uint64_t session_key_hash(const struct session_key *key)
+{
+    const uint64_t topic = key->topic.data != NULL ? hash_keyed(key->topic.data, key->topic.size)
+                                                   : hash_keyed(key->topic_id.data, sizeof(key->topic_id.data));
+    const uint64_t parts[2] = {topic, (uint32_t)key->partition};
+
+    return hash_keyed(parts, sizeof(parts));
+}
+
+static struct session_key session_key_of(const struct session_partition *partition)
+{
+    return (struct session_key){partition->topic, partition->topic_id, partition->partition};
+}
+
+void fetch_session_cache_init(struct fetch_session_cache *cache, struct env *env, size_t count_max, uint64_t seed)
+{
+    *cache = (struct fetch_session_cache){.env = env, .count_max = count_max};
+    map_init(&cache->sessions);
+    list_init(&cache->recency);
+    prng_init(&cache->prng, seed);
+}
+
+static void session_partition_free(struct session_partition *partition)
+{
+    list_remove(&partition->link);
+    list_remove(&partition->named_link);
+    memory_free((void *)(uintptr_t)partition->topic.data);
+    memory_free(partition);
+}
+
+static void session_remove_partition(struct fetch_session_cache *cache, struct fetch_session *session,
+                                     struct session_partition *partition)
+{
+    const struct session_key key = session_key_of(partition);
+    const bool removed = map_remove(&session->by_partition, session_key_hash(&key), partition);
+
+    ASSERT(removed);
+    cache->partition_count--;
+    session_partition_free(partition);
+}
+
+static void fetch_session_free(struct env_job *job)
+{
+    struct fetch_session *session = CONTAINER_OF(job, struct fetch_session, end);
+
+    while (!list_empty(&session->partitions)) {
+        session_partition_free(LIST_ENTRY(session->partitions.next, struct session_partition, link));
+    }
+    map_deinit(&session->by_partition);
+    memory_free(session);
+}
+
+void fetch_session_name(struct fetch_session *session, struct session_partition *partition)
+{
+    list_remove(&partition->named_link);
+    list_append(&session->named, &partition->named_link);
+}
+
+void fetch_session_set_news(struct fetch_session *session, struct session_news *news)
+{
+    struct session_news *before = session->news;
+
+    if (news == before) {
+        return;
+    }
+    session->news = news;
+    if (before != NULL) {
+        before->end(before);
+    }
+    LIST_EACH(link, &session->partitions)
+    {
+        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
+
+        if (news != NULL) {
+            fetch_session_name(session, partition);
+        } else {
+            list_remove(&partition->named_link);
+        }
+    }
+}
+
+void fetch_session_cache_stop(struct fetch_session_cache *cache)
+{
+    LIST_EACH(link, &cache->recency)
+    {
+        fetch_session_set_news(LIST_ENTRY(link, struct fetch_session, link), NULL);
+    }
+}
+
+static void fetch_session_take_out(struct fetch_session_cache *cache, struct fetch_session *session)
+{
+    if (session->news != NULL) {
+        session->news->end(session->news);
+        session->news = NULL;
+    }
+    cache->partition_count -= session->by_partition.count;
+    map_remove(&cache->sessions, hash_u64((uint32_t)session->id), session);
+    list_remove(&session->link);
+}
+
+static void fetch_session_remove(struct fetch_session_cache *cache, struct fetch_session *session)
+{
+    fetch_session_take_out(cache, session);
+    if (session->by_partition.count <= SESSION_FREED_AT_ONCE) {
+        fetch_session_free(&session->end);
+        return;
+    }
+    /* Memory of many pieces, which nobody looks at any more; and many sessions may end in a turn. */
+    session->end.work = fetch_session_free;
+    env_submit(cache->env, ENV_LANE_REQUESTS, &session->end);
+}
+
+void fetch_session_cache_deinit(struct fetch_session_cache *cache)
+{
+    while (!list_empty(&cache->recency)) {
+        struct fetch_session *session = LIST_ENTRY(cache->recency.next, struct fetch_session, link);
+
+        fetch_session_take_out(cache, session);
+        fetch_session_free(&session->end);
+    }
+    map_deinit(&cache->sessions);
+}
+
+static bool fetch_session_cache_has(const struct fetch_session_cache *cache, size_t sessions, int64_t partitions)
+{
+    return cache->sessions.count + sessions <= cache->count_max &&
+           (int64_t)cache->partition_count + partitions <= FETCH_SESSION_PARTITIONS_MAX;
+}
+
+/* Makes room for so many more sessions and partitions: the least recently used sessions go, unless they were used
+ * lately. False: there is none. */
+static bool fetch_session_make_room(struct fetch_session_cache *cache, size_t sessions, int64_t partitions,
+                                    uint64_t now_ns)
+{
+    struct list *link = cache->recency.next;
+
+    while (!fetch_session_cache_has(cache, sessions, partitions) && link != &cache->recency) {
+        struct fetch_session *victim = LIST_ENTRY(link, struct fetch_session, link);
+
+        link = link->next;
+        if (now_ns - victim->used_ns < FETCH_SESSION_EVICTION_NS) {
+            break;
+        }
+        if (!victim->busy) {
+            fetch_session_remove(cache, victim);
+        }
+    }
+    return fetch_session_cache_has(cache, sessions, partitions);
+}
+
+static struct fetch_session *fetch_session_create(struct fetch_session_cache *cache)
+{
+    struct fetch_session *session;
+
+    session = memory_alloc_zero(1, sizeof(*session));
+    do {
+        session->id = (int32_t)(prng_next(&cache->prng) & INT32_MAX);
+    } while (session->id == 0 ||
+             map_find(&cache->sessions, hash_u64((uint32_t)session->id), session_is, &session->id) != NULL);
+    map_init(&session->by_partition);
+    list_init(&session->partitions);
+    list_init(&session->named);
+    list_init(&session->link);
+    map_insert(&cache->sessions, hash_u64((uint32_t)session->id), session);
+    list_append(&cache->recency, &session->link);
+    return session;
+}
+
+static struct session_partition *session_add_partition(struct fetch_session_cache *cache,
+                                                       struct fetch_session *session, const struct session_key *key)
+{
+    struct session_partition *partition = memory_alloc_zero(1, sizeof(*partition));
+
+    partition->topic_id = key->topic_id;
+    if (!session->uses_topic_ids) {
+        partition->topic = (struct string){memory_copy(key->topic.data, key->topic.size), key->topic.size};
+    }
+    partition->partition = key->partition;
+    partition->resolved_at = INT64_MIN;
+    partition->sent_high_watermark = -1;
+    partition->sent_log_start_offset = -1;
+    list_init(&partition->named_link);
+    list_append(&session->partitions, &partition->link);
+    map_insert(&session->by_partition, session_key_hash(key), partition);
+    cache->partition_count++;
+    return partition;
+}
+
+static struct session_partition *session_find(const struct fetch_session *session, const struct session_key *key)
+{
+    return map_find(&session->by_partition, session_key_hash(key), session_partition_is, key);
+}
+
+static struct session_key session_key_for(const struct fetch_session *session, struct string topic,
+                                          struct uuid topic_id, int32_t partition)
+{
+    return (struct session_key){session->uses_topic_ids ? STRING_NULL : topic, topic_id, partition};
+}
+
+struct session_partition *fetch_session_find(const struct fetch_session *session, struct string topic,
+                                             struct uuid topic_id, int32_t partition)
+{
+    const struct session_key key = {session->uses_topic_ids ? STRING_NULL : topic,
+                                    session->uses_topic_ids ? topic_id : UUID_ZERO, partition};
+
+    return session_find(session, &key);
+}
+
+/* False: there is no room for another partition. */
+static bool session_take(struct fetch_session_cache *cache, struct fetch_session *session,
+                         const struct fetch_request_topics *topic,
+                         const struct fetch_request_topics_partitions *wanted)
+{
+    const struct session_key key = session_key_for(session, topic->topic, topic->topic_id, wanted->partition);
+    struct session_partition *partition = session_find(session, &key);
+
+    if (partition == NULL) {
+        if (!fetch_session_make_room(cache, 0, 1, session->used_ns)) {
+            return false;
+        }
+        partition = session_add_partition(cache, session, &key);
+    }
+    partition->current_leader_epoch = wanted->current_leader_epoch;
+    partition->fetch_offset = wanted->fetch_offset;
+    partition->last_fetched_epoch = wanted->last_fetched_epoch;
+    partition->partition_max_bytes = wanted->partition_max_bytes;
+    if (session->news != NULL) {
+        partition->sent_error = false; /* the next one is about something else */
+        fetch_session_name(session, partition);
+    }
+    return true;
+}
+
+static void session_forget(struct fetch_session_cache *cache, struct fetch_session *session,
+                           const struct fetch_request_forgotten_topics_data *topic, int32_t index)
+{
+    const struct session_key key = session_key_for(session, topic->topic, topic->topic_id, index);
+    struct session_partition *partition = session_find(session, &key);
+
+    if (partition != NULL) {
+        if (session->news != NULL) {
+            session->news->forget(session->news, partition);
+        }
+        session_remove_partition(cache, session, partition);
+    }
+}
+
+/* Moves on to the next of `count` partitions, or to the next topic. */
+static void session_place_advance(struct session_place *place, int32_t count)
+{
+    place->partition++;
+    if (place->partition >= count) {
+        place->partition = 0;
+        place->topic++;
+    }
+}
+
+enum session_update fetch_session_update(struct fetch_session_cache *cache, struct fetch_session *session,
+                                         const struct fetch_request *request, struct session_place *place)
+{
+    int32_t left = FETCH_SESSION_UPDATE_MAX;
+
+    for (; !place->forgets && place->topic < request->topics_count && left > 0; left--) {
+        const struct fetch_request_topics *topic = &request->topics[place->topic];
+
+        if (place->partition < topic->partitions_count &&
+            !session_take(cache, session, topic, &topic->partitions[place->partition])) {
+            fetch_session_remove(cache, session);
+            return SESSION_FULL;
+        }
+        session_place_advance(place, topic->partitions_count);
+    }
+    if (!place->forgets && place->topic == request->topics_count) {
+        *place = (struct session_place){.forgets = true};
+    }
+    for (; place->forgets && place->topic < request->forgotten_topics_data_count && left > 0; left--) {
+        const struct fetch_request_forgotten_topics_data *topic = &request->forgotten_topics_data[place->topic];
+
+        if (place->partition < topic->partitions_count) {
+            session_forget(cache, session, topic, topic->partitions[place->partition]);
+        }
+        session_place_advance(place, topic->partitions_count);
+    }
+    return place->forgets && place->topic == request->forgotten_topics_data_count ? SESSION_UPDATED : SESSION_UPDATING;
+}
+
+static int64_t fetch_request_partitions(const struct fetch_request *request)
+{
+    int64_t count = 0;
+
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        count += request->topics[i].partitions_count;
+    }
+    return count;
+}
+
+static void fetch_session_touch(struct fetch_session_cache *cache, struct fetch_session *session, uint64_t now_ns)
+{
+    session->used_ns = now_ns;
+    list_remove(&session->link);
+    list_append(&cache->recency, &session->link);
+}
+
+/* A session copies the names that its client wrote, once for each partition: only what could be a topic's. */
+static bool fetch_request_is_remembered(const struct fetch_request *request)
+{
+    for (int32_t i = 0; i < request->topics_count; i++) {
+        if (request->topics[i].topic.size > TOPIC_NAME_MAX) {
+            return false;
+        }
+    }
+    return true;
+}
+
+int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetch_request *request, int16_t version,
+                            uint64_t now_ns, struct fetch_session **session, bool *full)
+{
+    const bool uses_topic_ids = version >= 13;
+    const int64_t named = fetch_request_partitions(request);
+    struct fetch_session *found =
+        request->session_id != 0
+            ? map_find(&cache->sessions, hash_u64((uint32_t)request->session_id), session_is, &request->session_id)
+            : NULL;
+
+    *session = NULL;
+    *full = true;
+    if (request->session_epoch <= 0) {
+        /* A full fetch: it ends the session it names, and with epoch 0 opens a new one. */
+        if (found != NULL && !found->busy) {
+            fetch_session_remove(cache, found);
+        }
+        if (version < 7 || request->session_epoch < 0 || named == 0 || !fetch_request_is_remembered(request) ||
+            !fetch_session_make_room(cache, 1, named, now_ns)) {
+            return ERROR_NONE;
+        }
+        found = fetch_session_create(cache);
+        found->uses_topic_ids = uses_topic_ids;
+        found->epoch = 0;
+    } else {
+        *full = false;
+        if (found == NULL) {
+            return ERROR_FETCH_SESSION_ID_NOT_FOUND;
+        }
+        if (found->busy || found->epoch != request->session_epoch) {
+            return ERROR_INVALID_FETCH_SESSION_EPOCH;
+        }
+        if (found->uses_topic_ids != uses_topic_ids) {
+            return ERROR_FETCH_SESSION_TOPIC_ID_ERROR;
+        }
+        if (!fetch_request_is_remembered(request)) {
+            fetch_session_remove(cache, found);
+            return ERROR_FETCH_SESSION_ID_NOT_FOUND;
+        }
+    }
+    fetch_session_touch(cache, found, now_ns);
+    found->epoch = found->epoch == INT32_MAX ? 1 : found->epoch + 1;
+    found->busy = true;
+    *session = found;
+    return ERROR_NONE;
+}
+
+void fetch_session_end(struct fetch_session_cache *cache, struct fetch_session *session)
+{
+    (void)cache;
+    ASSERT(session->busy);
+    session->busy = false;
+}

@@ -1,0 +1,539 @@
+/* ListOffsets (KIP-79, KIP-207, KIP-734): where a partition begins and ends, and which record is the first at or after
+ * a time.
+ *
+ * A time is looked up in the time index by the owning loop; the batch it names may be compressed and cold, so a worker
+ * reads it and looks into its records. A partition that is being opened is waited for a moment, as produce does. */
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/batch/record.h"
+#include "common/env/disk.h"
+#include "common/rpc/server/image_request.h"
+#include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/fetch/record_time.h"
+#include "storage-node/server/shard/serial_visit.h"
+#include "wire/list_offsets.h"
+
+#include <stdlib.h>
+
+/* Looks into batches go on for so long: a request may ask for a hundred thousand, and its client may have gone. */
+#define LOOK_NS_MAX (30 * NS_PER_SECOND)
+/* So often what a look-up needs is brought into memory; then it waits for the disk. It may go over a whole log. */
+#define OFFSETS_WARMINGS_MAX 1000
+#define TIME_LATEST (-1)
+#define TIME_EARLIEST (-2)
+#define TIME_MAX (-3)
+#define TIME_EARLIEST_LOCAL (-4)
+#define TIME_LATEST_TIERED (-5)
+#define TIME_EARLIEST_PENDING_UPLOAD (-6)
+
+struct offsets_item {
+    struct offsets_item *next;
+    struct uuid topic_id;
+    struct load_watch load; /* while its partition is being opened */
+    struct env_timer patience;
+    struct tour *tour;
+    int32_t shard;
+    int64_t time;
+    const int64_t *read_from; /* of the request */
+    int32_t read_from_count;
+    int64_t after; /* by time: no batch below this offset has what is looked for */
+    struct max_time_search largest; /* for TIME_MAX */
+    uint32_t warmings; /* how often the look-up needed something that was not in memory */
+    int32_t current_leader_epoch;
+    struct list_offsets_response_topics_partitions *answer;
+};
+
+/* A look into the records of one batch, on a worker. */
+struct offsets_job {
+    struct env_job job;
+    struct tour *tour;
+    struct offsets_item *item;
+    struct log_slice slice;
+    int64_t time; /* TIME_MAX: the record with the largest timestamp */
+    int64_t start; /* records below were deleted, though their batch is still there */
+    size_t decompressed_max;
+    int64_t found_offset;
+    int64_t found_time;
+    int32_t leader_epoch;
+    enum status status;
+};
+
+static void offsets_continue(struct shard *shard, struct tour *tour, struct offsets_item *item);
+static void offsets_go_on_later(struct shard *shard, struct tour *tour);
+
+/* The records of a batch that nobody had to look into may be larger than is looked into: its header has to do. A reader
+ * that starts at its first record misses nothing. */
+static void offsets_guess(struct offsets_job *job, const struct batch_header *header)
+{
+    if (job->time == TIME_MAX || header->max_timestamp >= job->time) {
+        const int64_t first = header->base_offset > job->start ? header->base_offset : job->start;
+
+        job->found_offset = job->time == TIME_MAX ? batch_last_offset(header) : first;
+        job->found_time = header->max_timestamp;
+    }
+    job->status = STATUS_OK;
+}
+
+static void offsets_scan(struct offsets_job *job, struct bytes batch)
+{
+    struct batch_header header;
+    struct record_iterator iterator;
+    struct record record;
+    struct buffer scratch;
+    struct bytes records;
+
+    buffer_init(&scratch);
+    job->status = batch_header_read(batch, &header);
+    if (job->status == STATUS_OK) {
+        job->status = batch_records(batch, &header, NULL, job->decompressed_max, &scratch, &records);
+    }
+    if (job->status == STATUS_TOO_LARGE) {
+        offsets_guess(job, &header);
+    } else if (job->status == STATUS_OK) {
+        record_iterator_init(&iterator, &header, records);
+        while ((job->status = record_next(&iterator, &record)) == STATUS_OK) {
+            if (record.offset < job->start) {
+                continue;
+            }
+            if (job->time == TIME_MAX ? record.timestamp > job->found_time || job->found_offset < 0
+                                      : record.timestamp >= job->time) {
+                job->found_offset = record.offset;
+                job->found_time = record.timestamp;
+                if (job->time != TIME_MAX) {
+                    break;
+                }
+            }
+        }
+        if (job->status == STATUS_END) {
+            job->status = STATUS_OK;
+        }
+    }
+    buffer_deinit(&scratch);
+}
+
+static void offsets_work(struct env_job *base)
+{
+    struct offsets_job *job = CONTAINER_OF(base, struct offsets_job, job);
+    uint8_t *batch = memory_alloc(job->slice.size);
+    size_t got = 0;
+
+    job->status = file_read(job->slice.file, job->slice.position, batch, job->slice.size, &got);
+    if (job->status == STATUS_OK && got < job->slice.size) {
+        job->status = STATUS_TRUNCATED;
+    }
+    if (job->status == STATUS_OK) {
+        offsets_scan(job, bytes_of(batch, got));
+    }
+    memory_free(batch);
+}
+
+static void offsets_done(struct env_job *base)
+{
+    struct offsets_job *job = CONTAINER_OF(base, struct offsets_job, job);
+    struct list_offsets_response_topics_partitions *answer = job->item->answer;
+    struct tour *tour = job->tour;
+    struct offsets_item *next = job->item->next;
+
+    file_unref(job->slice.file);
+    if (job->status != STATUS_OK) {
+        answer->error_code = shard_error_of(job->status);
+    } else if (job->found_offset >= 0) {
+        answer->offset = job->found_offset;
+        answer->timestamp = job->found_time;
+        answer->leader_epoch = job->leader_epoch;
+    } else if (job->slice.first_offset < job->start && job->time != TIME_MAX) {
+        /* What the batch's header promised was deleted: a later one may have it. Once only: headers that lie would have
+         * the whole log read. */
+        job->item->after = job->slice.next_offset;
+        next = job->item;
+    }
+    memory_free(job);
+    offsets_continue(tour_shard(tour), tour, next);
+}
+
+/* Brings into memory what a look-up needs. */
+struct offsets_warming {
+    struct env_job job;
+    struct tour *tour;
+    struct offsets_item *item;
+    struct log_slice slice;
+};
+
+static void offsets_warm(struct env_job *base)
+{
+    const struct offsets_warming *warming = CONTAINER_OF(base, struct offsets_warming, job);
+
+    file_warm(warming->slice.file, warming->slice.position, warming->slice.size);
+}
+
+static void offsets_warmed(struct env_job *base)
+{
+    struct offsets_warming *warming = CONTAINER_OF(base, struct offsets_warming, job);
+    struct offsets_item *item = warming->item;
+    struct tour *tour = warming->tour;
+
+    file_unref(warming->slice.file);
+    memory_free(warming);
+    item->warmings++;
+    offsets_continue(tour_shard(tour), tour, item);
+}
+
+static void offsets_wait_for(struct shard *shard, struct tour *tour, struct offsets_item *item,
+                             const struct log_slice *cold)
+{
+    struct offsets_warming *warming = memory_alloc(sizeof(*warming));
+
+    *warming = (struct offsets_warming){
+        .job = {.work = offsets_warm, .done = offsets_warmed}, .tour = tour, .item = item, .slice = *cold};
+    env_submit_to(shard->env, ENV_LANE_READ, cold->file->drive, &warming->job);
+}
+
+/* What leaders before us have shown may end later than what we know to be committed: then there is no answer yet. */
+static bool offsets_end_is_known(const struct tour *tour, struct offsets_item *item, const struct partition *partition)
+{
+    if (!partition_end_is_known(partition)) {
+        item->answer->error_code =
+            tour->request->version >= 5 ? ERROR_OFFSET_NOT_AVAILABLE : ERROR_LEADER_NOT_AVAILABLE;
+        return false;
+    }
+    return true;
+}
+
+/* What this reader may see ends there: who wants nothing of open transactions stops in front of the first. */
+static int64_t offsets_end(const struct tour *tour, const struct partition *partition)
+{
+    const struct list_offsets_request *request = tour->request->body;
+
+    return request->isolation_level == 1 ? partition_stable_end(partition) : partition->high_watermark;
+}
+
+/* Starts a look-up by time. False: the answer is plain already. */
+static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_item *item, struct partition *partition)
+{
+    const int64_t end = offsets_end(tour, partition);
+    struct offsets_job *job;
+    struct log_slice slice = {0};
+    struct log_slice cold;
+    enum status status;
+
+    partition_log_avoid_disk(partition->log, item->warmings < OFFSETS_WARMINGS_MAX ? &cold : NULL);
+    status = item->time == TIME_MAX
+                 ? partition_log_find_max_time(partition->log, end, &item->largest, &slice)
+                 : partition_log_find_time(partition->log, item->time, item->after, end, &slice);
+    partition_log_avoid_disk(partition->log, NULL);
+    if (status == STATUS_COLD) {
+        offsets_wait_for(shard, tour, item, &cold);
+        return true;
+    }
+    if (status == STATUS_BUSY) {
+        item->after = slice.next_offset;
+        tour_pause(tour, offsets_go_on_later, item);
+        return true;
+    }
+    if (status == STATUS_NOT_FOUND) {
+        (void)offsets_end_is_known(tour, item, partition);
+        return false;
+    }
+    if (status != STATUS_OK) {
+        item->answer->error_code = shard_error_of(status);
+        return false;
+    }
+    job = memory_alloc_zero(1, sizeof(*job));
+    job->tour = tour;
+    job->item = item;
+    job->slice = slice;
+    job->time = item->time;
+    job->start = partition_log_start_offset(partition->log);
+    job->decompressed_max = (size_t)partition->topic->config.max_decompressed_message_bytes;
+    job->found_offset = -1;
+    job->found_time = -1;
+    job->leader_epoch = partition_log_epoch_of(partition->log, slice.first_offset);
+    job->job.work = offsets_work;
+    job->job.done = offsets_done;
+    env_submit_to(shard->env, ENV_LANE_READ, slice.file->drive, &job->job);
+    return true;
+}
+
+/* What other nodes ask for beside the end: see storage-node/lag. */
+static void offsets_tell_times(struct shard *shard, struct tour *tour, struct offsets_item *item,
+                               const struct partition *partition)
+{
+    item->answer->read_times = arena_need(&tour->request->arena, (size_t)item->read_from_count, sizeof(int64_t));
+    item->answer->read_times_count = item->read_from_count;
+    for (int32_t i = 0; i < item->read_from_count; i++) {
+        item->answer->read_times[i] = record_time(shard, partition, item->read_from[i]);
+    }
+    tour_spend(tour, (uint32_t)item->read_from_count * RECORD_TIME_COST);
+}
+
+/* Its partition is opened, or time is up: on the loop of the partition. */
+static void offsets_go_on(struct offsets_item *item)
+{
+    struct shard *shard = shard_at(item->tour->home, (uint32_t)item->shard);
+
+    list_remove(&item->load.link);
+    env_timer_stop(shard->env, &item->patience);
+    offsets_continue(shard, item->tour, item);
+}
+
+static void offsets_loaded(struct load_watch *load)
+{
+    offsets_go_on(CONTAINER_OF(load, struct offsets_item, load));
+}
+
+static void offsets_impatient(void *context)
+{
+    offsets_go_on(context);
+}
+
+/* All partitions of a request are waited for together, not one after the other. */
+static bool offsets_park(struct shard *shard, struct tour *tour, struct offsets_item *item)
+{
+    struct partition *partition = shard_partition_loading(shard, item->topic_id, item->answer->partition_index);
+    const uint64_t now_ns = env_now_ns(shard->env);
+    const uint64_t end_ns = tour->request->received_ns + SHARD_LOAD_PATIENCE_NS;
+
+    if (partition == NULL || now_ns >= end_ns) {
+        return false;
+    }
+    item->tour = tour;
+    item->load.loaded = offsets_loaded;
+    list_init(&item->load.link);
+    partition_watch_load(partition, &item->load);
+    env_timer_init(&item->patience, offsets_impatient, item);
+    env_timer_start(shard->env, &item->patience, end_ns - now_ns);
+    return true;
+}
+
+/* False: it goes on when the partition is opened, or when a worker is through with it. */
+static bool offsets_answer(struct shard *shard, struct tour *tour, struct offsets_item *item)
+{
+    struct list_offsets_response_topics_partitions *answer = item->answer;
+    struct partition *partition;
+
+    if (offsets_park(shard, tour, item)) {
+        return false;
+    }
+    answer->error_code = shard_partition(shard, item->topic_id, answer->partition_index, &partition);
+    if (answer->error_code == ERROR_NONE) {
+        answer->error_code = shard_check_epoch(partition, item->current_leader_epoch);
+    }
+    if (answer->error_code != ERROR_NONE) {
+        return true;
+    }
+    switch (item->time) {
+    case TIME_LATEST:
+        if (!offsets_end_is_known(tour, item, partition)) {
+            return true;
+        }
+        answer->offset = offsets_end(tour, partition);
+        answer->leader_epoch = partition->role.leader_epoch;
+        if (item->read_from_count > 0) {
+            offsets_tell_times(shard, tour, item, partition);
+        }
+        return true;
+    case TIME_EARLIEST:
+    case TIME_EARLIEST_LOCAL:
+        answer->offset = partition_log_start_offset(partition->log);
+        answer->leader_epoch = partition_log_epoch_of(partition->log, answer->offset);
+        return true;
+    case TIME_LATEST_TIERED:
+    case TIME_EARLIEST_PENDING_UPLOAD:
+        /* Nothing is tiered: as Kafka says where tiering is off. */
+        return true;
+    default:
+        if (env_now_ns(shard->env) > tour->request->received_ns + LOOK_NS_MAX) {
+            answer->error_code = ERROR_REQUEST_TIMED_OUT;
+            return true;
+        }
+        return (item->time == TIME_MAX && !offsets_end_is_known(tour, item, partition)) ||
+               !offsets_find(shard, tour, item, partition);
+    }
+}
+
+static void offsets_go_on_later(struct shard *shard, struct tour *tour)
+{
+    offsets_continue(shard, tour, tour->rest);
+}
+
+/* A look-up by time has a turn of its own: where nothing is found, it may have gone over many batches. */
+static void offsets_continue(struct shard *shard, struct tour *tour, struct offsets_item *item)
+{
+    for (; item != NULL; item = item->next) {
+        if (item->shard != (int32_t)shard->index || item->answer->error_code != ERROR_NONE) {
+            continue;
+        }
+        if (tour_has_had_its_turn(tour)) {
+            tour_pause(tour, offsets_go_on_later, item);
+            return;
+        }
+        if (!offsets_answer(shard, tour, item)) {
+            return;
+        }
+        tour_spend(tour, item->time >= 0 || item->time == TIME_MAX ? ENV_TURN_PART : 1);
+    }
+    tour_next(tour);
+}
+
+static void offsets_visit(struct shard *shard, struct tour *tour)
+{
+    offsets_continue(shard, tour, tour->context);
+}
+
+static void offsets_finish(struct tour *tour)
+{
+    if (tour->request->version < 4) {
+        /* Those versions have no place for the epoch. */
+        for (struct offsets_item *item = tour->context; item != NULL; item = item->next) {
+            item->answer->leader_epoch = -1;
+        }
+    }
+    rpc_request_complete(tour->request);
+}
+
+/* The first version that knows a special time; INT16_MAX: none does. */
+static int16_t offsets_version_of(int64_t time)
+{
+    switch (time) {
+    case TIME_LATEST:
+    case TIME_EARLIEST:
+        return 1;
+    case TIME_MAX:
+        return 7;
+    case TIME_EARLIEST_LOCAL:
+        return 8;
+    case TIME_LATEST_TIERED:
+        return 9;
+    case TIME_EARLIEST_PENDING_UPLOAD:
+        return 11;
+    default:
+        return time < 0 ? INT16_MAX : 1;
+    }
+}
+
+/* A partition as the request names it. */
+struct offsets_name {
+    struct string topic;
+    int32_t partition;
+    int32_t place; /* in the request */
+};
+
+enum offsets_naming { NAMED_ONCE, NAMED_MORE_OFTEN, NAMED_BEFORE };
+
+static int offsets_compare_names(const void *a, const void *b)
+{
+    const struct offsets_name *x = a;
+    const struct offsets_name *y = b;
+    const int order = string_compare(x->topic, y->topic);
+
+    if (order != 0) {
+        return order;
+    }
+    return x->partition != y->partition ? (x->partition > y->partition) - (x->partition < y->partition)
+                                        : (x->place > y->place) - (x->place < y->place);
+}
+
+/* How often the partitions are named, in the request's order. */
+static const enum offsets_naming *offsets_namings(struct arena *arena, const struct list_offsets_request *body)
+{
+    struct offsets_name *names;
+    enum offsets_naming *namings;
+    size_t count = 0;
+    size_t at = 0;
+
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        count += (size_t)body->topics[i].partitions_count;
+    }
+    names = arena_need(arena, count, sizeof(*names));
+    namings = arena_need(arena, count, sizeof(*namings));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++, at++) {
+            names[at] = (struct offsets_name){
+                body->topics[i].name, body->topics[i].partitions[j].partition_index, (int32_t)at};
+        }
+    }
+    if (count > 1) {
+        qsort(names, count, sizeof(*names), offsets_compare_names);
+    }
+    for (size_t i = 1; i < count; i++) {
+        if (names[i].partition == names[i - 1].partition && string_equal(names[i].topic, names[i - 1].topic)) {
+            namings[names[i].place] = NAMED_BEFORE;
+            if (namings[names[i - 1].place] == NAMED_ONCE) {
+                namings[names[i - 1].place] = NAMED_MORE_OFTEN;
+            }
+        }
+    }
+    return namings;
+}
+
+/* What is wrong with a partition of the request, as far as the metadata tell. */
+static int16_t offsets_resolve(struct rpc_request *request, const struct image *image, struct string topic,
+                               enum offsets_naming naming, struct offsets_item *item)
+{
+    const struct topic_image *found;
+    struct partition_image row;
+    int16_t error;
+
+    if (naming != NAMED_ONCE) {
+        return ERROR_INVALID_REQUEST;
+    }
+    if (request->version < offsets_version_of(item->time)) {
+        return ERROR_UNSUPPORTED_VERSION;
+    }
+    error = shard_resolve(shard_of_request(request), image, topic, UUID_ZERO, item->answer->partition_index, &found,
+                          &row);
+    if (error == ERROR_NONE) {
+        item->topic_id = topic_image_id(found);
+        item->shard = (int32_t)shard_of(shard_of_request(request), item->topic_id, item->answer->partition_index);
+    }
+    return error;
+}
+
+static void offsets_plan(struct rpc_request *request, const struct image *image)
+{
+    const struct list_offsets_request *body = request->body;
+    struct list_offsets_response *response = request->response;
+    const enum offsets_naming *namings = offsets_namings(&request->arena, body);
+    struct offsets_item *items = NULL;
+    struct offsets_item **last = &items;
+
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct list_offsets_request_topics *topic = &body->topics[i];
+        struct list_offsets_response_topics *answer = &response->topics[i];
+
+        list_offsets_response_topics_init(answer);
+        answer->name = topic->name;
+        answer->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            struct offsets_item *item;
+
+            if (*namings == NAMED_BEFORE) {
+                namings++;
+                continue;
+            }
+            item = arena_need(&request->arena, 1, sizeof(*item));
+            item->answer = &answer->partitions[answer->partitions_count++];
+            list_offsets_response_topics_partitions_init(item->answer);
+            item->answer->partition_index = topic->partitions[j].partition_index;
+            item->answer->timestamp = -1;
+            item->answer->offset = -1;
+            item->time = topic->partitions[j].timestamp;
+            item->read_from = topic->partitions[j].read_from;
+            item->read_from_count = topic->partitions[j].read_from_count;
+            item->current_leader_epoch = topic->partitions[j].current_leader_epoch;
+            item->shard = -1;
+            item->answer->error_code = offsets_resolve(request, image, topic->name, *namings++, item);
+            *last = item;
+            last = &item->next;
+        }
+    }
+    tour_start(request, offsets_visit, offsets_finish, items);
+}
+
+void handle_list_offsets(struct rpc_request *request)
+{
+    rpc_request_look(request, shard_of_request(request)->image, request->named, offsets_plan);
+}

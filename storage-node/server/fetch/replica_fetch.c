@@ -1,0 +1,286 @@
+/* Fetch of a follower (KIP-227, KIP-903): what it has kept comes in, what it lacks goes out.
+ *
+ *     home loop      the session of the connection; which loop owns the partitions that the fetch names
+ *     owning loops   fetch_subscription.c: take in what the follower has kept, report what is new
+ *     home loop      the first report answers the fetch that waits; others wait for the next one
+ *
+ * A fetch names what has changed, and costs that. It waits for no other request. Two may wait: one more ends the first,
+ * with what there is. */
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "storage-node/server/fetch/replica_fetch.h"
+#include "storage-node/server/fetch/fetch_subscriber.h"
+#include "storage-node/server/shard/shard.h"
+#include "wire/fetch.h"
+
+/* The first version that says which life of a node fetches. */
+#define REPLICA_FETCH_VERSION 15
+#define REPLICA_WAIT_MAX_MS 30000
+/* Fetches that may wait at a time. With one alone each acknowledgement would cost an empty answer. */
+#define REPLICA_FETCHES_WAITING 2
+
+struct replica_session {
+    struct feed_reader reader;
+    int32_t id;
+    int32_t epoch;               /* of the next request */
+    /* In the order in which they came. */
+    struct rpc_request *waiting[REPLICA_FETCHES_WAITING];
+    uint32_t waiting_count;
+    int64_t bytes_max;      /* of an answer */
+    uint64_t wait_ns;
+    struct env_timer timer; /* the time of the first is up */
+};
+
+/* --- answers --- */
+
+static void replica_fetch_release(struct rpc_request *request)
+{
+    struct feed_report *report = request->release_context;
+
+    while (report != NULL) {
+        struct feed_report *next = report->next;
+
+        feed_report_free(report);
+        report = next;
+    }
+}
+
+static void answer_item(const struct feed_item *item, struct fetch_response_responses_partitions *answer)
+{
+    fetch_response_responses_partitions_init(answer);
+    answer->partition_index = item->partition;
+    answer->error_code = item->error;
+    answer->high_watermark = item->high_watermark;
+    answer->last_stable_offset = item->last_stable_offset;
+    answer->log_start_offset = item->log_start_offset;
+    answer->replicated_end = item->replicated_end;
+    answer->purged_end = item->purged_end;
+    answer->first_batch_epoch = item->first_batch_epoch;
+    answer->aborted_transactions_count = -1;
+    answer->diverging_epoch.epoch = item->diverging_epoch;
+    answer->diverging_epoch.end_offset = item->diverging_end;
+    answer->records = RECORDS_EMPTY;
+    if (item->slice.size > 0) {
+        answer->records =
+            (struct records){.file = item->slice.file, .offset = item->slice.position, .size = item->slice.size};
+    }
+}
+
+/* Partitions of a topic that follow each other share its entry. */
+static void answer_report(struct rpc_request *request, const struct feed_report *report)
+{
+    struct fetch_response *response = request->response;
+    struct fetch_response_responses_partitions *partitions =
+        arena_need(&request->arena, report->count, sizeof(*partitions));
+    struct fetch_response_responses *topic = NULL;
+
+    for (uint32_t i = 0; i < report->count; i++) {
+        if (i == 0 || !uuid_equal(report->items[i].topic_id, report->items[i - 1].topic_id)) {
+            topic = &response->responses[response->responses_count++];
+            fetch_response_responses_init(topic);
+            topic->topic_id = report->items[i].topic_id;
+            topic->partitions = &partitions[i];
+        }
+        answer_item(&report->items[i], &partitions[i]);
+        topic->partitions_count++;
+    }
+}
+
+/* Answers the fetch that waits with what has been reported, as far as it may hold that. */
+static void session_answer(struct replica_session *session)
+{
+    struct rpc_request *request = session->waiting[0];
+    struct fetch_response *response = request->response;
+    const uint32_t count = feed_reader_count(&session->reader);
+    struct feed_report *sent = NULL;
+    struct feed_report *report = feed_reader_take(&session->reader, INT64_MAX);
+    int64_t left = session->bytes_max;
+
+    session->waiting_count--;
+    memmove(session->waiting, session->waiting + 1, session->waiting_count * sizeof(struct rpc_request *));
+    if (session->waiting_count > 0) {
+        env_timer_start(session->reader.home->env, &session->timer, session->wait_ns);
+    } else {
+        env_timer_stop(session->reader.home->env, &session->timer);
+    }
+    response->session_id = session->id;
+    response->responses = arena_need(&request->arena, count, sizeof(*response->responses));
+    for (; report != NULL; report = feed_reader_take(&session->reader, left)) {
+        answer_report(request, report);
+        left -= report->bytes;
+        session->reader.home->traffic.copied_out += (uint64_t)report->bytes;
+        report->next = sent;
+        sent = report;
+    }
+    request->release = replica_fetch_release;
+    request->release_context = sent;
+    request->cancel = NULL;
+    rpc_request_complete(request);
+}
+
+static void session_time_is_up(void *context)
+{
+    session_answer(context);
+}
+
+static void replica_fetch_cancel(struct rpc_request *request)
+{
+    struct replica_session *session = request->cancel_context;
+
+    while (session->waiting_count > 0) {
+        session_answer(session);
+    }
+}
+
+/* --- the session --- */
+
+static void session_reported(struct feed_reader *reader)
+{
+    struct replica_session *session = CONTAINER_OF(reader, struct replica_session, reader);
+
+    if (session->waiting_count > 0) {
+        session_answer(session);
+    }
+    if (session->waiting_count > 0) {
+        feed_reader_order(reader, true, session->bytes_max); /* for the next */
+    }
+}
+
+static void session_ended(struct feed_reader *reader)
+{
+    memory_free(CONTAINER_OF(reader, struct replica_session, reader));
+}
+
+/* Its connection is gone, or has another one. */
+static void session_gone(void *context)
+{
+    struct replica_session *session = context;
+
+    if (session == NULL) {
+        return;
+    }
+    while (session->waiting_count > 0) {
+        session_answer(session);
+    }
+    feed_reader_end(&session->reader);
+}
+
+/* --- requests --- */
+
+/* Tells each loop what the request says of its partitions. The forgotten ones come first: if the leadership went away
+ * and came back between two fetches, the request both forgets and names the partition, and the follower waits. */
+static void session_order(struct replica_session *session, const struct fetch_request *body)
+{
+    for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
+        const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
+                                                                   .partition = topic->partitions[j],
+                                                                   .forget = true});
+        }
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct fetch_request_topics *topic = &body->topics[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct fetch_request_topics_partitions *partition = &topic->partitions[j];
+
+            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
+                                                                   .partition = partition->partition,
+                                                                   .leader_epoch = partition->current_leader_epoch,
+                                                                   .last_fetched_epoch = partition->last_fetched_epoch,
+                                                                   .bytes_max = partition->partition_max_bytes,
+                                                                   .offset = partition->fetch_offset,
+                                                                   .log_start = partition->log_start_offset});
+        }
+    }
+    feed_reader_order(&session->reader, true, body->max_bytes);
+}
+
+/* Whether this life of the node may be one of the cluster: it may have registered after what we know. */
+static int16_t check_follower(const struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+    const struct broker_image *broker =
+        image_broker(shard_of_request(request)->image, body->replica_state.replica_id);
+
+    if (request->version < REPLICA_FETCH_VERSION || broker == NULL) {
+        return ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    }
+    return body->replica_state.replica_epoch < broker->epoch ? ERROR_STALE_BROKER_EPOCH : ERROR_NONE;
+}
+
+static struct replica_session *session_create(struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+    struct shard *home = shard_of_request(request);
+    struct replica_session *session = memory_alloc_zero(1, sizeof(*session));
+
+    session->reader = (struct feed_reader){.home = home,
+                                           .follower_id = body->replica_state.replica_id,
+                                           .broker_epoch = body->replica_state.replica_epoch,
+                                           .reported = session_reported,
+                                           .ended = session_ended};
+    feed_reader_init(&session->reader);
+    session->id = (int32_t)(env_random(home->env) % INT32_MAX) + 1;
+    env_timer_init(&session->timer, session_time_is_up, session);
+    return session;
+}
+
+/* The session that the request goes on with, or begins. */
+static int16_t find_session(struct rpc_request *request, struct replica_session **session)
+{
+    const struct fetch_request *body = request->body;
+    void **place = rpc_request_session(request, session_gone);
+
+    if (body->session_epoch == 0) {
+        session_gone(*place);
+        *place = session_create(request);
+    }
+    *session = *place;
+    /* A node may fetch before it has heard of its new registration: partitions that it has named before that would be
+     * those of an earlier life, and nobody would take it in sync. */
+    if (*session == NULL || (body->session_epoch != 0 && body->session_id != (*session)->id) ||
+        body->replica_state.replica_epoch != (*session)->reader.broker_epoch) {
+        return ERROR_FETCH_SESSION_ID_NOT_FOUND;
+    }
+    if (body->session_epoch != (*session)->epoch) {
+        return ERROR_INVALID_FETCH_SESSION_EPOCH;
+    }
+    (*session)->epoch = (*session)->epoch == INT32_MAX ? 1 : (*session)->epoch + 1;
+    return ERROR_NONE;
+}
+
+void handle_replica_fetch(struct rpc_request *request)
+{
+    const struct fetch_request *body = request->body;
+    struct fetch_response *response = request->response;
+    const int32_t wait_ms = body->max_wait_ms < REPLICA_WAIT_MAX_MS ? body->max_wait_ms : REPLICA_WAIT_MAX_MS;
+    struct replica_session *session = NULL;
+
+    response->error_code = check_follower(request);
+    if (response->error_code == ERROR_NONE) {
+        response->error_code = find_session(request, &session);
+    }
+    if (response->error_code != ERROR_NONE) {
+        rpc_request_complete(request);
+        return;
+    }
+    if (session->waiting_count == REPLICA_FETCHES_WAITING) {
+        session_answer(session);
+    }
+    session->waiting[session->waiting_count++] = request;
+    session->wait_ns = wait_ms > 0 ? (uint64_t)wait_ms * NS_PER_MS : 0;
+    session->bytes_max = body->max_bytes;
+    request->cancel = replica_fetch_cancel;
+    request->cancel_context = session;
+    if (session->waiting_count == 1) {
+        env_timer_start(session->reader.home->env, &session->timer, session->wait_ns);
+    }
+    session_order(session, body);
+    if (session->waiting_count > 0 && !list_empty(&session->reader.reports)) {
+        session_answer(session);
+    }
+}

@@ -1,0 +1,405 @@
+/* A consumer's session that follows thousands of partitions (KIP-227): a fetch costs what has changed.
+ *
+ *     home loop      tells the owning loops of the partitions that the client has named, and of those that the last
+ *                    answer told of: they may be wanted again
+ *     owning loops   fetch_subscription.c: report what has records, or an error
+ *     home loop      the first report answers the fetch, if there is anything in it that the client does not know
+ *
+ * An error is checked again with every fetch, but sent at most once per max_wait_ms: a client that got it in every
+ * response would fetch in a busy loop. It is repeated because it may have changed, or the client may have discarded the
+ * response. */
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch.h"
+#include "storage-node/server/fetch/fetch_subscriber.h"
+#include "storage-node/server/fetch/subscribed_fetch.h"
+#include "storage-node/server/shard/leader_hint.h"
+#include "storage-node/server/shard/replica_selector.h"
+#include "storage-node/server/shard/shard.h"
+#include "wire/fetch.h"
+
+/* With fewer partitions it is cheaper to look at all. */
+#define NEWS_PARTITIONS_MIN THRESHOLD("fetch.news_partitions", 32, 1, 3)
+/* A client that does not wait wants to know what is there now, not what was when it asked last. */
+#define NEWS_WAIT_MIN_MS 10
+
+struct fetch_news {
+    struct session_news base;
+    struct feed_reader reader;
+    struct fetch_session *session;
+    struct rpc_request *request; /* that waits; NULL: none */
+    struct env_timer timer;      /* its time is up */
+    struct list unserved;        /* of struct session_partition: this node does not lead them, and has said so */
+    int64_t unserved_at;         /* by the image with this offset */
+    uint64_t arrived_ns;         /* when the last fetch arrived */
+    uint64_t expires_ns;         /* when its max_wait_ms is over */
+    uint32_t answer;             /* counts them */
+    bool taken_in;               /* all that the request says */
+    bool hurry;                  /* then it is to be answered at once */
+};
+
+bool fetch_news_suits(const struct rpc_request *request, const struct fetch_session *session)
+{
+    const struct fetch_request *body = request->body;
+
+    return body->session_epoch > 0 && session->by_partition.count >= NEWS_PARTITIONS_MIN && body->min_bytes <= 1 &&
+           body->max_wait_ms >= NEWS_WAIT_MIN_MS && body->isolation_level == 0 &&
+           !nearest_is_wanted(shard_of_request(request), body->rack_id);
+}
+
+/* --- the answer --- */
+
+static void news_release(struct rpc_request *request)
+{
+    struct feed_report *report = request->release_context;
+
+    while (report != NULL) {
+        struct feed_report *next = report->next;
+
+        feed_report_free(report);
+        report = next;
+    }
+}
+
+/* The session's partition that a report is about. A topic that is gone has no name any more. */
+static struct session_partition *news_find(const struct fetch_news *news, const struct feed_item *item)
+{
+    const struct topic_image *topic = image_topic_by_id(news->reader.home->image, item->topic_id);
+
+    if (topic != NULL || news->session->uses_topic_ids) {
+        return fetch_session_find(news->session, topic != NULL ? topic_image_name(topic) : STRING_NULL, item->topic_id,
+                                  item->partition);
+    }
+    LIST_EACH(link, &news->session->partitions)
+    {
+        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
+
+        if (partition->partition == item->partition && uuid_equal(partition->real_topic_id, item->topic_id)) {
+            return partition;
+        }
+    }
+    return NULL;
+}
+
+/* An answer in the making. */
+struct news_answer {
+    struct rpc_request *request;
+    struct fetch_response_responses_partitions *next; /* free places */
+    struct feed_report *reports;                      /* that it shows */
+    bool leaderless;                                  /* it says of a partition that another node leads it */
+};
+
+/* Partitions that follow each other and are of one topic share its entry. */
+static struct fetch_response_responses_partitions *answer_add(struct news_answer *answer,
+                                                              const struct session_partition *partition)
+{
+    struct fetch_response *response = answer->request->response;
+    struct fetch_response_responses *topic =
+        response->responses_count > 0 ? &response->responses[response->responses_count - 1] : NULL;
+
+    ASSERT(response->responses != NULL);
+    if (topic == NULL || !uuid_equal(topic->topic_id, partition->topic_id) ||
+        !string_equal(topic->topic, partition->topic)) {
+        topic = &response->responses[response->responses_count++];
+        fetch_response_responses_init(topic);
+        topic->topic = arena_copy_string(&answer->request->arena, partition->topic);
+        topic->topic_id = partition->topic_id;
+        topic->partitions = answer->next;
+    }
+    topic->partitions_count++;
+    fetch_response_responses_partitions_init(answer->next);
+    answer->next->partition_index = partition->partition;
+    answer->next->aborted_transactions_count = -1;
+    answer->next->records = RECORDS_EMPTY;
+    return answer->next++;
+}
+
+static bool news_error_is_due(const struct fetch_news *news, const struct session_partition *partition)
+{
+    return !partition->sent_error || news->arrived_ns >= partition->error_due_ns;
+}
+
+static void answer_add_error(struct news_answer *answer, const struct fetch_news *news,
+                             struct session_partition *partition, int16_t error)
+{
+    struct fetch_response_responses_partitions *place = answer_add(answer, partition);
+
+    place->error_code = error;
+    place->high_watermark = -1;
+    place->last_stable_offset = -1;
+    answer->leaderless |= leader_hint_wanted(error);
+    partition->sent_error = true;
+    partition->error_due_ns = news->expires_ns;
+    partition->sent_high_watermark = -1;
+}
+
+/* Why the partition that an owning loop does not serve is not served. */
+static int16_t news_error(const struct fetch_news *news, const struct session_partition *partition, int16_t error)
+{
+    const struct shard *home = news->reader.home;
+    const struct topic_image *topic;
+    struct partition_image row;
+    int16_t known;
+
+    if (error != ERROR_NOT_LEADER_OR_FOLLOWER) {
+        return error;
+    }
+    known = shard_resolve(home, home->image, news->session->uses_topic_ids ? STRING_NULL : partition->topic,
+                          partition->topic_id, partition->partition, &topic, &row);
+    return known != ERROR_NONE ? known : error;
+}
+
+/* Adds what the client does not know yet: what was asked for before it named another offset is nothing to it. */
+static void answer_add_item(struct news_answer *answer, struct fetch_news *news, const struct feed_item *item)
+{
+    struct session_partition *partition = news_find(news, item);
+    struct fetch_response_responses_partitions *place;
+    struct topic_traffic *traffic;
+
+    if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == news->answer) {
+        return;
+    }
+    fetch_session_name(news->session, partition); /* if the client does not name it again, it wants the same again */
+    if (item->error != ERROR_NONE) {
+        if (news_error_is_due(news, partition)) {
+            partition->answer = news->answer;
+            answer_add_error(answer, news, partition, news_error(news, partition, item->error));
+        }
+        return;
+    }
+    partition->answer = news->answer;
+    traffic = traffic_of(&news->reader.home->traffic, item->topic_id);
+    traffic->fetches++;
+    traffic->bytes_out += item->slice.size;
+    place = answer_add(answer, partition);
+    place->high_watermark = item->high_watermark;
+    place->last_stable_offset = item->last_stable_offset;
+    place->log_start_offset = item->log_start_offset;
+    place->diverging_epoch.epoch = item->diverging_epoch;
+    place->diverging_epoch.end_offset = item->diverging_end;
+    if (item->slice.size > 0) {
+        place->records =
+            (struct records){.file = item->slice.file, .offset = item->slice.position, .size = item->slice.size};
+    }
+    partition->sent_error = false;
+    partition->sent_high_watermark = item->high_watermark;
+    partition->sent_log_start_offset = item->log_start_offset;
+}
+
+static uint32_t news_count_unserved(const struct fetch_news *news)
+{
+    uint32_t count = 0;
+
+    LIST_EACH(link, &news->unserved)
+    {
+        count += news_error_is_due(news, LIST_ENTRY(link, struct session_partition, named_link)) ? 1 : 0;
+    }
+    return count;
+}
+
+/* Puts what there is into the fetch's answer. */
+static void news_fill(struct fetch_news *news, struct news_answer *answer)
+{
+    struct fetch_response *response = answer->request->response;
+    const uint32_t count = feed_reader_count(&news->reader) + news_count_unserved(news);
+    struct feed_report *report = feed_reader_take(&news->reader, INT64_MAX);
+    int64_t left = ((const struct fetch_request *)answer->request->body)->max_bytes;
+
+    news->answer++;
+    response->responses = arena_need(&answer->request->arena, count, sizeof(*response->responses));
+    answer->next = arena_need(&answer->request->arena, count, sizeof(*answer->next));
+    LIST_EACH(link, &news->unserved)
+    {
+        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
+
+        if (news_error_is_due(news, partition)) {
+            answer_add_error(answer, news, partition, partition->resolved_error);
+        }
+    }
+    for (; report != NULL; report = feed_reader_take(&news->reader, left)) {
+        for (uint32_t i = 0; i < report->count; i++) {
+            answer_add_item(answer, news, &report->items[i]);
+        }
+        left -= report->bytes;
+        report->next = answer->reports;
+        answer->reports = report;
+    }
+}
+
+/* Answers the fetch that waits, if there is anything to tell or `anyway`. */
+static void news_answer(struct fetch_news *news, bool anyway)
+{
+    struct shard *home = news->reader.home;
+    struct rpc_request *request = news->request;
+    struct fetch_response *response = request->response;
+    struct news_answer answer = {.request = request};
+
+    news_fill(news, &answer);
+    request->release_context = answer.reports;
+    if (response->responses_count == 0 && !anyway) {
+        news_release(request);
+        request->release_context = NULL;
+        feed_reader_order(&news->reader, true, ((const struct fetch_request *)request->body)->max_bytes);
+        return;
+    }
+    news->request = NULL;
+    env_timer_stop(home->env, &news->timer);
+    request->cancel = NULL;
+    response->session_id = news->session->id;
+    fetch_session_end(home->sessions, news->session);
+    if (answer.leaderless) {
+        fetch_name_leaders(home, request);
+    }
+    rpc_request_complete(request);
+}
+
+/* --- the fetch --- */
+
+static void news_reported(struct feed_reader *reader)
+{
+    struct fetch_news *news = CONTAINER_OF(reader, struct fetch_news, reader);
+
+    if (news->request != NULL && news->taken_in) {
+        news_answer(news, false);
+    }
+}
+
+static void news_time_is_up(void *context)
+{
+    struct fetch_news *news = context;
+
+    news->hurry = true;
+    if (news->taken_in) {
+        news_answer(news, true);
+    }
+}
+
+static void news_cancel(struct rpc_request *request)
+{
+    struct fetch_news *news = request->cancel_context;
+
+    if (news->request == request) {
+        news_time_is_up(news);
+    }
+}
+
+/* Tells the loop that owns the partition, unless this node does not serve it. */
+static void news_name(struct fetch_news *news, struct session_partition *partition)
+{
+    const struct shard *home = news->reader.home;
+    /* As in Kafka, a partition that was added to the session is reported once even if it has no records. */
+    const bool lacks_watermark = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
+    const struct topic_image *topic;
+    struct partition_image row;
+
+    partition->resolved_at = image_offset(home->image);
+    partition->resolved_error =
+        shard_resolve(home, home->image, news->session->uses_topic_ids ? STRING_NULL : partition->topic,
+                      partition->topic_id, partition->partition, &topic, &row);
+    if (topic != NULL) {
+        partition->real_topic_id = topic_image_id(topic);
+    }
+    if (partition->resolved_error != ERROR_NONE) {
+        list_append(&news->unserved, &partition->named_link);
+        return;
+    }
+    feed_reader_wish(&news->reader, &(struct feed_wish){.topic_id = partition->real_topic_id,
+                                                        .partition = partition->partition,
+                                                        .leader_epoch = partition->current_leader_epoch,
+                                                        .last_fetched_epoch = partition->last_fetched_epoch,
+                                                        .bytes_max = partition->partition_max_bytes,
+                                                        .offset = partition->fetch_offset,
+                                                        .wants_watermark = lacks_watermark});
+}
+
+static void news_take_in(struct rpc_request *request)
+{
+    struct fetch_news *news = request->cancel_context;
+    const struct fetch_request *body = request->body;
+    int32_t left = FETCH_SESSION_UPDATE_MAX;
+
+    while (left-- > 0 && !list_empty(&news->session->named)) {
+        news_name(news, LIST_ENTRY(list_take_first(&news->session->named), struct session_partition, named_link));
+    }
+    if (!list_empty(&news->session->named)) {
+        feed_reader_order(&news->reader, false, 0);
+        rpc_request_run_later(request, news_take_in);
+        return;
+    }
+    news->taken_in = true;
+    feed_reader_order(&news->reader, true, body->max_bytes);
+    if (news->hurry || !list_empty(&news->reader.reports) || news_count_unserved(news) > 0) {
+        news_answer(news, news->hurry);
+    }
+}
+
+/* --- the session's news --- */
+
+static void news_forget(struct session_news *base, const struct session_partition *partition)
+{
+    struct fetch_news *news = CONTAINER_OF(base, struct fetch_news, base);
+
+    if (partition->resolved_error == ERROR_NONE) {
+        feed_reader_wish(&news->reader, &(struct feed_wish){.topic_id = partition->real_topic_id,
+                                                            .partition = partition->partition,
+                                                            .forget = true});
+    }
+}
+
+static void news_end(struct session_news *base)
+{
+    struct fetch_news *news = CONTAINER_OF(base, struct fetch_news, base);
+
+    if (news->request != NULL) {
+        news_answer(news, true);
+    }
+    feed_reader_end(&news->reader);
+}
+
+static void news_ended(struct feed_reader *reader)
+{
+    memory_free(CONTAINER_OF(reader, struct fetch_news, reader));
+}
+
+static struct fetch_news *news_create(struct shard *home, struct fetch_session *session)
+{
+    struct fetch_news *news = memory_alloc_zero(1, sizeof(*news));
+
+    news->base = (struct session_news){.forget = news_forget, .end = news_end};
+    news->reader = (struct feed_reader){
+        .home = home, .follower_id = -1, .broker_epoch = -1, .reported = news_reported, .ended = news_ended};
+    feed_reader_init(&news->reader);
+    news->session = session;
+    list_init(&news->unserved);
+    env_timer_init(&news->timer, news_time_is_up, news);
+    return news;
+}
+
+void fetch_news_serve(struct rpc_request *request, struct fetch_session *session)
+{
+    struct shard *home = shard_of_request(request);
+    const struct fetch_request *body = request->body;
+    struct fetch_news *news;
+
+    if (session->news == NULL) {
+        fetch_session_set_news(session, &news_create(home, session)->base);
+    }
+    news = CONTAINER_OF(session->news, struct fetch_news, base);
+    if (news->unserved_at != image_offset(home->image)) {
+        news->unserved_at = image_offset(home->image);
+        list_move_all(&session->named, &news->unserved);
+    }
+    news->request = request;
+    news->arrived_ns = env_now_ns(home->env);
+    news->expires_ns = news->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
+    news->taken_in = false;
+    news->hurry = rpc_request_is_deserted(request);
+    request->release = news_release;
+    request->release_context = NULL;
+    request->cancel = news_cancel;
+    request->cancel_context = news;
+    env_timer_start(home->env, &news->timer, (uint64_t)body->max_wait_ms * NS_PER_MS);
+    news_take_in(request);
+}

@@ -1,0 +1,44 @@
+/* ConsumerGroupDescribe: consumer groups and their members. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/shard/authorized_operations.h"
+#include "storage-node/server/shard/group_request.h"
+
+static void describe_each(struct group_request *group, int16_t error)
+{
+    const struct consumer_group_describe_request *body = group->request->body;
+    struct consumer_group_describe_response *response = group->request->response;
+    struct consumer_group_describe_response_groups *answer = &response->groups[group->number];
+
+    answer->error_code = answer->group_id.size == 0 ? ERROR_INVALID_GROUP_ID : error;
+    if (answer->error_code == ERROR_NONE) {
+        group_coordinator_describe_consumers(group->coordinator, answer->group_id, answer, &group->request->arena);
+    }
+    if (answer->error_code == ERROR_NONE && body->include_authorized_operations) {
+        answer->authorized_operations = AUTHORIZED_GROUP;
+    }
+    group_request_next(group);
+}
+
+static void describe_finish(struct group_request *group)
+{
+    rpc_request_complete(group->request);
+}
+
+void handle_consumer_group_describe(struct rpc_request *request)
+{
+    const struct consumer_group_describe_request *body = request->body;
+    struct consumer_group_describe_response *response = request->response;
+
+    response->groups_count = body->group_ids_count;
+    response->groups = arena_need(&request->arena, (size_t)body->group_ids_count, sizeof(*response->groups));
+    for (int32_t i = 0; i < body->group_ids_count; i++) {
+        consumer_group_describe_response_groups_init(&response->groups[i]);
+        response->groups[i].group_id = body->group_ids[i];
+    }
+    if (body->group_ids_count == 0) {
+        rpc_request_complete(request);
+        return;
+    }
+    group_request_start_all(request, body->group_ids, body->group_ids_count, NULL, describe_each, describe_finish);
+}

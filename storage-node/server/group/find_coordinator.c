@@ -1,0 +1,93 @@
+/* FindCoordinator: which node has a group, or a transactional id. Their topics are made when the first is looked
+ * for. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/shard/auto_topic_creation.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/group_request.h"
+#include "wire/find_coordinator.h"
+
+#define KEY_GROUP 0
+#define KEY_TRANSACTION 1
+#define KEY_SHARE 2
+
+static struct string find_node(struct rpc_request *request, struct string topic, struct string key,
+                               struct find_coordinator_response_coordinators *answer)
+{
+    struct shard *shard = shard_of_request(request);
+    const struct endpoint_image *endpoint;
+    const struct group_place place = coordinator_place_find(shard->image, topic, key);
+    const struct broker_image *node;
+
+    answer->error_code = place.error;
+    if (place.error != ERROR_NONE) {
+        if (image_topic_by_name(shard->image, topic) == NULL) {
+            topic_wish(shard, topic);
+        }
+        return STRING("The coordinator is not available.");
+    }
+    node = image_broker(shard->image, place.leader);
+    endpoint = node != NULL && !node->fenced && !describe_lost(shard, node)
+                   ? describe_endpoint(shard, node, request->listener)
+                   : NULL;
+    if (endpoint == NULL) {
+        answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
+        return STRING("The coordinator is not available.");
+    }
+    answer->node_id = place.leader;
+    answer->host = endpoint->host;
+    answer->port = endpoint->port;
+    /* Kafka's own words for "no error", which its versions have in two ways. */
+    return request->version >= 4 ? STRING("") : STRING("NONE");
+}
+
+static void find_one(struct rpc_request *request, int8_t key_type, struct string key,
+                     struct find_coordinator_response_coordinators *answer)
+{
+    find_coordinator_response_coordinators_init(answer);
+    answer->key = key;
+    answer->node_id = -1;
+    answer->port = -1;
+    switch (key_type) {
+    case KEY_GROUP:
+        answer->error_message = find_node(request, STRING(GROUP_TOPIC), key, answer);
+        break;
+    case KEY_TRANSACTION:
+        answer->error_message = find_node(request, STRING(TRANSACTION_TOPIC), key, answer);
+        break;
+    case KEY_SHARE:
+        answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
+        answer->error_message = STRING("This version has no share groups.");
+        break;
+    default:
+        answer->error_code = ERROR_INVALID_REQUEST;
+        answer->error_message = STRING("The key type is unknown.");
+        break;
+    }
+}
+
+void handle_find_coordinator(struct rpc_request *request)
+{
+    const struct find_coordinator_request *body = request->body;
+    struct find_coordinator_response *response = request->response;
+    struct find_coordinator_response_coordinators *answers;
+
+    describe_hold_image(shard_of_request(request)->image, request);
+    if (request->version >= 4) {
+        answers = arena_need(&request->arena, (size_t)body->coordinator_keys_count, sizeof(*answers));
+        for (int32_t i = 0; i < body->coordinator_keys_count; i++) {
+            find_one(request, body->key_type, body->coordinator_keys[i], &answers[i]);
+        }
+        response->coordinators = answers;
+        response->coordinators_count = body->coordinator_keys_count;
+    } else {
+        answers = arena_need(&request->arena, 1, sizeof(*answers));
+        find_one(request, body->key_type, body->key, answers);
+        response->error_code = answers->error_code;
+        response->error_message = answers->error_message;
+        response->node_id = answers->node_id;
+        response->host = answers->host;
+        response->port = answers->port;
+    }
+    rpc_request_complete(request);
+}

@@ -1,0 +1,80 @@
+/* ListGroups: of this node, by state and type if asked. Every loop has some. */
+#include "common/base/threshold.h"
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/shard/serial_visit.h"
+
+/* Groups that are looked at in one turn. */
+#define GROUPS_PER_TURN THRESHOLD("groups.listed_per_turn", 500, 1, 2)
+
+/* How far the list has come. */
+struct list_walk {
+    struct group_list list;
+    struct group_coordinator *groups; /* of the loop that is visited; NULL: the next one's turn is to come */
+    size_t coordinator;
+    size_t group;
+    bool loading;
+};
+
+/* A partition that is still being opened has no coordinator yet, and its groups would be missing without an error. */
+static bool opens_groups(const struct shard *shard)
+{
+    const struct topic_image *topic = image_topic_by_name(shard->image, STRING(GROUP_TOPIC));
+
+    for (int32_t i = 0; topic != NULL && i < topic_image_partition_count(topic); i++) {
+        const struct partition *partition = shard_partition_loading(shard, topic_image_id(topic), i);
+
+        if (partition != NULL && partition->role.leader) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void list_visit(struct shard *shard, struct tour *tour)
+{
+    struct list_walk *walk = tour->context;
+    struct rpc_request *request = tour->request;
+
+    if (walk->groups != NULL && !group_service_has(&shard->groups, walk->groups)) {
+        walk->groups = NULL; /* it has left since the last turn */
+        walk->loading = true;
+    }
+    for (;;) {
+        if (walk->groups == NULL) {
+            walk->groups = group_service_next(&shard->groups, &walk->coordinator, &walk->loading);
+            walk->group = 0;
+        }
+        if (walk->groups == NULL) {
+            break;
+        }
+        if (group_coordinator_list(walk->groups, request->body, &walk->group, GROUPS_PER_TURN, &request->arena,
+                                   &walk->list)) {
+            tour_pause(tour, list_visit, NULL);
+            return;
+        }
+        walk->groups = NULL;
+    }
+    walk->loading = walk->loading || opens_groups(shard);
+    walk->coordinator = 0;
+    tour_next(tour);
+}
+
+static void list_finish(struct tour *tour)
+{
+    const struct list_walk *walk = tour->context;
+    struct rpc_request *request = tour->request;
+    struct list_groups_response *response = request->response;
+
+    response->error_code = walk->loading ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : ERROR_NONE;
+    response->groups = arena_need(&request->arena, (size_t)walk->list.count, sizeof(*response->groups));
+    for (const struct group_listed *row = walk->list.first; row != NULL && !walk->loading; row = row->next) {
+        response->groups[response->groups_count++] = row->group;
+    }
+    rpc_request_complete(request);
+}
+
+void handle_list_groups(struct rpc_request *request)
+{
+    tour_start(request, list_visit, list_finish, arena_need(&request->arena, 1, sizeof(struct list_walk)));
+}

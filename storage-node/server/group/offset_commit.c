@@ -1,0 +1,87 @@
+/* OffsetCommit: by topic names, from version 10 on by topic ids. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/group/offset_commit.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/group_request.h"
+
+static void commit_refuse(struct rpc_request *request, int16_t error)
+{
+    struct offset_commit_response *response = request->response;
+
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        for (int32_t k = 0; k < response->topics[i].partitions_count; k++) {
+            response->topics[i].partitions[k].error_code = error;
+        }
+    }
+    rpc_request_complete(request);
+}
+
+static void commit_run(struct group_request *group, int16_t error)
+{
+    if (error != ERROR_NONE) {
+        commit_refuse(group->request, error);
+        return;
+    }
+    group_coordinator_commit(group->coordinator, group->request->body, &group->wait);
+}
+
+void offset_commit_prepare(struct arena *arena, const struct image *image, bool by_id,
+                           struct offset_commit_request_topics *topic, struct offset_commit_response_topics *answer)
+{
+    const struct topic_image *found =
+        by_id ? image_topic_by_id(image, topic->topic_id) : image_topic_by_name(image, topic->name);
+    const int32_t count = found != NULL ? topic_image_partition_count(found) : 0;
+
+    offset_commit_response_topics_init(answer);
+    answer->name = topic->name;
+    answer->topic_id = topic->topic_id;
+    if (found != NULL) {
+        topic->name = topic_image_name(found);
+        topic->topic_id = topic_image_id(found);
+    }
+    answer->partitions_count = topic->partitions_count;
+    answer->partitions = arena_need(arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const int32_t partition = topic->partitions[i].partition_index;
+
+        offset_commit_response_topics_partitions_init(&answer->partitions[i]);
+        answer->partitions[i].partition_index = partition;
+        if (partition < 0 || partition >= count) {
+            answer->partitions[i].error_code =
+                by_id && found == NULL ? ERROR_UNKNOWN_TOPIC_ID : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+        }
+    }
+}
+
+/* Whether there is a partition among them. A commit of nothing makes no group. */
+static bool commit_has_any(const struct offset_commit_response *response)
+{
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        for (int32_t k = 0; k < response->topics[i].partitions_count; k++) {
+            if (response->topics[i].partitions[k].error_code == ERROR_NONE) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void handle_offset_commit(struct rpc_request *request)
+{
+    const struct image *image = shard_of_request(request)->image;
+    struct offset_commit_request *body = request->body;
+    struct offset_commit_response *response = request->response;
+
+    describe_hold_image(image, request);
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        offset_commit_prepare(&request->arena, image, request->version >= 10, &body->topics[i], &response->topics[i]);
+    }
+    if (commit_has_any(response)) {
+        group_request_start(request, body->group_id, NULL, commit_run);
+    } else {
+        rpc_request_complete(request);
+    }
+}

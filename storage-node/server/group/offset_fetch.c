@@ -1,0 +1,177 @@
+/* OffsetFetch: one group up to version 7, several from then on; topics by name, from version 10 on by id. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/group_request.h"
+
+/* In the request's arena. */
+struct offset_fetch {
+    int32_t group_count;
+    struct offset_fetch_request_groups *groups;
+    struct offset_fetch_response_groups *answers;
+};
+
+/* Version 1 has no error code for the group, so each requested partition carries it. */
+static void fetch_refuse_partitions(struct rpc_request *request, int16_t error)
+{
+    const struct offset_fetch_request *body = request->body;
+    struct offset_fetch_response *response = request->response;
+
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct offset_fetch_request_topics *from = &body->topics[i];
+        struct offset_fetch_response_topics *to = &response->topics[i];
+
+        offset_fetch_response_topics_init(to);
+        to->name = from->name;
+        to->partitions_count = from->partition_indexes_count;
+        to->partitions = arena_need(&request->arena, (size_t)to->partitions_count, sizeof(*to->partitions));
+        for (int32_t k = 0; k < to->partitions_count; k++) {
+            to->partitions[k] = (struct offset_fetch_response_topics_partitions){
+                .partition_index = from->partition_indexes[k],
+                .committed_offset = -1,
+                .committed_leader_epoch = -1,
+                .metadata = STRING(""),
+                .error_code = error,
+            };
+        }
+    }
+}
+
+/* Old answers have one group, which is the whole answer. */
+static void fetch_finish(struct group_request *visit)
+{
+    const struct offset_fetch *fetch = visit->context;
+    struct rpc_request *request = visit->request;
+    struct offset_fetch_response *response = request->response;
+    const struct offset_fetch_response_groups *group = fetch->answers;
+
+    if (request->version >= 8) {
+        response->groups = fetch->answers;
+        response->groups_count = fetch->group_count;
+        rpc_request_complete(request);
+        return;
+    }
+    if (request->version < 2 && group->error_code != ERROR_NONE) {
+        fetch_refuse_partitions(request, group->error_code);
+        rpc_request_complete(request);
+        return;
+    }
+    response->error_code = group->error_code;
+    response->topics_count = group->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)group->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        const struct offset_fetch_response_groups_topics *from = &group->topics[i];
+        struct offset_fetch_response_topics *to = &response->topics[i];
+
+        offset_fetch_response_topics_init(to);
+        to->name = from->name;
+        to->partitions_count = from->partitions_count;
+        to->partitions = arena_need(&request->arena, (size_t)from->partitions_count, sizeof(*to->partitions));
+        for (int32_t k = 0; k < from->partitions_count; k++) {
+            to->partitions[k] = (struct offset_fetch_response_topics_partitions){
+                .partition_index = from->partitions[k].partition_index,
+                .committed_offset = from->partitions[k].committed_offset,
+                .committed_leader_epoch = from->partitions[k].committed_leader_epoch,
+                .metadata = from->partitions[k].metadata,
+                .error_code = from->partitions[k].error_code,
+            };
+        }
+    }
+    rpc_request_complete(request);
+}
+
+/* Topics that were asked for by an id that nobody knows. The coordinator has found nothing for them. */
+static void fetch_refuse_unknown(const struct offset_fetch_request_groups *wanted,
+                                 struct offset_fetch_response_groups *answer)
+{
+    for (int32_t i = 0; i < answer->topics_count; i++) {
+        for (int32_t k = 0; wanted->topics[i].name.data == NULL && k < answer->topics[i].partitions_count; k++) {
+            answer->topics[i].partitions[k].error_code = ERROR_UNKNOWN_TOPIC_ID;
+        }
+    }
+}
+
+static void fetch_each(struct group_request *visit, int16_t error)
+{
+    const struct offset_fetch *fetch = visit->context;
+    const struct offset_fetch_request_groups *wanted = &fetch->groups[visit->number];
+    struct offset_fetch_response_groups *answer = &fetch->answers[visit->number];
+
+    answer->error_code = error;
+    if (error == ERROR_NONE) {
+        group_coordinator_fetch(visit->coordinator, wanted, answer, &visit->request->arena);
+        if (((const struct offset_fetch_request *)visit->request->body)->require_stable) {
+            group_coordinator_mark_unstable(visit->coordinator, answer);
+        }
+        if (wanted->topics_count >= 0 && visit->request->version >= 10) {
+            fetch_refuse_unknown(wanted, answer);
+        }
+    }
+    group_request_next(visit);
+}
+
+/* The request of an old version as one group. */
+static void fetch_read_old(struct rpc_request *request, struct offset_fetch *fetch)
+{
+    const struct offset_fetch_request *body = request->body;
+    struct offset_fetch_request_groups *group = arena_need(&request->arena, 1, sizeof(*group));
+
+    offset_fetch_request_groups_init(group);
+    group->group_id = body->group_id;
+    group->topics_count = body->topics_count;
+    group->topics = arena_need(&request->arena, body->topics_count > 0 ? (size_t)body->topics_count : 0,
+                               sizeof(*group->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        offset_fetch_request_groups_topics_init(&group->topics[i]);
+        group->topics[i].name = body->topics[i].name;
+        group->topics[i].partition_indexes_count = body->topics[i].partition_indexes_count;
+        group->topics[i].partition_indexes = body->topics[i].partition_indexes;
+    }
+    fetch->groups = group;
+    fetch->group_count = 1;
+}
+
+/* Finds each topic's name by its id, or its id by its name. */
+static void fetch_identify(const struct image *image, bool by_id, struct offset_fetch_request_groups *group)
+{
+    for (int32_t i = 0; i < group->topics_count; i++) {
+        struct offset_fetch_request_groups_topics *wanted = &group->topics[i];
+        const struct topic_image *topic =
+            by_id ? image_topic_by_id(image, wanted->topic_id) : image_topic_by_name(image, wanted->name);
+
+        if (topic != NULL) {
+            wanted->name = topic_image_name(topic);
+            wanted->topic_id = topic_image_id(topic);
+        }
+    }
+}
+
+void handle_offset_fetch(struct rpc_request *request)
+{
+    const struct image *image = shard_of_request(request)->image;
+    const struct offset_fetch_request *body = request->body;
+    struct offset_fetch *fetch = arena_need(&request->arena, 1, sizeof(*fetch));
+    struct string *ids;
+
+    describe_hold_image(image, request);
+    fetch->groups = body->groups;
+    fetch->group_count = body->groups_count;
+    if (request->version < 8) {
+        fetch_read_old(request, fetch);
+    }
+    if (fetch->group_count == 0) {
+        rpc_request_complete(request);
+        return;
+    }
+    ids = arena_need(&request->arena, (size_t)fetch->group_count, sizeof(*ids));
+    fetch->answers = arena_need(&request->arena, (size_t)fetch->group_count, sizeof(*fetch->answers));
+    for (int32_t i = 0; i < fetch->group_count; i++) {
+        offset_fetch_response_groups_init(&fetch->answers[i]);
+        fetch->answers[i].group_id = fetch->groups[i].group_id;
+        ids[i] = fetch->groups[i].group_id;
+        fetch_identify(image, request->version >= 10, &fetch->groups[i]);
+    }
+    group_request_start_all(request, ids, fetch->group_count, fetch, fetch_each, fetch_finish);
+}

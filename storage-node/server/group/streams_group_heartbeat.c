@@ -1,0 +1,97 @@
+/* StreamsGroupHeartbeat: all that a member of a Kafka Streams application sends but its commits. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/shard/auto_topic_creation.h"
+#include "storage-node/server/shard/group_request.h"
+
+#include "wire/streams_group_heartbeat.h"
+
+static void heartbeat_refuse(struct rpc_request *request, int16_t error, struct string message)
+{
+    struct streams_group_heartbeat_response *response = request->response;
+
+    response->error_code = error;
+    response->error_message = message;
+    rpc_request_complete(request);
+}
+
+static void heartbeat_run(struct group_request *group, int16_t error)
+{
+    struct shard *home = shard_of_request(group->request);
+    const struct streams_plan *plan;
+
+    if (error != ERROR_NONE) {
+        heartbeat_refuse(group->request, error, STRING_NULL);
+        return;
+    }
+    plan = group_coordinator_streams_heartbeat(group->coordinator, group->request->body, group->context, &group->wait);
+    for (int32_t i = 0; plan != NULL && i < plan->missing_count; i++) {
+        topic_wish_as(home, &plan->missing[i]);
+    }
+}
+
+static bool is_empty(struct string text)
+{
+    return text.data != NULL && text.size == 0;
+}
+
+/* Parts of the protocol that its clients do not use yet, and neither does anybody else. */
+static struct string heartbeat_unsupported(const struct streams_group_heartbeat_request *body)
+{
+    if (body->instance_id.data != NULL) {
+        return STRING("Streams groups have no static members yet.");
+    }
+    if (body->warmup_tasks_count > 0 || body->task_offsets_count >= 0 || body->task_end_offsets_count >= 0) {
+        return STRING("Streams groups have no tasks that are being warmed up yet.");
+    }
+    return STRING_NULL;
+}
+
+/* What is wrong with the request, whatever the group; null: nothing. */
+static struct string heartbeat_problem(const struct streams_group_heartbeat_request *body)
+{
+    const bool joins = body->member_epoch == MEMBER_EPOCH_JOIN;
+
+    if (body->group_id.size == 0 || body->member_id.size == 0 || is_empty(body->rack_id)) {
+        return STRING("The ids of group, member and rack cannot be empty.");
+    }
+    if (body->member_epoch < MEMBER_EPOCH_LEAVE) {
+        return STRING("There is no such epoch.");
+    }
+    if (joins != (body->topology != NULL)) {
+        return STRING("Who joins has to tell the topology, and nobody else.");
+    }
+    if (joins && body->rebalance_timeout_ms == -1) {
+        return STRING("Who joins has to tell his rebalance timeout.");
+    }
+    if (joins && (body->active_tasks_count > 0 || body->standby_tasks_count > 0)) {
+        return STRING("Who joins has no tasks.");
+    }
+    if ((body->active_tasks_count < 0) != (body->standby_tasks_count < 0) ||
+        (body->active_tasks_count < 0) != (body->warmup_tasks_count < 0)) {
+        return STRING("Tasks have to be told all together.");
+    }
+    return heartbeat_unsupported(body);
+}
+
+void handle_streams_group_heartbeat(struct rpc_request *request)
+{
+    const struct streams_group_heartbeat_request *body = request->body;
+    struct string problem = heartbeat_problem(body);
+
+    if (image_feature(shard_of_request(request)->image, STRING("streams.version")) < 1) {
+        heartbeat_refuse(request, ERROR_UNSUPPORTED_VERSION,
+                         STRING("The cluster's streams.version is 0: millrace upgrade raises it."));
+        return;
+    }
+    if (problem.data != NULL) {
+        heartbeat_refuse(request, ERROR_INVALID_REQUEST, problem);
+        return;
+    }
+    problem = body->topology != NULL ? streams_topology_problem(body->topology, &request->arena) : STRING_NULL;
+    if (problem.data != NULL) {
+        heartbeat_refuse(request, ERROR_STREAMS_INVALID_TOPOLOGY, problem);
+        return;
+    }
+    group_request_start(request, body->group_id, group_request_client(request), heartbeat_run);
+}

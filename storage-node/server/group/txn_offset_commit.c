@@ -1,0 +1,189 @@
+/* TxnOffsetCommit: OffsetCommit in a transaction. */
+#include "common/wire/error.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/group/offset_commit.h"
+#include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/group_request.h"
+#include "wire/txn_offset_commit.h"
+
+/* The first version whose clients leave it to us to have the group's partition join the transaction (KIP-890). */
+#define JOINING_VERSION 5
+/* Members of all protocols may commit as with this version of OffsetCommit. */
+#define COMMIT_VERSION 10
+/* The first that knows TRANSACTION_ABORTABLE. */
+#define ABORTABLE_VERSION 4
+/* The first that knows topics by their ids. */
+#define TOPIC_ID_VERSION 6
+
+/* The same as an ordinary commit. In the request's arena. */
+struct txn_offset_commit {
+    struct rpc_request *request;
+    struct gate_visitor visitor;
+    struct group_request *group;
+    struct shard *shard; /* that has the group */
+    struct offset_commit_request commit;
+    struct offset_commit_response answer;
+};
+
+/* Clients know no other word for a member that is not up to date before they know topics by their ids. */
+static int16_t commit_told_error(const struct txn_offset_commit *offsets, int16_t error)
+{
+    return (error == ERROR_STALE_MEMBER_EPOCH || error == ERROR_GROUP_ID_NOT_FOUND) &&
+                   offsets->request->version < TOPIC_ID_VERSION
+               ? ERROR_ILLEGAL_GENERATION
+               : error;
+}
+
+static void commit_complete(const struct txn_offset_commit *offsets, int16_t error)
+{
+    struct txn_offset_commit_response *response = offsets->request->response;
+    struct arena *arena = &offsets->request->arena;
+
+    response->topics_count = offsets->answer.topics_count;
+    response->topics = arena_need(arena, (size_t)response->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct offset_commit_response_topics *from = &offsets->answer.topics[i];
+        struct txn_offset_commit_response_topics *to = &response->topics[i];
+
+        to->name = from->name;
+        to->topic_id = from->topic_id;
+        to->partitions_count = from->partitions_count;
+        to->partitions = arena_need(arena, (size_t)from->partitions_count, sizeof(*to->partitions));
+        for (int32_t k = 0; k < from->partitions_count; k++) {
+            to->partitions[k].partition_index = from->partitions[k].partition_index;
+            to->partitions[k].error_code =
+                commit_told_error(offsets, error != ERROR_NONE ? error : from->partitions[k].error_code);
+        }
+    }
+    rpc_request_complete(offsets->request);
+}
+
+static void commit_answered(struct group_wait *wait)
+{
+    commit_complete(CONTAINER_OF(wait, struct group_request, wait)->context, ERROR_NONE);
+}
+
+/* An error of the transaction gate as this request's clients know it. */
+static int16_t commit_gate_error(const struct txn_offset_commit *offsets, int16_t error)
+{
+    if (error == ERROR_TRANSACTION_ABORTABLE && offsets->request->version < ABORTABLE_VERSION) {
+        return ERROR_INVALID_TXN_STATE;
+    }
+    return error == ERROR_NOT_ENOUGH_REPLICAS ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : error; /* which they retry */
+}
+
+/* A large request is written as several batches, and the transaction's marker can arrive between two of them. */
+static int16_t commit_check_write(struct group_wait *wait)
+{
+    const struct group_request *group = CONTAINER_OF(wait, struct group_request, wait);
+    const struct txn_offset_commit *offsets = group->context;
+    struct partition *partition;
+
+    if (shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+        return ERROR_NOT_COORDINATOR;
+    }
+    return commit_gate_error(offsets, transaction_gate_check(partition, &offsets->visitor));
+}
+
+/* The coordinator of the transaction knows that the group's partition takes part. The group may have moved since. */
+static void commit_passed(struct gate_visitor *visitor, int16_t error)
+{
+    struct txn_offset_commit *offsets = CONTAINER_OF(visitor, struct txn_offset_commit, visitor);
+    struct group_request *group = offsets->group;
+    struct partition *partition = NULL;
+
+    error = commit_gate_error(offsets, error);
+    if (error == ERROR_NONE &&
+        shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+        error = ERROR_NOT_COORDINATOR;
+    }
+    if (error == ERROR_NONE) {
+        error = group_coordinator_find(&offsets->shard->groups, group->place.topic_id, group->place.partition,
+                                       &group->coordinator);
+    }
+    if (error != ERROR_NONE) {
+        commit_complete(offsets, error);
+        return;
+    }
+    transaction_gate_admit(partition, visitor);
+    group_coordinator_commit_in(group->coordinator, &offsets->commit, visitor->producer_id, visitor->producer_epoch,
+                                &group->wait);
+}
+
+static void commit_run(struct group_request *group, int16_t error)
+{
+    struct txn_offset_commit *offsets = group->context;
+    const struct txn_offset_commit_request *body = group->request->body;
+    struct shard *home = shard_of_request(group->request);
+    struct partition *partition;
+
+    if (error == ERROR_NONE) {
+        offsets->shard = shard_at(home, shard_of(home, group->place.topic_id, group->place.partition));
+        error = shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition);
+        error = error != ERROR_NONE ? ERROR_NOT_COORDINATOR : error;
+    }
+    if (error != ERROR_NONE || body->topics_count == 0) {
+        commit_complete(offsets, error);
+        return;
+    }
+    group->wait.answered = commit_answered;
+    group->wait.check_write = commit_check_write;
+    group->wait.response = &offsets->answer;
+    group->wait.version = COMMIT_VERSION;
+    offsets->group = group;
+    offsets->visitor = (struct gate_visitor){.transactional_id = body->transactional_id,
+                                             .producer_id = body->producer_id,
+                                             .producer_epoch = body->producer_epoch,
+                                             .joins = group->request->version >= JOINING_VERSION,
+                                             .passed = commit_passed};
+    if (transaction_gate_is_open(&offsets->shard->gate, partition, body->producer_id, body->producer_epoch)) {
+        commit_passed(&offsets->visitor, ERROR_NONE);
+    } else {
+        transaction_gate_enter(&offsets->shard->gate, partition, &offsets->visitor);
+    }
+}
+
+static void commit_take_topic(const struct txn_offset_commit_request_topics *from, struct arena *arena,
+                              struct offset_commit_request_topics *to)
+{
+    offset_commit_request_topics_init(to);
+    to->name = from->name;
+    to->topic_id = from->topic_id;
+    to->partitions_count = from->partitions_count;
+    to->partitions = arena_need(arena, (size_t)from->partitions_count, sizeof(*to->partitions));
+    for (int32_t k = 0; k < from->partitions_count; k++) {
+        to->partitions[k] = (struct offset_commit_request_topics_partitions){
+            .partition_index = from->partitions[k].partition_index,
+            .committed_offset = from->partitions[k].committed_offset,
+            .committed_leader_epoch = from->partitions[k].committed_leader_epoch,
+            .committed_metadata = from->partitions[k].committed_metadata};
+    }
+}
+
+void handle_txn_offset_commit(struct rpc_request *request)
+{
+    const struct image *image = shard_of_request(request)->image;
+    const struct txn_offset_commit_request *body = request->body;
+    struct txn_offset_commit *offsets = arena_need(&request->arena, 1, sizeof(*offsets));
+    struct offset_commit_request *commit = &offsets->commit;
+    struct offset_commit_response *answer = &offsets->answer;
+
+    describe_hold_image(image, request);
+    offsets->request = request;
+    offset_commit_request_init(commit);
+    offset_commit_response_init(answer);
+    commit->group_id = body->group_id;
+    commit->generation_id_or_member_epoch = body->generation_id_or_member_epoch;
+    commit->member_id = body->member_id;
+    commit->group_instance_id = body->group_instance_id;
+    commit->topics_count = body->topics_count;
+    commit->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*commit->topics));
+    answer->topics_count = body->topics_count;
+    answer->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*answer->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        commit_take_topic(&body->topics[i], &request->arena, &commit->topics[i]);
+        offset_commit_prepare(&request->arena, image, request->version >= TOPIC_ID_VERSION, &commit->topics[i],
+                              &answer->topics[i]);
+    }
+    group_request_start(request, body->group_id, offsets, commit_run);
+}

@@ -1,0 +1,179 @@
+/* Conversion of batches on workers: see conversion.h. */
+#include "storage-node/server/produce/conversion.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "storage-node/replica/partition.h"
+
+/* More workers than there are would not help, and each may be about to add a copy. */
+#define CONVERSIONS_WORKING_MAX THRESHOLD("conversion.workers", 16, 1, 2)
+#define CONVERSIONS_COPIED_MAX THRESHOLD("conversion.copied_bytes", (size_t)32 * 1024 * 1024, 1, 2000)
+
+struct conversion_queue {
+    struct conversions *conversions;
+    uint64_t hash;
+    struct uuid topic_id;
+    int32_t partition;
+    struct list batches; /* of struct conversion, as they came */
+    struct env_step step; /* goes on with those that are ready */
+};
+
+struct queue_key {
+    struct uuid topic_id;
+    int32_t partition;
+};
+
+static uint64_t queue_hash(struct uuid topic_id, int32_t partition)
+{
+    return hash_bytes(&topic_id, sizeof(topic_id)) ^ hash_u64((uint64_t)(uint32_t)partition);
+}
+
+static bool queue_is(const void *value, const void *key)
+{
+    const struct conversion_queue *queue = value;
+    const struct queue_key *wanted = key;
+
+    return queue->partition == wanted->partition && uuid_equal(queue->topic_id, wanted->topic_id);
+}
+
+static struct conversion_queue *queue_find(const struct conversions *conversions, struct uuid topic_id,
+                                           int32_t partition)
+{
+    const struct queue_key key = {topic_id, partition};
+
+    return conversions->queues.count == 0
+               ? NULL
+               : map_find(&conversions->queues, queue_hash(topic_id, partition), queue_is, &key);
+}
+
+void conversions_init(struct conversions *conversions, struct env *env)
+{
+    conversions->env = env;
+    conversions->lens = (struct batch_lens){0};
+    map_init(&conversions->queues);
+    list_init(&conversions->waiting);
+    conversions->working = 0;
+    conversions->copied = 0;
+}
+
+void conversions_deinit(struct conversions *conversions)
+{
+    ASSERT(conversions->queues.count == 0);
+    ASSERT(conversions->copied == 0);
+    map_deinit(&conversions->queues);
+    batch_lens_deinit(&conversions->lens);
+}
+
+bool conversion_under_way(const struct conversions *conversions, struct uuid topic_id, int32_t partition)
+{
+    return queue_find(conversions, topic_id, partition) != NULL;
+}
+
+static size_t invalid_size(const struct conversion *conversion)
+{
+    return conversion->invalid.count * sizeof(*conversion->invalid.rows);
+}
+
+static void conversions_go_on(struct conversions *conversions);
+
+/* Those at the head that are ready: behind a slow one there may be ten thousands. A `done` may start new ones for the
+ * same partition: they queue behind. */
+static void queue_drain(struct env_step *step)
+{
+    struct conversion_queue *queue = CONTAINER_OF(step, struct conversion_queue, step);
+
+    while (!list_empty(&queue->batches)) {
+        struct conversion *first = LIST_ENTRY(queue->batches.next, struct conversion, link);
+
+        if (!first->ready) {
+            return;
+        }
+        const uint32_t cost = append_cost(first->copy.data != NULL ? first->copy.size : first->batch.size);
+
+        list_remove(&first->link);
+        queue->conversions->copied -= invalid_size(first);
+        first->done(first);
+        conversions_go_on(queue->conversions);
+        if (!list_empty(&queue->batches) && env_step_spend(queue->conversions->env, step, cost)) {
+            return;
+        }
+    }
+    (void)map_remove(&queue->conversions->queues, queue->hash, queue);
+    memory_free(queue);
+}
+
+static void conversion_work(struct env_job *job)
+{
+    struct conversion *conversion = CONTAINER_OF(job, struct conversion, job);
+
+    if (conversion->error == BATCH_ERROR_NONE) {
+        conversion->error = batch_convert(&conversion->config, conversion->now_ms, &conversion->header,
+                                          conversion->batch, &conversion->copy);
+    }
+    if (batch_error_is_of_records(conversion->error)) {
+        conversion->invalid =
+            batch_list_invalid(&conversion->config, conversion->now_ms, &conversion->header,
+                               bytes_of(conversion->batch.data, conversion->batch.size), &conversion->error);
+    }
+}
+
+static void conversion_done(struct env_job *job);
+
+/* In the order in which they came, over all partitions: what is ready never waits for one that has no worker yet. */
+static void conversions_go_on(struct conversions *conversions)
+{
+    while (!list_empty(&conversions->waiting) && conversions->working < CONVERSIONS_WORKING_MAX &&
+           conversions->copied < CONVERSIONS_COPIED_MAX) {
+        struct conversion *next = LIST_ENTRY(list_take_first(&conversions->waiting), struct conversion, turn);
+
+        conversions->working++;
+        next->job.work = conversion_work;
+        next->job.done = conversion_done;
+        env_submit(conversions->env, ENV_LANE_COMPUTE, &next->job);
+    }
+}
+
+static void conversion_done(struct env_job *job)
+{
+    struct conversion *conversion = CONTAINER_OF(job, struct conversion, job);
+    struct conversions *conversions = conversion->conversions;
+
+    conversions->working--;
+    conversions->copied += conversion->copy.size + invalid_size(conversion);
+    conversion->ready = true;
+    if (list_empty(&conversion->queue->step.link)) {
+        queue_drain(&conversion->queue->step);
+    }
+    conversions_go_on(conversions);
+}
+
+void conversion_drop_copy(struct conversion *conversion)
+{
+    conversion->conversions->copied -= conversion->copy.size;
+    batch_copy_free(&conversion->copy);
+    conversions_go_on(conversion->conversions);
+}
+
+void conversion_start(struct conversions *conversions, struct conversion *conversion)
+{
+    struct conversion_queue *queue = queue_find(conversions, conversion->topic_id, conversion->partition);
+
+    if (queue == NULL) {
+        queue = memory_alloc_zero(1, sizeof(*queue));
+        queue->conversions = conversions;
+        queue->hash = queue_hash(conversion->topic_id, conversion->partition);
+        queue->topic_id = conversion->topic_id;
+        queue->partition = conversion->partition;
+        list_init(&queue->batches);
+        list_init(&queue->step.link);
+        queue->step.run = queue_drain;
+        map_insert(&conversions->queues, queue->hash, queue);
+    }
+    conversion->conversions = conversions;
+    conversion->queue = queue;
+    conversion->ready = false;
+    list_append(&queue->batches, &conversion->link);
+    list_append(&conversions->waiting, &conversion->turn);
+    conversions_go_on(conversions);
+}

@@ -1,0 +1,187 @@
+/* See produce_relay.h. */
+#include "storage-node/server/produce/produce_relay.h"
+
+#include "common/batch/record_batch.h"
+#include "common/wire/api.h"
+#include "common/wire/error.h"
+#include "storage-node/peer/peer_queue.h"
+#include "wire/produce.h"
+
+/* A leader that does not answer within this is in trouble, and the producer has its own patience. */
+#define RELAY_TIMEOUT_MS 5000
+/* The only one that names topics by id: a new topic of the old name is another one. */
+#define RELAY_VERSION 13
+
+/* A request on its way; in its arena. */
+struct relayed {
+    struct errand errand;
+    struct rpc_request *request;
+    bool sent;
+};
+
+/* As a client would send it now: what our log has made of the batch before the other one led is undone, in a copy,
+ * since the log may still be writing it. False for batches of idempotent producers: one that reaches the next leader by
+ * this way and the next that goes there straight could change places, which ends some of them. */
+static bool relay_restore(struct records *records, struct arena *arena)
+{
+    struct batch_header header;
+    struct space copy;
+
+    if (batch_header_read(bytes_of(records->data, records->size), &header) != STATUS_OK ||
+        batch_has_producer(&header)) {
+        return false;
+    }
+    if (header.base_offset == 0 && header.timestamp_type == TIMESTAMP_CREATE_TIME) {
+        return true;
+    }
+    copy = (struct space){arena_need(arena, records->size, 1), records->size};
+    memcpy(copy.data, records->data, records->size);
+    batch_assign(copy, 0, -1);
+    batch_set_timestamp(copy, TIMESTAMP_CREATE_TIME, header.max_timestamp);
+    records->data = copy.data;
+    return true;
+}
+
+/* False: it is nothing to pass on. */
+static bool relay_prepare(struct rpc_request *request, const struct image *image)
+{
+    const struct produce_request *body = request->body;
+
+    for (int32_t i = 0; i < body->topic_data_count; i++) {
+        struct produce_request_topic_data *data = &body->topic_data[i];
+
+        if (request->version < RELAY_VERSION) {
+            const struct topic_image *topic = image_topic_by_name(image, data->name);
+
+            data->topic_id = topic != NULL ? topic_image_id(topic) : UUID_ZERO;
+        }
+        for (int32_t j = 0; j < data->partition_data_count; j++) {
+            if (!relay_restore(&data->partition_data[j].records, &request->arena)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static const void *relay_write(void *context, struct list *errands, int16_t version, struct arena *arena)
+{
+    struct relayed *relayed = CONTAINER_OF(errands->next, struct relayed, errand.link);
+
+    (void)context;
+    (void)version;
+    (void)arena;
+    relayed->sent = true;
+    return relayed->request->body;
+}
+
+/* What the leader says of one batch. Its texts are copied: the answer goes before the request does. */
+static void relay_take_result(struct produce_response_responses_partition_responses *answer,
+                              const struct produce_response_responses_partition_responses *said, struct arena *arena)
+{
+    answer->error_code = said->error_code;
+    answer->base_offset = said->base_offset;
+    answer->log_append_time_ms = said->log_append_time_ms;
+    answer->log_start_offset = said->log_start_offset;
+    answer->error_message = said->error_message.data != NULL ? arena_copy_string(arena, said->error_message)
+                                                             : STRING_NULL;
+}
+
+/* The leader may have stored the batches: an error that says "not the leader" would deny it. */
+static void relay_lose_results(const struct rpc_request *request)
+{
+    const struct produce_response *answer = request->response;
+
+    for (int32_t i = 0; i < answer->responses_count; i++) {
+        for (int32_t j = 0; j < answer->responses[i].partition_responses_count; j++) {
+            answer->responses[i].partition_responses[j].error_code = ERROR_REQUEST_TIMED_OUT;
+        }
+    }
+}
+
+static void relay_take_results(struct rpc_request *request, const struct produce_response *said)
+{
+    const struct produce_response *answer = request->response;
+
+    for (int32_t i = 0; i < answer->responses_count && i < said->responses_count; i++) {
+        const struct produce_response_responses *topic = &answer->responses[i];
+
+        for (int32_t j = 0; j < topic->partition_responses_count && j < said->responses[i].partition_responses_count;
+             j++) {
+            relay_take_result(&topic->partition_responses[j], &said->responses[i].partition_responses[j],
+                              &request->arena);
+        }
+    }
+}
+
+static void relay_answered(void *context, struct list *errands, const void *response, int16_t version)
+{
+    struct list *link;
+
+    (void)context;
+    (void)version;
+    while ((link = list_take_first(errands)) != NULL) {
+        const struct relayed *relayed = CONTAINER_OF(link, struct relayed, errand.link);
+        struct rpc_request *request = relayed->request;
+
+        if (response != NULL) {
+            relay_take_results(request, response);
+        } else if (relayed->sent) {
+            relay_lose_results(request);
+        }
+        rpc_request_complete(request);
+    }
+}
+
+void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_way *way)
+{
+    const struct errands_options options = {.env = env,
+                                            .node_id = node_id,
+                                            .way = *way,
+                                            .client_id = "produce relay",
+                                            .timeout_ms = RELAY_TIMEOUT_MS,
+                                            .count_max = 1,
+                                            .api = API_PRODUCE,
+                                            .version_min = RELAY_VERSION,
+                                            .version_max = RELAY_VERSION,
+                                            .write = relay_write,
+                                            .answered = relay_answered};
+
+    *relay = (struct produce_relay){.errands = errands_create(&options)};
+}
+
+void produce_relay_set_image(struct produce_relay *relay, const struct image *image)
+{
+    errands_set_image(relay->errands, image);
+}
+
+void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request, const struct image *image,
+                        int32_t leader)
+{
+    struct relayed *relayed;
+
+    if (relay->stopping || !relay_prepare(request, image)) {
+        rpc_request_complete(request);
+        return;
+    }
+    relayed = arena_need(&request->arena, 1, sizeof(*relayed));
+    *relayed = (struct relayed){.errand = {.sender = request}, .request = request};
+    list_init(&relayed->errand.link);
+    errands_add(relay->errands, leader, &relayed->errand);
+}
+
+void produce_relay_stop(struct produce_relay *relay)
+{
+    relay->stopping = true;
+    errands_stop(relay->errands);
+}
+
+bool produce_relay_idle(const struct produce_relay *relay)
+{
+    return errands_idle(relay->errands);
+}
+
+void produce_relay_deinit(struct produce_relay *relay)
+{
+    errands_destroy(relay->errands);
+}

@@ -1,0 +1,305 @@
+/* WriteTxnMarkers: a coordinator tells how a transaction ended, and its partitions write that down between its records
+ * (KIP-98). Answered when the markers are committed, or cannot be for a while: then they are sent again, and the same
+ * end twice is one end. A copy that the network has delayed must not end the producer's next transaction: see
+ * marker_check. */
+#include "common/batch/control_record.h"
+#include "common/rpc/server/access.h"
+#include "common/trace/trace.h"
+#include "common/wire/error.h"
+#include "storage-node/log/markers.h"
+#include "storage-node/server/produce/produce_handlers.h"
+#include "storage-node/server/shard/shard.h"
+#include "wire/write_txn_markers.h"
+
+/* How long an answer waits for replicas. What comes behind it in the coordinator's connection waits too. */
+#define MARKERS_PATIENCE_NS NS_PER_SECOND
+#define MARKER_COST 2
+
+struct markers_part;
+
+/* One marker for one partition. In the request's arena, as the rest. */
+struct marker_write {
+    struct append_wait wait;
+    struct markers_part *part;
+    struct marker_write *next;
+    struct partition *partition; /* while `waiting` */
+    struct uuid topic_id;
+    struct transaction_marker marker;
+    struct marker_origin origin;
+    int32_t leader_epoch; /* that the marker is addressed to; -1: any */
+    int32_t index;
+    int16_t *error;
+    bool waiting;
+    uint8_t batch[TRANSACTION_MARKER_SIZE];
+};
+
+/* What one loop does of the request. */
+struct markers_part {
+    struct env_message message;
+    struct markers *markers;
+    struct shard *shard;
+    struct marker_write *first;
+    struct marker_write *last;
+    struct marker_write *next; /* where it goes on */
+    struct env_step step;
+    struct env_timer timer;
+    uint32_t pending;
+};
+
+struct markers {
+    struct rpc_request *request;
+    struct markers_part *parts; /* one for each loop, used or not */
+    uint32_t pending;
+};
+
+static void markers_release(struct markers *markers)
+{
+    markers->pending--;
+    if (markers->pending == 0) {
+        rpc_request_complete(markers->request);
+    }
+}
+
+static void part_home(struct env_message *message)
+{
+    markers_release(CONTAINER_OF(message, struct markers_part, message)->markers);
+}
+
+static void part_release(struct markers_part *part)
+{
+    part->pending--;
+    if (part->pending == 0) {
+        env_timer_stop(part->shard->env, &part->timer);
+        part->message.deliver = part_home;
+        env_post(part->markers->request->env, &part->message);
+    }
+}
+
+static void marker_told(void *context, int16_t error)
+{
+    struct marker_write *write = context;
+    struct partition *partition;
+
+    /* Before the response: once the coordinator has that, the producer's next transaction can begin. */
+    if (error == ERROR_NONE &&
+        shard_partition(write->part->shard, write->topic_id, write->index, &partition) == ERROR_NONE) {
+        partition_log_marker_committed(partition->log, &write->marker, write->origin);
+    }
+    *write->error = error;
+    part_release(write->part);
+}
+
+static void marker_written(struct append_wait *wait, enum status status)
+{
+    struct marker_write *write = CONTAINER_OF(wait, struct marker_write, wait);
+
+    write->waiting = false;
+    marker_told(write, shard_error_of(status));
+}
+
+/* Offsets count when their transaction commits: the groups of the partition have to hear of that. */
+static int16_t marker_tell_groups(struct marker_write *write)
+{
+    struct group_coordinator *groups;
+    const int16_t error =
+        group_coordinator_find(&write->part->shard->groups, write->topic_id, write->index, &groups);
+
+    if (error == ERROR_NONE) {
+        write->part->pending++;
+        group_coordinator_end_transaction(groups, &write->marker, marker_told, write);
+    }
+    return error;
+}
+
+/* Whether the marker is to be appended; if not, *error is its result.
+ *
+ * A version 2 marker is recognized as late by its epoch. A version 1 marker is recognized by its decision offset, which
+ * only the leader that committed an earlier copy remembers. Therefore it is valid in one leader epoch only: if that is
+ * the current one, any copy that was sent later and succeeded was committed here. */
+static bool marker_check(const struct marker_write *write, const struct partition *partition, int16_t *error)
+{
+    enum marker_verdict verdict;
+
+    *error = shard_check_epoch(partition, write->leader_epoch);
+    if (*error != ERROR_NONE) {
+        return false;
+    }
+    verdict = partition_log_check_marker(partition->log, &write->marker, write->origin);
+    if (verdict == MARKER_STALE_EPOCH || verdict == MARKER_STALE_COORDINATOR) {
+        /* Logged here too: nobody reads the response to a copy whose connection was abandoned. */
+        *error = verdict == MARKER_STALE_EPOCH ? ERROR_INVALID_PRODUCER_EPOCH : ERROR_TRANSACTION_COORDINATOR_FENCED;
+        trace_warn("marker_stale", T_TEXT("topic", partition->topic->name), T_INT("partition", partition->index),
+                   T_INT("producer", write->marker.producer_id), T_INT("epoch", write->marker.producer_epoch),
+                   T_TEXT("error", kafka_error_name(*error)));
+    }
+    return verdict == MARKER_ACCEPTED;
+}
+
+static int16_t marker_append(struct marker_write *write)
+{
+    const struct space batch = {write->batch, sizeof(write->batch)};
+    struct append_result result;
+    struct partition *partition;
+    int16_t error = shard_partition(write->part->shard, write->topic_id, write->index, &partition);
+
+    if (error != ERROR_NONE || !marker_check(write, partition, &error)) {
+        return error;
+    }
+    if (partition_lacks_replicas(partition)) {
+        return ERROR_NOT_ENOUGH_REPLICAS;
+    }
+    write->marker.timestamp = env_wall_ms(write->part->shard->env);
+    if (string_is(string_of(partition->topic->name), GROUP_TOPIC)) {
+        return marker_tell_groups(write);
+    }
+    transaction_marker_write(&write->marker, write->batch);
+    write->wait = (struct append_wait){.committed = true, .done = marker_written};
+    list_init(&write->wait.link);
+    switch (partition_append(partition, batch, &write->wait, &result)) {
+    case APPEND_OK:
+        write->partition = partition;
+        write->waiting = true;
+        write->part->pending++;
+        return ERROR_NONE;
+    case APPEND_STALE_EPOCH:
+        return ERROR_INVALID_PRODUCER_EPOCH;
+    default:
+        return ERROR_KAFKA_STORAGE_ERROR;
+    }
+}
+
+static void part_go_on(struct env_step *step)
+{
+    struct markers_part *part = CONTAINER_OF(step, struct markers_part, step);
+
+    while (part->next != NULL) {
+        *part->next->error = marker_append(part->next);
+        part->next = part->next->next;
+        if (part->next != NULL && env_step_spend(part->shard->env, step, MARKER_COST)) {
+            return;
+        }
+    }
+    if (part->pending > 1) {
+        env_timer_start(part->shard->env, &part->timer, MARKERS_PATIENCE_NS);
+    }
+    part_release(part);
+}
+
+static void part_time_is_up(void *context)
+{
+    struct markers_part *part = context;
+
+    part->pending++;
+    for (struct marker_write *write = part->first; write != NULL; write = write->next) {
+        if (write->waiting && partition_is_dirty(write->partition)) {
+            partition_flush(write->partition); /* the log borrows the batch until it is written */
+        }
+        if (write->waiting) {
+            list_remove(&write->wait.link);
+            marker_written(&write->wait, STATUS_TIMEOUT);
+        }
+    }
+    part_release(part);
+}
+
+static void part_arrive(struct env_message *message)
+{
+    struct markers_part *part = CONTAINER_OF(message, struct markers_part, message);
+
+    part->pending = 1;
+    part->next = part->first;
+    part->step.run = part_go_on;
+    list_init(&part->step.link);
+    env_timer_init(&part->timer, part_time_is_up, part);
+    part_go_on(&part->step);
+}
+
+/* Puts one marker to the loop that owns the partition, or says what is wrong with it. */
+static void markers_add(struct markers *markers, const struct write_txn_markers_request_markers *marker,
+                        struct string topic, int32_t index, int16_t *error)
+{
+    struct shard *home = shard_of_request(markers->request);
+    struct marker_write *write;
+    struct markers_part *part;
+    const struct topic_image *found;
+    struct partition_image row;
+
+    *error = marker->producer_id >= 0 && marker->producer_epoch >= 0
+                 ? shard_resolve(home, home->image, topic, UUID_ZERO, index, &found, &row)
+                 : (int16_t)ERROR_INVALID_REQUEST;
+    if (*error != ERROR_NONE) {
+        return;
+    }
+    write = arena_need(&markers->request->arena, 1, sizeof(*write));
+    write->topic_id = topic_image_id(found);
+    write->index = index;
+    write->marker = (struct transaction_marker){.commit = marker->transaction_result,
+                                                .producer_id = marker->producer_id,
+                                                .producer_epoch = marker->producer_epoch,
+                                                .coordinator_epoch = marker->coordinator_epoch};
+    /* A client may abort, but a decision offset from it would turn the coordinator's next markers into duplicates. */
+    write->origin = (struct marker_origin){
+        .transaction_version = marker->transaction_version,
+        .decision_offset = rpc_request_is_from_member(markers->request) ? marker->decision_offset : -1,
+        .from_client = !rpc_request_is_from_member(markers->request)};
+    write->leader_epoch = marker->leader_epoch;
+    write->error = error;
+    part = &markers->parts[shard_of(home, write->topic_id, index)];
+    write->part = part;
+    if (part->first == NULL) {
+        part->first = write;
+    } else {
+        part->last->next = write;
+    }
+    part->last = write;
+}
+
+static void markers_plan(struct markers *markers, const struct write_txn_markers_request_markers *wanted,
+                         struct write_txn_markers_response_markers *answer)
+{
+    struct arena *arena = &markers->request->arena;
+
+    answer->producer_id = wanted->producer_id;
+    answer->topics_count = wanted->topics_count;
+    answer->topics = arena_need(arena, (size_t)wanted->topics_count, sizeof(*answer->topics));
+    for (int32_t i = 0; i < wanted->topics_count; i++) {
+        const struct write_txn_markers_request_markers_topics *topic = &wanted->topics[i];
+        struct write_txn_markers_response_markers_topics *row = &answer->topics[i];
+
+        row->name = topic->name;
+        row->partitions_count = topic->partition_indexes_count;
+        row->partitions = arena_need(arena, (size_t)topic->partition_indexes_count, sizeof(*row->partitions));
+        for (int32_t j = 0; j < topic->partition_indexes_count; j++) {
+            row->partitions[j].partition_index = topic->partition_indexes[j];
+            markers_add(markers, wanted, topic->name, topic->partition_indexes[j], &row->partitions[j].error_code);
+        }
+    }
+}
+
+void handle_write_txn_markers(struct rpc_request *request)
+{
+    const struct write_txn_markers_request *body = request->body;
+    struct write_txn_markers_response *response = request->response;
+    struct shard *home = shard_of_request(request);
+    struct markers *markers = arena_need(&request->arena, 1, sizeof(*markers));
+
+    *markers = (struct markers){.request = request, .pending = 1};
+    markers->parts = arena_need(&request->arena, home->count, sizeof(*markers->parts));
+    response->markers_count = body->markers_count;
+    response->markers = arena_need(&request->arena, (size_t)body->markers_count, sizeof(*response->markers));
+    for (int32_t i = 0; i < body->markers_count; i++) {
+        markers_plan(markers, &body->markers[i], &response->markers[i]);
+    }
+    for (uint32_t i = 0; i < home->count; i++) {
+        struct markers_part *part = &markers->parts[i];
+
+        if (part->first != NULL) {
+            part->markers = markers;
+            part->shard = shard_at(home, i);
+            part->message.deliver = part_arrive;
+            markers->pending++;
+            env_post(part->shard->env, &part->message);
+        }
+    }
+    markers_release(markers);
+}

@@ -1,0 +1,18 @@
+/* `access` functions (common/rpc/server/access.h) of the node's routes whose class depends on the request. */
+#ifndef SERVER_ROUTE_ACCESS_H
+#define SERVER_ROUTE_ACCESS_H
+
+#include "common/rpc/server/access.h"
+
+/* For members if the request has a replica id. */
+enum rpc_class fetch_access(const struct rpc_request *request);
+/* For members from version 4 on. */
+enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request);
+/* For members if any marker commits. Clients may abort: that is how Kafka's tools end a hanging transaction
+ * (KIP-664). */
+enum rpc_class write_txn_markers_access(const struct rpc_request *request);
+
+/* For rpc_server_options: whether `subject` is that of the node's own certificate on the listener. */
+bool node_is_server_certificate(void *shard, uint32_t listener, struct string subject);
+
+#endif

@@ -1,0 +1,84 @@
+/* The APIs that a storage node offers, and who may call them. */
+#include "common/base/attributes.h"
+#include "common/rpc/server/envelope.h"
+#include "common/rpc/server/server_authenticator.h"
+#include "storage-node/server/admin/admin_handlers.h"
+#include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/produce/produce_handlers.h"
+#include "storage-node/server/route_access.h"
+#include "storage-node/server/routes.h"
+#include "storage-node/server/transaction/transaction_handlers.h"
+
+static const struct rpc_route ROUTES[] = {
+    /* Told from 0 on although 0-2 are refused: librdkafka takes a row that starts later for a broker without
+     * compression (KAFKA-18659). */
+    {API_PRODUCE, 0, 13, handle_produce, rpc_for_clients},
+    {API_FETCH, 4, 18, handle_fetch, fetch_access},
+    /* This handler and that of OffsetForLeaderEpoch ignore the replica id, which some monitoring agents set. */
+    {API_LIST_OFFSETS, 1, 11, handle_list_offsets, rpc_for_clients},
+    {API_METADATA, 0, 13, handle_metadata, rpc_for_clients},
+    {API_OFFSET_COMMIT, 2, 10, handle_offset_commit, rpc_for_clients},
+    {API_OFFSET_FETCH, 1, 10, handle_offset_fetch, rpc_for_clients},
+    {API_FIND_COORDINATOR, 0, 6, handle_find_coordinator, rpc_for_clients},
+    {API_JOIN_GROUP, 0, 9, handle_join_group, rpc_for_clients},
+    {API_HEARTBEAT, 0, 4, handle_heartbeat, rpc_for_clients},
+    {API_LEAVE_GROUP, 0, 5, handle_leave_group, rpc_for_clients},
+    {API_SYNC_GROUP, 0, 5, handle_sync_group, rpc_for_clients},
+    {API_DESCRIBE_GROUPS, 0, 6, handle_describe_groups, rpc_for_clients},
+    {API_LIST_GROUPS, 0, 5, handle_list_groups, rpc_for_clients},
+    {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody},
+    {API_API_VERSIONS, 0, 5, handle_api_versions, rpc_for_anybody},
+    {API_CREATE_TOPICS, 2, 7, handle_forward, rpc_for_clients},
+    {API_DELETE_TOPICS, 1, 6, handle_forward, rpc_for_clients},
+    {API_DELETE_RECORDS, 0, 2, handle_delete_records, rpc_for_clients},
+    {API_INIT_PRODUCER_ID, 0, 5, handle_init_producer_id, rpc_for_clients},
+    {API_OFFSET_FOR_LEADER_EPOCH, 2, 4, handle_offset_for_leader_epoch, rpc_for_clients},
+    {API_ADD_PARTITIONS_TO_TXN, 0, 5, handle_add_partitions_to_txn, add_partitions_to_txn_access},
+    {API_ADD_OFFSETS_TO_TXN, 0, 4, handle_add_offsets_to_txn, rpc_for_clients},
+    {API_END_TXN, 0, 5, handle_end_txn, rpc_for_clients},
+    {API_WRITE_TXN_MARKERS, 1, 2, handle_write_txn_markers, write_txn_markers_access},
+    {API_TXN_OFFSET_COMMIT, 0, 6, handle_txn_offset_commit, rpc_for_clients},
+    {API_DESCRIBE_ACLS, 1, 3, handle_describe_acls, rpc_for_clients},
+    {API_CREATE_ACLS, 1, 3, handle_create_acls, rpc_for_clients},
+    {API_DELETE_ACLS, 1, 3, handle_delete_acls, rpc_for_clients},
+    {API_DESCRIBE_CONFIGS, 1, 4, handle_describe_configs, rpc_for_clients},
+    {API_ALTER_CONFIGS, 0, 2, handle_forward, rpc_for_clients},
+    {API_ALTER_REPLICA_LOG_DIRS, 1, 2, handle_alter_replica_log_dirs, rpc_for_clients},
+    {API_DESCRIBE_LOG_DIRS, 1, 5, handle_describe_log_dirs, rpc_for_clients},
+    {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody},
+    {API_CREATE_PARTITIONS, 0, 3, handle_forward, rpc_for_clients},
+    {API_CREATE_DELEGATION_TOKEN, 1, 3, handle_create_delegation_token, rpc_for_clients},
+    {API_RENEW_DELEGATION_TOKEN, 1, 2, handle_renew_delegation_token, rpc_for_clients},
+    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, handle_expire_delegation_token, rpc_for_clients},
+    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, handle_describe_delegation_token, rpc_for_clients},
+    {API_DELETE_GROUPS, 0, 3, handle_delete_groups, rpc_for_clients},
+    {API_ELECT_LEADERS, 0, 2, handle_forward, rpc_for_clients},
+    {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, handle_incremental_alter_configs, rpc_for_clients},
+    {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, handle_forward, rpc_for_clients},
+    {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, handle_forward, rpc_for_clients},
+    {API_OFFSET_DELETE, 0, 0, handle_offset_delete, rpc_for_clients},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, handle_describe_client_quotas, rpc_for_clients},
+    {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, handle_forward, rpc_for_clients},
+    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, handle_forward, rpc_credentials_access},
+    {API_DESCRIBE_QUORUM, 0, 2, handle_forward, rpc_for_clients},
+    {API_UPDATE_FEATURES, 0, 2, handle_forward, rpc_for_clients},
+    {API_ENVELOPE, 0, 0, rpc_handle_envelope, rpc_for_members},
+    {API_DESCRIBE_CLUSTER, 0, 2, handle_describe_cluster, rpc_for_clients},
+    {API_DESCRIBE_PRODUCERS, 0, 0, handle_describe_producers, rpc_for_clients},
+    {API_UNREGISTER_BROKER, 0, 0, handle_forward, rpc_for_clients},
+    {API_DESCRIBE_TRANSACTIONS, 0, 0, handle_describe_transactions, rpc_for_clients},
+    {API_LIST_TRANSACTIONS, 0, 2, handle_list_transactions, rpc_for_clients},
+    {API_CONSUMER_GROUP_HEARTBEAT, 0, 1, handle_consumer_group_heartbeat, rpc_for_clients},
+    {API_CONSUMER_GROUP_DESCRIBE, 0, 1, handle_consumer_group_describe, rpc_for_clients},
+    {API_LIST_CONFIG_RESOURCES, 0, 1, handle_forward, rpc_for_clients},
+    {API_DESCRIBE_TOPIC_PARTITIONS, 0, 0, handle_describe_topic_partitions, rpc_for_clients},
+    {API_STREAMS_GROUP_HEARTBEAT, 0, 0, handle_streams_group_heartbeat, rpc_for_clients},
+    {API_STREAMS_GROUP_DESCRIBE, 0, 0, handle_streams_group_describe, rpc_for_clients},
+};
+
+const struct rpc_route *node_routes(size_t *count)
+{
+    *count = ARRAY_COUNT(ROUTES);
+    return ROUTES;
+}

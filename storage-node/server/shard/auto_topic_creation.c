@@ -1,0 +1,245 @@
+/* Automatic topic creation: asked for on some loop, carried out on the first. */
+#include "storage-node/server/shard/auto_topic_creation.h"
+
+#include "common/base/memory.h"
+#include "common/rpc/client/client.h"
+#include "common/trace/trace.h"
+#include "common/wire/error.h"
+#include "storage-node/cluster/controller_link.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/create_topics.h"
+
+#define CREATE_TOPIC_TIMEOUT_MS 10000
+/* Creations under way at once; wishes beyond it are forgotten, their clients ask again. */
+#define TOPIC_WISHES_MAX 256
+/* Of a request for one topic. */
+#define WISH_ARENA_MAX ((size_t)64 * 1024)
+/* The least segment.bytes. */
+#define SEGMENT_MIN 1048576
+
+struct topic_wish {
+    struct env_message message;
+    struct service *service;
+    struct rpc_call call;
+    char *name;
+    int16_t replication; /* of one of the cluster's own topics; 0: it is none */
+    struct create_topics_request_topics *wanted; /* in `arena`; NULL: as the settings say */
+    struct arena arena;
+};
+
+/* Clients choose the names. */
+static uint64_t topic_wish_hash(struct string name)
+{
+    return hash_keyed(name.data, name.size);
+}
+
+static bool topic_wish_is(const void *value, const void *key)
+{
+    return string_equal(string_of(((const struct topic_wish *)value)->name), *(const struct string *)key);
+}
+
+static void topic_wish_free(struct topic_wish *wish)
+{
+    arena_deinit(&wish->arena);
+    memory_free(wish->name);
+    memory_free(wish);
+}
+
+/* The cluster's own topics, and the settings that say how they are made. */
+struct internal_topic {
+    const char *name;
+    const char *replication;
+    const char *partitions;
+    const char *segment;
+    const char *min_isr; /* NULL: as for other topics */
+    const char *compression;
+};
+
+static const struct internal_topic INTERNAL_TOPICS[] = {
+    {.name = GROUP_TOPIC,
+     .replication = "offsets.topic.replication.factor",
+     .partitions = "offsets.topic.num.partitions",
+     .segment = "offsets.topic.segment.bytes",
+     .compression = "producer"},
+    {.name = TRANSACTION_TOPIC,
+     .replication = "transaction.state.log.replication.factor",
+     .partitions = "transaction.state.log.num.partitions",
+     .segment = "transaction.state.log.segment.bytes",
+     .min_isr = "transaction.state.log.min.isr",
+     .compression = "uncompressed"},
+};
+
+static const struct internal_topic *internal_topic_find(struct string name)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(INTERNAL_TOPICS); i++) {
+        if (string_is(name, INTERNAL_TOPICS[i].name)) {
+            return &INTERNAL_TOPICS[i];
+        }
+    }
+    return NULL;
+}
+
+/* What they need. In `arena`. */
+static void topic_wish_describe_internal(const struct topic_wish *wish, struct arena *arena,
+                                         struct create_topics_request_topics *topic)
+{
+    static const char *const NAMES[] = {"durability",    "cleanup.policy",      "compression.type",
+                                        "segment.bytes", "min.insync.replicas", "unclean.leader.election.enable"};
+    const struct config *config = wish->service->config;
+    const struct internal_topic *internal = internal_topic_find(topic->name);
+    const int32_t segment = config_int32(config, internal->segment);
+    const int32_t min_isr = internal->min_isr != NULL ? config_int32(config, internal->min_isr) : 1;
+    const struct string values[] = {STRING("fsync"), STRING("compact"), string_of(internal->compression),
+                                    arena_format(arena, "%d", segment < SEGMENT_MIN ? SEGMENT_MIN : segment),
+                                    arena_format(arena, "%d", min_isr < wish->replication ? min_isr
+                                                                                          : wish->replication),
+                                    STRING("false")};
+
+    topic->num_partitions = config_int32(config, internal->partitions);
+    topic->replication_factor = wish->replication;
+    /* The last two are for what must be true whatever the cluster's defaults are: how transactions ended. */
+    topic->configs_count = (int32_t)ARRAY_COUNT(NAMES) - (internal->min_isr != NULL ? 0 : 2);
+    topic->configs = arena_need(arena, ARRAY_COUNT(NAMES), sizeof(*topic->configs));
+    for (size_t i = 0; i < ARRAY_COUNT(NAMES); i++) {
+        topic->configs[i].name = string_of(NAMES[i]);
+        topic->configs[i].value = values[i];
+    }
+}
+
+static void topic_wish_send(struct topic_wish *wish, struct rpc_client *client, int16_t version);
+
+/* Where there are fewer nodes than replicas wished for, there are as many as there can be. The controllers
+ * add the others when nodes join. */
+static bool topic_wish_less(struct topic_wish *wish, int16_t error)
+{
+    struct service *service = wish->service;
+    struct rpc_client *client = service->link != NULL ? controller_link_client(service->link) : NULL;
+    const int16_t version = client != NULL ? rpc_client_version(client, API_CREATE_TOPICS, INT16_MAX) : -1;
+
+    if (error != ERROR_INVALID_REPLICATION_FACTOR || wish->replication <= 1 || version < 4) {
+        return false;
+    }
+    rpc_call_deinit(&wish->call);
+    wish->replication--;
+    topic_wish_send(wish, client, version);
+    return true;
+}
+
+static void topic_wish_done(struct rpc_call *call)
+{
+    struct topic_wish *wish = call->context;
+    const struct create_topics_response *response = call->response;
+
+    if (call->status == STATUS_OK && response->topics_count == 1 &&
+        topic_wish_less(wish, response->topics[0].error_code)) {
+        return;
+    }
+    if (call->status == STATUS_OK && response->topics_count == 1 && response->topics[0].error_code != ERROR_NONE &&
+        response->topics[0].error_code != ERROR_TOPIC_ALREADY_EXISTS) {
+        trace_warn("topic_not_created", T_TEXT("topic", wish->name),
+                   T_TEXT("error", kafka_error_name(response->topics[0].error_code)),
+                   T_STRING("why", response->topics[0].error_message));
+    }
+    map_remove(&wish->service->topics_asked, topic_wish_hash(string_of(wish->name)), wish);
+    rpc_call_deinit(call);
+    topic_wish_free(wish);
+}
+
+static void topic_wish_send(struct topic_wish *wish, struct rpc_client *client, int16_t version)
+{
+    const struct config *config = wish->service->config;
+    struct create_topics_request_topics topic;
+    struct create_topics_request request;
+    struct arena arena;
+
+    arena_init(&arena, WISH_ARENA_MAX);
+    create_topics_request_init(&request);
+    create_topics_request_topics_init(&topic);
+    topic.name = string_of(wish->name);
+    if (wish->wanted != NULL) {
+        topic = *wish->wanted;
+    } else if (wish->replication > 0) {
+        topic_wish_describe_internal(wish, &arena, &topic);
+    } else {
+        /* As with Kafka's brokers; where the node's file says nothing, the controllers' does. */
+        topic.num_partitions = config_is_given(config, "num.partitions") ? config_int32(config, "num.partitions") : -1;
+        topic.replication_factor = -1;
+        if (config_is_given(config, "default.replication.factor")) {
+            topic.replication_factor = config_int16(config, "default.replication.factor");
+        }
+    }
+    request.topics_count = 1;
+    request.topics = &topic;
+    request.timeout_ms = CREATE_TOPIC_TIMEOUT_MS;
+    rpc_call_init(&wish->call, topic_wish_done, wish);
+    rpc_client_call(client, &wish->call, API_CREATE_TOPICS, version, &request, CREATE_TOPIC_TIMEOUT_MS);
+    arena_deinit(&arena);
+}
+
+static void topic_wish_arrive(struct env_message *message)
+{
+    struct topic_wish *wish = CONTAINER_OF(message, struct topic_wish, message);
+    struct service *service = wish->service;
+    const struct string name = string_of(wish->name);
+    struct rpc_client *client = service->link != NULL ? controller_link_client(service->link) : NULL;
+    const struct internal_topic *internal;
+    int16_t version;
+
+    if (client == NULL || service->topics_asked.count >= TOPIC_WISHES_MAX ||
+        map_find(&service->topics_asked, topic_wish_hash(name), topic_wish_is, &name) != NULL ||
+        (version = rpc_client_version(client, API_CREATE_TOPICS, INT16_MAX)) < 4) {
+        topic_wish_free(wish);
+        return;
+    }
+    internal = internal_topic_find(name);
+    if (internal != NULL) {
+        wish->replication = config_int16(service->config, internal->replication);
+    }
+    map_insert(&service->topics_asked, topic_wish_hash(name), wish);
+    topic_wish_send(wish, client, version);
+}
+
+static struct topic_wish *topic_wish_make(struct shard *shard, struct string name)
+{
+    struct topic_wish *wish = memory_alloc_zero(1, sizeof(*wish));
+
+    wish->service = shard->service;
+    wish->name = memory_copy_text(name.data, name.size);
+    wish->message.deliver = topic_wish_arrive;
+    arena_init(&wish->arena, WISH_ARENA_MAX);
+    return wish;
+}
+
+void topic_wish(struct shard *shard, struct string name)
+{
+    env_post(shard_at(shard, 0)->env, &topic_wish_make(shard, name)->message);
+}
+
+void topic_wish_as(struct shard *shard, const struct create_topics_request_topics *topic)
+{
+    struct topic_wish *wish = topic_wish_make(shard, topic->name);
+
+    wish->wanted = arena_alloc_array(&wish->arena, 1, sizeof(*wish->wanted));
+    wish->wanted->name = string_of(wish->name);
+    wish->wanted->num_partitions = topic->num_partitions;
+    wish->wanted->replication_factor = topic->replication_factor;
+    wish->wanted->configs_count = topic->configs_count;
+    wish->wanted->configs = arena_need(&wish->arena, (size_t)topic->configs_count, sizeof(*wish->wanted->configs));
+    for (int32_t i = 0; i < topic->configs_count; i++) {
+        wish->wanted->configs[i].name = arena_copy_string(&wish->arena, topic->configs[i].name);
+        wish->wanted->configs[i].value = arena_copy_string(&wish->arena, topic->configs[i].value);
+    }
+    env_post(shard_at(shard, 0)->env, &wish->message);
+}
+
+void topic_wishes_free(struct service *service)
+{
+    struct topic_wish *wish;
+    size_t at = 0;
+
+    while ((wish = map_next(&service->topics_asked, &at)) != NULL) {
+        rpc_call_deinit(&wish->call);
+        topic_wish_free(wish);
+    }
+    map_deinit(&service->topics_asked);
+}

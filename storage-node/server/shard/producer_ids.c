@@ -1,0 +1,113 @@
+/* See producer_ids.h. */
+#include "storage-node/server/shard/producer_ids.h"
+
+#include "common/base/memory.h"
+#include "common/rpc/client/client.h"
+#include "common/wire/error.h"
+#include "storage-node/cluster/controller_link.h"
+#include "storage-node/server/shard/service.h"
+#include "wire/allocate_producer_ids.h"
+
+#define PRODUCER_IDS_TIMEOUT_MS 10000
+
+struct producer_id_call {
+    struct rpc_call call;
+    struct shard *shard;
+};
+
+static void producer_id_home(struct env_message *message)
+{
+    struct producer_id_wish *wish = CONTAINER_OF(message, struct producer_id_wish, message);
+
+    wish->taken(wish);
+}
+
+/* To the first who waits. */
+static void producer_id_give(struct shard *shard, int64_t id)
+{
+    struct producer_id_wish *wish =
+        LIST_ENTRY(list_take_first(&shard->producer_ids.waiting), struct producer_id_wish, link);
+
+    wish->id = id;
+    wish->message.deliver = producer_id_home;
+    env_post(wish->home->env, &wish->message);
+}
+
+static void producer_ids_fail(struct shard *shard)
+{
+    while (!list_empty(&shard->producer_ids.waiting)) {
+        producer_id_give(shard, -1);
+    }
+}
+
+static void producer_ids_look(struct shard *shard);
+
+static void producer_ids_answered(struct rpc_call *base)
+{
+    struct producer_id_call *call = CONTAINER_OF(base, struct producer_id_call, call);
+    struct shard *shard = call->shard;
+    const struct allocate_producer_ids_response *response = base->response;
+
+    shard->producer_ids.asking = false;
+    if (base->status == STATUS_OK && response->error_code == ERROR_NONE && response->producer_id_len > 0) {
+        shard->producer_ids.next = response->producer_id_start;
+        shard->producer_ids.end = response->producer_id_start + response->producer_id_len;
+    } else {
+        producer_ids_fail(shard);
+    }
+    rpc_call_deinit(base);
+    memory_free(call);
+    producer_ids_look(shard);
+}
+
+static void producer_ids_ask(struct shard *shard)
+{
+    struct controller_link *link = shard->service->link;
+    struct rpc_client *client = controller_link_client(link);
+    struct allocate_producer_ids_request ask;
+    struct producer_id_call *call;
+
+    if (shard->producer_ids.asking) {
+        return;
+    }
+    if (client == NULL || rpc_client_version(client, API_ALLOCATE_PRODUCER_IDS, 0) < 0) {
+        producer_ids_fail(shard);
+        return;
+    }
+    call = memory_alloc_zero(1, sizeof(*call));
+    call->shard = shard;
+    shard->producer_ids.asking = true;
+    allocate_producer_ids_request_init(&ask);
+    ask.broker_id = shard->node_id;
+    ask.broker_epoch = controller_link_broker_epoch(link);
+    rpc_call_init(&call->call, producer_ids_answered, NULL);
+    rpc_client_call(client, &call->call, API_ALLOCATE_PRODUCER_IDS, 0, &ask, PRODUCER_IDS_TIMEOUT_MS);
+}
+
+static void producer_ids_look(struct shard *shard)
+{
+    while (!list_empty(&shard->producer_ids.waiting)) {
+        if (shard->producer_ids.next >= shard->producer_ids.end) {
+            producer_ids_ask(shard);
+            return;
+        }
+        producer_id_give(shard, shard->producer_ids.next++);
+    }
+}
+
+static void producer_id_arrive(struct env_message *message)
+{
+    struct producer_id_wish *wish = CONTAINER_OF(message, struct producer_id_wish, message);
+    struct shard *shard = shard_at(wish->home, 0);
+
+    list_append(&shard->producer_ids.waiting, &wish->link);
+    producer_ids_look(shard);
+}
+
+void producer_id_take(struct shard *home, struct producer_id_wish *wish)
+{
+    wish->home = home;
+    wish->message.deliver = producer_id_arrive;
+    list_init(&wish->link);
+    env_post(shard_at(home, 0)->env, &wish->message);
+}

@@ -1,0 +1,41 @@
+/* Who reads from where. */
+#include "storage-node/server/shard/replica_selector.h"
+
+#include "storage-node/server/shard/service.h"
+#include "storage-node/server/shard/shard.h"
+
+bool nearest_is_wanted(const struct shard *home, struct string rack)
+{
+    return home->service->nearest && rack.size > 0;
+}
+
+static bool broker_is_in(const struct image *image, int32_t id, struct string rack)
+{
+    const struct broker_image *broker = image_broker(image, id);
+
+    return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown && string_equal(broker->rack, rack);
+}
+
+int32_t nearest_replica(const struct shard *home, const struct image *image, const struct partition_image *row,
+                        struct string rack)
+{
+    if (broker_is_in(image, home->node_id, rack)) {
+        return -1;
+    }
+    for (int16_t i = 0; i < row->isr_count; i++) {
+        if (broker_is_in(image, row->isr[i], rack)) {
+            return row->isr[i];
+        }
+    }
+    return -1;
+}
+
+bool nearest_is_here(const struct shard *home, const struct partition_image *row)
+{
+    for (int16_t i = 0; i < row->replica_count; i++) {
+        if (row->replicas[i] == home->node_id) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,50 @@
+/* What the loops of a storage node share: facts that do not change while clients are served, and what belongs to the
+ * first loop. Filled by node.c, read by the handlers. */
+#ifndef SERVER_SERVICE_H
+#define SERVER_SERVICE_H
+
+#include "common/base/map.h"
+#include "common/config/config.h"
+#include "storage-node/peer/disconnected_nodes.h"
+#include "storage-node/peer/peer_endpoint.h"
+#include "storage-node/replica/throttle.h"
+#include "storage-node/server/shard/shard.h"
+
+#define SERVICE_CLUSTER_ID_MAX 64
+
+struct controller_link;
+struct directories;
+struct problems;
+
+struct service {
+    /* For every loop. */
+    struct shard *shards;
+    uint32_t shard_count;
+    int32_t node_id;
+    char cluster_id[SERVICE_CLUSTER_ID_MAX + 1]; /* written once, before any loop serves clients */
+    const struct config *config;
+    struct peer_way way; /* to other nodes */
+    const struct string *listener_names; /* by the number that requests carry */
+    size_t listener_count;
+    bool auto_create; /* auto.create.topics.enable */
+    bool nearest;     /* replica.selector.class: consumers may read from followers in their rack */
+    int32_t fetch_bytes_max; /* fetch.max.bytes */
+    struct throttle fetch_throttle; /* of replicas that are being moved: what they fetch ... */
+    struct throttle send_throttle;  /* ... and are sent */
+    struct throttle move_throttle;  /* ... and are copied between log directories */
+    struct compaction_limits compaction;
+    struct lost_nodes lost;
+    /* Adds what the node finds wrong, for `millrace status`; to be called on the first loop. NULL: no checks. */
+    void (*find_problems)(struct service *service, struct problems *problems);
+    /* For the first loop only. */
+    struct controller_link *link;    /* NULL before the node starts */
+    struct directories *directories;
+    struct map topics_asked; /* struct topic_wish under way, by name */
+    struct forwards {
+        struct forward_wait *first; /* that wait for their turn, as they came; NULL: none */
+        struct forward_wait *last;
+        uint32_t count; /* at the controllers */
+    } forwards;
+};
+
+#endif

@@ -1,0 +1,66 @@
+/* Counters of topics: see traffic.h. */
+#include "storage-node/server/shard/traffic.h"
+
+#include "common/base/memory.h"
+#include "common/metadata/image.h"
+
+void traffic_init(struct traffic *traffic)
+{
+    *traffic = (struct traffic){.last = NULL};
+    map_init(&traffic->topics);
+}
+
+void traffic_deinit(struct traffic *traffic)
+{
+    for (size_t i = 0; i < traffic->count; i++) {
+        memory_free(traffic->each[i]);
+    }
+    memory_free(traffic->each);
+    map_deinit(&traffic->topics);
+}
+
+static bool topic_is(const void *value, const void *key)
+{
+    return uuid_equal(((const struct topic_traffic *)value)->id, *(const struct uuid *)key);
+}
+
+static uint64_t topic_hash(const struct uuid *id)
+{
+    return hash_keyed(id->data, sizeof(id->data));
+}
+
+struct topic_traffic *traffic_find(struct traffic *traffic, struct uuid topic_id)
+{
+    const uint64_t hash = topic_hash(&topic_id);
+    struct topic_traffic *topic = map_find(&traffic->topics, hash, topic_is, &topic_id);
+
+    if (topic == NULL) {
+        topic = memory_alloc_zero(1, sizeof(*topic));
+        topic->id = topic_id;
+        map_insert(&traffic->topics, hash, topic);
+        if (traffic->count == traffic->room) {
+            traffic->room = traffic->room > 0 ? 2 * traffic->room : 16;
+            traffic->each = memory_resize(traffic->each, traffic->room, sizeof(struct topic_traffic *));
+        }
+        traffic->each[traffic->count++] = topic;
+    }
+    traffic->last = topic;
+    return topic;
+}
+
+const struct topic_traffic *traffic_next(struct traffic *traffic, const struct image *image, size_t *at)
+{
+    while (*at < traffic->count) {
+        struct topic_traffic *topic = traffic->each[*at];
+
+        if (image_topic_by_id(image, topic->id) != NULL) {
+            (*at)++;
+            return topic;
+        }
+        map_remove(&traffic->topics, topic_hash(&topic->id), topic);
+        traffic->each[*at] = traffic->each[--traffic->count];
+        traffic->last = NULL;
+        memory_free(topic);
+    }
+    return NULL;
+}

@@ -1,0 +1,101 @@
+/* See transaction_request.h. */
+#include "storage-node/server/shard/transaction_request.h"
+
+#include "common/wire/error.h"
+
+/* The first pause before it is asked again, and the last; each is twice the one before. */
+#define PAUSE_NS (2 * NS_PER_MS)
+#define PAUSE_NS_MAX (64 * NS_PER_MS)
+
+static void visit_go(struct transaction_visit *visit);
+
+static void visit_has_id(struct producer_id_wish *wish)
+{
+    struct transaction_visit *visit = CONTAINER_OF(wish, struct transaction_visit, wish);
+
+    if (wish->id < 0) {
+        visit->wait.error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* which clients repeat */
+        visit->answered(visit);
+        return;
+    }
+    visit->wait.fresh_id = wish->id;
+    visit_go(visit);
+}
+
+static void visit_depart(void *context);
+
+static void visit_home(struct env_message *message)
+{
+    struct transaction_visit *visit = CONTAINER_OF(message, struct transaction_visit, message);
+
+    if (visit->wait.error == ERROR_CONCURRENT_TRANSACTIONS && visit->patient && visit->pause_ns <= PAUSE_NS_MAX) {
+        env_timer_start(visit->home->env, &visit->timer, visit->pause_ns);
+        visit->pause_ns *= 2;
+        return;
+    }
+    if (visit->wait.lacks_id) {
+        visit->wait.lacks_id = false;
+        visit->wish.taken = visit_has_id;
+        producer_id_take(visit->home, &visit->wish);
+        return;
+    }
+    visit->answered(visit);
+}
+
+static void visit_return(struct transaction_wait *wait)
+{
+    struct transaction_visit *visit = CONTAINER_OF(wait, struct transaction_visit, wait);
+
+    visit->message.deliver = visit_home;
+    env_post(visit->home->env, &visit->message);
+}
+
+static void visit_arrive(struct env_message *message)
+{
+    struct transaction_visit *visit = CONTAINER_OF(message, struct transaction_visit, message);
+    struct shard *shard = shard_at(visit->home, shard_of(visit->home, visit->place.topic_id, visit->place.partition));
+    struct transaction_coordinator *coordinator;
+
+    visit->wait.error = transaction_coordinator_find(&shard->transactions, visit->place.topic_id,
+                                                     visit->place.partition, &coordinator);
+    if (visit->wait.error != ERROR_NONE) {
+        visit_return(&visit->wait);
+        return;
+    }
+    visit->ask(visit, coordinator);
+}
+
+static void visit_go(struct transaction_visit *visit)
+{
+    visit->message.deliver = visit_arrive;
+    env_post(shard_at(visit->home, shard_of(visit->home, visit->place.topic_id, visit->place.partition))->env,
+             &visit->message);
+}
+
+static void visit_depart(void *context)
+{
+    struct transaction_visit *visit = context;
+
+    visit->place = coordinator_place_find(visit->home->image, STRING(TRANSACTION_TOPIC), visit->id);
+    if (visit->place.error != ERROR_NONE || visit->place.leader != visit->home->node_id) {
+        visit->wait.error = ERROR_NOT_COORDINATOR;
+        visit->answered(visit);
+        return;
+    }
+    visit_go(visit);
+}
+
+void transaction_visit_start(struct shard *home, struct transaction_visit *visit)
+{
+    visit->home = home;
+    visit->wait = (struct transaction_wait){
+        .fresh_id = -1, .answered = visit_return, .producer = {.id = -1, .epoch = -1}};
+    visit->pause_ns = PAUSE_NS;
+    env_timer_init(&visit->timer, visit_depart, visit);
+    if (visit->id.size == 0) {
+        visit->wait.error = ERROR_INVALID_REQUEST;
+        visit->answered(visit);
+        return;
+    }
+    visit_depart(visit);
+}

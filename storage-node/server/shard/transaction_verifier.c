@@ -1,0 +1,307 @@
+/* See transaction_verifier.h. */
+#include "storage-node/server/shard/transaction_verifier.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/wire/api.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/transaction/transaction_coordinator.h"
+#include "storage-node/log/markers.h"
+#include "storage-node/peer/peer_queue.h"
+#include "storage-node/server/shard/group_request.h"
+#include "wire/add_partitions_to_txn.h"
+
+#define QUESTIONS_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
+#define QUESTIONS_TIMEOUT_MS 5000
+/* The transaction before may not have ended everywhere: so often, and for so long, it is asked again. Then the client
+ * tries again. */
+#define AGAIN_NS (5 * NS_PER_MS)
+#define PATIENCE_NS NS_PER_SECOND
+
+/* One producer at one partition. */
+struct gate_question {
+    struct errand errand; /* at its node, or in the gate's list `again` */
+    struct list visitors; /* of struct gate_visitor */
+    struct uuid topic_id;
+    struct string topic; /* owned */
+    int32_t partition;
+    int64_t producer_id;
+    uint64_t since_ns;
+};
+
+static bool question_is(const void *value, const void *key)
+{
+    const struct gate_question *question = value;
+    const struct gate_question *wanted = key;
+
+    return question->producer_id == wanted->producer_id && question->partition == wanted->partition &&
+           uuid_equal(question->topic_id, wanted->topic_id);
+}
+
+static uint64_t question_hash(const struct gate_question *question)
+{
+    return hash_keyed(&question->producer_id, sizeof(question->producer_id)) ^
+           hash_bytes(question->topic_id.data, sizeof(question->topic_id.data)) ^
+           hash_u64((uint64_t)(uint32_t)question->partition);
+}
+
+static struct gate_question *gate_find(const struct transaction_gate *gate, const struct partition *partition,
+                                       int64_t producer_id)
+{
+    const struct gate_question key = {
+        .topic_id = partition->topic->id, .partition = partition->index, .producer_id = producer_id};
+
+    return gate->questions.count == 0 ? NULL
+                                      : map_find(&gate->questions, question_hash(&key), question_is, &key);
+}
+
+static struct gate_visitor *question_first(const struct gate_question *question)
+{
+    return LIST_ENTRY(question->visitors.next, struct gate_visitor, link);
+}
+
+/* All who wait pass. One that is let in may come again at once, with another question. */
+static void question_answer(struct transaction_gate *gate, struct gate_question *question, int16_t error)
+{
+    const int16_t epoch = question_first(question)->producer_epoch;
+    const int64_t last_marker = question_first(question)->last_marker;
+    struct list *link;
+
+    list_remove(&question->errand.link);
+    map_remove(&gate->questions, question_hash(question), question);
+    while ((link = list_take_first(&question->visitors)) != NULL) {
+        struct gate_visitor *visitor = LIST_ENTRY(link, struct gate_visitor, link);
+        /* The question was about the transaction of the first: of its epoch, and in version 1 before any marker. */
+        const bool meant = visitor->producer_epoch == epoch && (visitor->joins || visitor->last_marker == last_marker);
+
+        visitor->passed(visitor, meant ? error : ERROR_NOT_ENOUGH_REPLICAS);
+    }
+    memory_free((char *)(uintptr_t)question->topic.data);
+    memory_free(question);
+}
+
+static void question_put_off(struct transaction_gate *gate, struct gate_question *question)
+{
+    list_remove(&question->errand.link);
+    list_append(&gate->again, &question->errand.link);
+    if (!env_timer_active(&gate->timer)) {
+        env_timer_start(gate->env, &gate->timer, AGAIN_NS);
+    }
+}
+
+static void question_ask(struct transaction_gate *gate, struct gate_question *question)
+{
+    const struct group_place place =
+        coordinator_place_find(*gate->image, STRING(TRANSACTION_TOPIC), question_first(question)->transactional_id);
+
+    if (gate->stopping || (place.error != ERROR_NONE && env_now_ns(gate->env) - question->since_ns >= PATIENCE_NS)) {
+        question_answer(gate, question, ERROR_NOT_ENOUGH_REPLICAS);
+    } else if (place.error != ERROR_NONE) {
+        question_put_off(gate, question);
+    } else {
+        errands_add(gate->errands, place.leader, &question->errand);
+    }
+}
+
+static void gate_ask_again(void *context)
+{
+    struct transaction_gate *gate = context;
+    struct list again;
+    struct list *link;
+
+    list_init(&again);
+    list_move_all(&again, &gate->again);
+    while ((link = list_take_first(&again)) != NULL) {
+        question_ask(gate, CONTAINER_OF(link, struct gate_question, errand.link));
+    }
+}
+
+/* --- requests --- */
+
+/* One row for each question: the answer has them in the same order. */
+static const void *gate_write(void *context, struct list *errands, int16_t version, struct arena *arena)
+{
+    struct add_partitions_to_txn_request *request = arena_need(arena, 1, sizeof(*request));
+
+    (void)context;
+    (void)version;
+    add_partitions_to_txn_request_init(request);
+    request->transactions = arena_need(arena, QUESTIONS_PER_REQUEST, sizeof(*request->transactions));
+    LIST_EACH(link, errands)
+    {
+        struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
+        const struct gate_visitor *visitor = question_first(question);
+        struct add_partitions_to_txn_request_transactions *row = &request->transactions[request->transactions_count++];
+
+        add_partitions_to_txn_request_transactions_init(row);
+        row->transactional_id = visitor->transactional_id;
+        row->producer_id = visitor->producer_id;
+        row->producer_epoch = visitor->producer_epoch;
+        row->verify_only = !visitor->joins;
+        row->topics = arena_need(arena, 1, sizeof(*row->topics));
+        row->topics_count = 1;
+        row->topics->name = question->topic;
+        row->topics->partitions = &question->partition;
+        row->topics->partitions_count = 1;
+    }
+    return request;
+}
+
+static int16_t gate_error(const struct add_partitions_to_txn_response *response, int32_t index)
+{
+    const struct add_partitions_to_txn_response_results_by_transaction *row;
+
+    if (response == NULL || response->error_code != ERROR_NONE || index >= response->results_by_transaction_count) {
+        return ERROR_NOT_COORDINATOR;
+    }
+    row = &response->results_by_transaction[index];
+    return row->topic_results_count == 1 && row->topic_results[0].results_by_partition_count == 1
+               ? row->topic_results[0].results_by_partition[0].partition_error_code
+               : ERROR_NOT_COORDINATOR;
+}
+
+/* What the producer is told. */
+static int16_t gate_told_error(int16_t error)
+{
+    switch (error) {
+    case ERROR_PRODUCER_FENCED:
+        return ERROR_INVALID_PRODUCER_EPOCH; /* as produce has it */
+    case ERROR_NONE:
+    case ERROR_INVALID_PRODUCER_ID_MAPPING:
+    case ERROR_INVALID_TXN_STATE:
+    case ERROR_TRANSACTION_ABORTABLE:
+        return error;
+    default:
+        return ERROR_NOT_ENOUGH_REPLICAS;
+    }
+}
+
+static void gate_answered(void *context, struct list *errands, const void *response, int16_t version)
+{
+    struct transaction_gate *gate = context;
+    struct list *link;
+    int32_t index = 0;
+
+    (void)version;
+    while ((link = list_take_first(errands)) != NULL) {
+        struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
+        const int16_t error = gate_error(response, index++);
+
+        if ((error == ERROR_CONCURRENT_TRANSACTIONS || error == ERROR_NOT_COORDINATOR) && !gate->stopping &&
+            env_now_ns(gate->env) - question->since_ns < PATIENCE_NS) {
+            question_put_off(gate, question);
+        } else {
+            question_answer(gate, question, gate_told_error(error));
+        }
+    }
+}
+
+/* --- the gate --- */
+
+void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id,
+                           const struct peer_way *way, struct image *const *image)
+{
+    const struct errands_options options = {.env = env,
+                                            .node_id = node_id,
+                                            .way = *way,
+                                            .client_id = "leader",
+                                            .timeout_ms = QUESTIONS_TIMEOUT_MS,
+                                            .count_max = QUESTIONS_PER_REQUEST,
+                                            .api = API_ADD_PARTITIONS_TO_TXN,
+                                            .version_min = 4,
+                                            .version_max = 5,
+                                            .write = gate_write,
+                                            .answered = gate_answered,
+                                            .context = gate};
+
+    *gate = (struct transaction_gate){.env = env, .image = image};
+    gate->errands = errands_create(&options);
+    map_init(&gate->questions);
+    list_init(&gate->again);
+    env_timer_init(&gate->timer, gate_ask_again, gate);
+}
+
+void transaction_gate_set_image(struct transaction_gate *gate)
+{
+    errands_set_image(gate->errands, *gate->image);
+}
+
+void transaction_gate_stop(struct transaction_gate *gate)
+{
+    gate->stopping = true;
+    env_timer_stop(gate->env, &gate->timer);
+    gate_ask_again(gate);
+    errands_stop(gate->errands);
+}
+
+bool transaction_gate_idle(const struct transaction_gate *gate)
+{
+    return errands_idle(gate->errands);
+}
+
+void transaction_gate_deinit(struct transaction_gate *gate)
+{
+    ASSERT(gate->questions.count == 0);
+    map_deinit(&gate->questions);
+    errands_destroy(gate->errands);
+}
+
+bool transaction_gate_is_open(const struct transaction_gate *gate, const struct partition *partition,
+                              int64_t producer_id, int16_t producer_epoch)
+{
+    return gate_find(gate, partition, producer_id) == NULL &&
+           partition_log_in_transaction(partition->log, producer_id, producer_epoch);
+}
+
+void transaction_gate_enter(struct transaction_gate *gate, const struct partition *partition,
+                            struct gate_visitor *visitor)
+{
+    struct gate_question *question = gate_find(gate, partition, visitor->producer_id);
+
+    list_init(&visitor->link);
+    visitor->entered = true;
+    visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+    if (question != NULL) {
+        list_append(&question->visitors, &visitor->link);
+        return;
+    }
+    question = memory_alloc_zero(1, sizeof(*question));
+    list_init(&question->errand.link);
+    list_init(&question->visitors);
+    list_append(&question->visitors, &visitor->link);
+    question->topic_id = partition->topic->id;
+    question->topic = string_of(memory_copy_text(partition->topic->name, strlen(partition->topic->name)));
+    question->partition = partition->index;
+    question->producer_id = visitor->producer_id;
+    question->since_ns = env_now_ns(gate->env);
+    map_insert(&gate->questions, question_hash(question), question);
+    if (gate->stopping) {
+        question_put_off(gate, question); /* nobody passes inside this call */
+    } else {
+        question_ask(gate, question);
+    }
+}
+
+void transaction_gate_admit(const struct partition *partition, struct gate_visitor *visitor)
+{
+    /* While the coordinator only verifies, a marker can overtake its response, so markers count from the question on.
+     * A partition that joins has waited for the marker of the previous transaction, which must not count. */
+    if (!visitor->entered || visitor->joins) {
+        visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+    }
+}
+
+int16_t transaction_gate_check(const struct partition *partition, const struct gate_visitor *visitor)
+{
+    const int64_t last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+
+    if (last_marker == visitor->last_marker) {
+        return ERROR_NONE;
+    }
+    if (partition_log_fences_producer(partition->log, visitor->producer_id, visitor->producer_epoch)) {
+        return ERROR_INVALID_PRODUCER_EPOCH;
+    }
+    /* In version 2 a marker of the visitor's own epoch is a repeated marker of the previous transaction. */
+    return visitor->joins || last_marker < 0 ? ERROR_NOT_ENOUGH_REPLICAS : ERROR_INVALID_TXN_STATE;
+}

@@ -1,0 +1,55 @@
+/* AddOffsetsToTxn: the partition of __consumer_offsets that a group belongs to joins a transaction. */
+#include "common/wire/error.h"
+#include "storage-node/server/shard/transaction_request.h"
+#include "storage-node/server/transaction/transaction_handlers.h"
+#include "wire/add_offsets_to_txn.h"
+
+struct add_offsets {
+    struct transaction_visit visit;
+    struct rpc_request *request;
+    int32_t partition;
+};
+
+static void add_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+{
+    struct add_offsets *add = CONTAINER_OF(visit, struct add_offsets, visit);
+    const struct add_offsets_to_txn_request *body = add->request->body;
+    const struct transaction_producer producer = {.id = body->producer_id, .epoch = body->producer_epoch};
+    const struct transaction_topic topic = {
+        .topic = STRING(GROUP_TOPIC), .partition_ids = &add->partition, .partition_ids_count = 1};
+
+    transaction_coordinator_join(coordinator, visit->id, producer, &topic, 1, 1, &visit->wait);
+}
+
+static void add_answered(struct transaction_visit *visit)
+{
+    struct rpc_request *request = CONTAINER_OF(visit, struct add_offsets, visit)->request;
+    struct add_offsets_to_txn_response *response = request->response;
+
+    response->error_code = visit->wait.error == ERROR_PRODUCER_FENCED && request->version < 2
+                               ? ERROR_INVALID_PRODUCER_EPOCH
+                               : visit->wait.error;
+    rpc_request_complete(request);
+}
+
+void handle_add_offsets_to_txn(struct rpc_request *request)
+{
+    const struct add_offsets_to_txn_request *body = request->body;
+    struct add_offsets_to_txn_response *response = request->response;
+    struct shard *home = shard_of_request(request);
+    const struct topic_image *topic = image_topic_by_name(home->image, STRING(GROUP_TOPIC));
+    struct add_offsets *add = arena_need(&request->arena, 1, sizeof(*add));
+
+    if (topic == NULL || topic_image_partition_count(topic) == 0) {
+        response->error_code = ERROR_COORDINATOR_NOT_AVAILABLE; /* nobody has looked for the group yet */
+        rpc_request_complete(request);
+        return;
+    }
+    add->request = request;
+    add->partition = group_partition(body->group_id, topic_image_partition_count(topic));
+    add->visit.id = body->transactional_id;
+    add->visit.patient = true;
+    add->visit.ask = add_ask;
+    add->visit.answered = add_answered;
+    transaction_visit_start(home, &add->visit);
+}

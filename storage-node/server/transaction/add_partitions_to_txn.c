@@ -1,0 +1,190 @@
+/* AddPartitionsToTxn: partitions join a transaction before anything of it is written to them. Producers say so
+ * themselves up to version 3, of one transaction; the leaders of partitions do it for them from version 4 on
+ * (KIP-890), of many. */
+#include "common/wire/error.h"
+#include "storage-node/server/shard/transaction_request.h"
+#include "storage-node/server/transaction/transaction_handlers.h"
+#include "wire/add_partitions_to_txn.h"
+
+#define SEVERAL_VERSION 4
+
+#define topic_result add_partitions_to_txn_response_results_by_transaction_topic_results
+#define partition_result add_partitions_to_txn_response_results_by_transaction_topic_results_results_by_partition
+
+struct add_partitions;
+
+/* One transaction of the request. */
+struct add_row {
+    struct transaction_visit visit;
+    struct add_partitions *add;
+    struct transaction_producer producer;
+    struct transaction_topic *topics;
+    int32_t topics_count;
+    bool verify_only;
+    struct topic_result *results; /* a row for each of them */
+};
+
+struct add_partitions {
+    struct rpc_request *request;
+    int32_t pending;
+};
+
+static void add_release(struct add_partitions *add)
+{
+    add->pending--;
+    if (add->pending == 0) {
+        rpc_request_complete(add->request);
+    }
+}
+
+/* Says `error` of every partition that has none. */
+static void row_tell(const struct add_row *row, int16_t error)
+{
+    for (int32_t i = 0; i < row->topics_count; i++) {
+        for (int32_t j = 0; j < row->results[i].results_by_partition_count; j++) {
+            struct partition_result *result = &row->results[i].results_by_partition[j];
+
+            result->partition_error_code =
+                result->partition_error_code != ERROR_NONE ? result->partition_error_code : error;
+        }
+    }
+}
+
+static void row_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+{
+    const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
+
+    if (row->verify_only) {
+        transaction_coordinator_verify(coordinator, visit->id, row->producer, row->topics, row->topics_count,
+                                       &visit->wait);
+    } else {
+        transaction_coordinator_join(coordinator, visit->id, row->producer, row->topics, row->topics_count,
+                                     row->add->request->version >= SEVERAL_VERSION ? 2 : 1, &visit->wait);
+    }
+}
+
+static void row_answered(struct transaction_visit *visit)
+{
+    const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
+    const int16_t version = row->add->request->version;
+    int16_t error = visit->wait.error;
+
+    if (error == ERROR_PRODUCER_FENCED && version < 2) {
+        error = ERROR_INVALID_PRODUCER_EPOCH;
+    } else if (error == ERROR_TRANSACTION_ABORTABLE && version < 5) {
+        error = ERROR_INVALID_TXN_STATE;
+    }
+    row_tell(row, error);
+    add_release(row->add);
+}
+
+/* Prepares the answer. False: some partition does not exist, so none is added. */
+static bool row_resolve(struct add_row *row, const struct image *image, struct arena *arena)
+{
+    bool good = true;
+
+    row->results = arena_need(arena, (size_t)row->topics_count, sizeof(*row->results));
+    for (int32_t i = 0; i < row->topics_count; i++) {
+        const struct transaction_topic *topic = &row->topics[i];
+        const struct topic_image *found = image_topic_by_name(image, topic->topic);
+        struct topic_result *result = &row->results[i];
+
+        result->name = topic->topic;
+        result->results_by_partition_count = topic->partition_ids_count;
+        result->results_by_partition =
+            arena_need(arena, (size_t)topic->partition_ids_count, sizeof(*result->results_by_partition));
+        for (int32_t j = 0; j < topic->partition_ids_count; j++) {
+            const int32_t partition = topic->partition_ids[j];
+
+            result->results_by_partition[j].partition_index = partition;
+            if (found == NULL || partition < 0 || partition >= topic_image_partition_count(found)) {
+                result->results_by_partition[j].partition_error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+                good = false;
+            }
+        }
+    }
+    return good;
+}
+
+static void row_start(struct add_partitions *add, struct add_row *row)
+{
+    struct shard *home = shard_of_request(add->request);
+
+    if (!row_resolve(row, home->image, &add->request->arena)) {
+        row_tell(row, ERROR_OPERATION_NOT_ATTEMPTED);
+        return;
+    }
+    row->add = add;
+    row->visit.patient = add->request->version < SEVERAL_VERSION; /* leaders ask again themselves */
+    row->visit.ask = row_ask;
+    row->visit.answered = row_answered;
+    add->pending++;
+    transaction_visit_start(home, &row->visit);
+}
+
+/* The same fields have another name and place in each version. */
+#define ROW_TAKE_TOPICS(row, source, source_count, arena)                                               \
+    do {                                                                                                \
+        (row)->topics_count = (source_count);                                                           \
+        (row)->topics = arena_need(arena, (size_t)(source_count), sizeof(*(row)->topics));              \
+        for (int32_t i_ = 0; i_ < (source_count); i_++) {                                               \
+            (row)->topics[i_] = (struct transaction_topic){.topic = (source)[i_].name,                         \
+                                                    .partition_ids = (source)[i_].partitions,           \
+                                                    .partition_ids_count = (source)[i_].partitions_count}; \
+        }                                                                                               \
+    } while (0)
+
+static void add_one(struct add_partitions *add)
+{
+    const struct add_partitions_to_txn_request *body = add->request->body;
+    struct add_partitions_to_txn_response *response = add->request->response;
+    struct add_row *row = arena_need(&add->request->arena, 1, sizeof(*row));
+
+    row->visit.id = body->v3_and_below_transactional_id;
+    row->producer = (struct transaction_producer){.id = body->v3_and_below_producer_id,
+                                                  .epoch = body->v3_and_below_producer_epoch};
+    ROW_TAKE_TOPICS(row, body->v3_and_below_topics, body->v3_and_below_topics_count, &add->request->arena);
+    row_start(add, row);
+    /* Both versions have rows of one form. */
+    response->results_by_topic_v3_and_below = (void *)row->results;
+    response->results_by_topic_v3_and_below_count = row->topics_count;
+}
+
+static void add_several(struct add_partitions *add)
+{
+    const struct add_partitions_to_txn_request *body = add->request->body;
+    struct add_partitions_to_txn_response *response = add->request->response;
+    struct arena *arena = &add->request->arena;
+    struct add_row *rows = arena_need(arena, (size_t)body->transactions_count, sizeof(*rows));
+
+    response->results_by_transaction_count = body->transactions_count;
+    response->results_by_transaction =
+        arena_need(arena, (size_t)body->transactions_count, sizeof(*response->results_by_transaction));
+    for (int32_t i = 0; i < body->transactions_count; i++) {
+        const struct add_partitions_to_txn_request_transactions *transaction = &body->transactions[i];
+        struct add_row *row = &rows[i];
+
+        row->visit.id = transaction->transactional_id;
+        row->producer =
+            (struct transaction_producer){.id = transaction->producer_id, .epoch = transaction->producer_epoch};
+        row->verify_only = transaction->verify_only;
+        ROW_TAKE_TOPICS(row, transaction->topics, transaction->topics_count, arena);
+        row_start(add, row);
+        response->results_by_transaction[i].transactional_id = transaction->transactional_id;
+        response->results_by_transaction[i].topic_results = row->results;
+        response->results_by_transaction[i].topic_results_count = row->topics_count;
+    }
+}
+
+void handle_add_partitions_to_txn(struct rpc_request *request)
+{
+    struct add_partitions *add = arena_need(&request->arena, 1, sizeof(*add));
+
+    *add = (struct add_partitions){.request = request, .pending = 1};
+    if (request->version >= SEVERAL_VERSION) {
+        add_several(add);
+    } else {
+        add_one(add);
+    }
+    add_release(add);
+}

@@ -1,0 +1,135 @@
+/* DescribeProducers (KIP-664): whose sequences a partition remembers. */
+#include "storage-node/server/transaction/transaction_handlers.h"
+
+#include "common/rpc/server/image_request.h"
+#include "common/wire/error.h"
+#include "storage-node/server/shard/serial_visit.h"
+#include "wire/describe_producers.h"
+
+/* Producers in an answer at most: a request may name a partition as often as it likes. */
+#define PRODUCERS_MAX 100000
+/* What a producer takes in an answer, with its bytes on the wire. */
+#define PRODUCER_BYTES 100
+/* Producers that are told of in a microsecond. */
+#define PRODUCERS_PER_COST 10
+
+/* How far an answer has come. */
+struct producers_told {
+    int32_t left; /* how many producers it may still name */
+    int32_t room; /* how many of those of the present partition */
+    size_t at;    /* in the partition's */
+};
+
+static void producers_each(void *context, const struct producer_view *producer)
+{
+    struct describe_producers_response_topics_partitions *answer = context;
+    struct describe_producers_response_topics_partitions_active_producers *row =
+        &answer->active_producers[answer->active_producers_count++];
+
+    describe_producers_response_topics_partitions_active_producers_init(row);
+    row->producer_id = producer->producer_id;
+    row->producer_epoch = producer->producer_epoch;
+    row->last_sequence = producer->last_sequence;
+    row->last_timestamp = producer->last_timestamp_ms;
+    row->coordinator_epoch = producer->coordinator_epoch;
+    row->current_txn_start_offset = producer->txn_first_offset;
+}
+
+/* Any replica knows its producers. */
+static int16_t producers_partition(const struct shard *shard, const struct tour_stop *stop, int32_t index,
+                                   struct partition **partition)
+{
+    const int16_t error = shard_partition(shard, stop->topic_id, index, partition);
+
+    return error == ERROR_NOT_LEADER_OR_FOLLOWER && *partition != NULL && !shard->replicas.stopping &&
+                   (*partition)->state == PARTITION_ONLINE
+               ? ERROR_NONE
+               : error;
+}
+
+static void producers_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+{
+    struct describe_producers_response_topics_partitions *answer = stop->answer;
+    struct producers_told *told = ((struct tour_stops *)tour->context)->context;
+    struct partition *partition;
+    int32_t count;
+
+    if (told->left == 0) {
+        return;
+    }
+    answer->error_code = producers_partition(shard, stop, answer->partition_index, &partition);
+    if (answer->error_code != ERROR_NONE) {
+        answer->active_producers_count = 0; /* it has gone since the last turn */
+        told->at = 0;
+        return;
+    }
+    if (told->at == 0) {
+        const size_t all = partition_log_producer_count(partition->log);
+
+        told->room = all < (size_t)told->left ? (int32_t)all : told->left;
+        answer->active_producers =
+            arena_need(&tour->request->arena, (size_t)told->room, sizeof(*answer->active_producers));
+    }
+    count = told->room - answer->active_producers_count;
+    count = count < ENV_TURN_PART * PRODUCERS_PER_COST ? count : ENV_TURN_PART * PRODUCERS_PER_COST;
+    tour_spend(tour, (uint32_t)count / PRODUCERS_PER_COST);
+    stop->again = partition_log_producers(partition->log, &told->at, (size_t)count, producers_each, answer) &&
+                  answer->active_producers_count < told->room;
+    if (!stop->again) {
+        told->left -= answer->active_producers_count;
+        told->at = 0;
+    }
+}
+
+static void producers_told_all(struct tour *tour)
+{
+    tour->request->borrowed = 0; /* now they are in its arena */
+    rpc_request_complete(tour->request);
+}
+
+/* On a worker, which begins when there is room for such an answer: how many producers there are only the partitions'
+ * loops know. */
+static void producers_plan(struct rpc_request *request, const struct image *image)
+{
+    const struct describe_producers_request *body = request->body;
+    struct describe_producers_response *response = request->response;
+    struct tour_stops *stops = tour_plan(request, producers_visit);
+    struct producers_told *told;
+    struct partition_image row;
+
+    response->topics_count = body->topics_count;
+    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct describe_producers_request_topics *topic = &body->topics[i];
+        struct describe_producers_response_topics *answer = &response->topics[i];
+        const struct topic_image *known = image_topic_by_name(image, topic->name);
+
+        describe_producers_response_topics_init(answer);
+        answer->name = topic->name;
+        answer->partitions_count = topic->partition_indexes_count;
+        answer->partitions =
+            arena_need(&request->arena, (size_t)topic->partition_indexes_count, sizeof(*answer->partitions));
+        for (int32_t j = 0; j < topic->partition_indexes_count; j++) {
+            describe_producers_response_topics_partitions_init(&answer->partitions[j]);
+            answer->partitions[j].partition_index = topic->partition_indexes[j];
+            if (known == NULL || !topic_image_partition(known, topic->partition_indexes[j], &row)) {
+                answer->partitions[j].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+                continue;
+            }
+            tour_add_known(request, stops, topic_image_id(known), topic->partition_indexes[j], NULL,
+                           &answer->partitions[j]);
+        }
+    }
+    told = arena_need(&request->arena, 1, sizeof(*told));
+    told->left = PRODUCERS_MAX;
+    stops->context = told;
+    stops->finish = producers_told_all;
+    request->borrowed = PRODUCERS_MAX * PRODUCER_BYTES;
+    tour_begin(request, stops);
+}
+
+void handle_describe_producers(struct rpc_request *request)
+{
+    rpc_request_hold_back(request);
+    rpc_request_look(request, shard_of_request(request)->image, SIZE_MAX, producers_plan);
+}
