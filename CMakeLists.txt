@@ -147,7 +147,8 @@ foreach(folder
         storage-node/coordinator/group/consumer storage-node/coordinator/group/streams storage-node/coordinator/group
         storage-node/coordinator/transaction storage-node/coordinator storage-node/server/shard
         storage-node/server/admin storage-node/server/fetch storage-node/server/group storage-node/server/produce
-        storage-node/server/transaction storage-node/server storage-node/lag storage-node/monitor storage-node
+        storage-node/server/transaction storage-node/server storage-node/lag storage-node/monitor storage-node/node
+        storage-node
         cli
         tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)

@@ -2,7 +2,7 @@
  *
  * Nothing is stored: when a DescribeCluster request sets our tagged field `include_problems`, the server examines its
  * current state and lists what it finds in the tagged response field `problems`. Kafka's clients never set the field,
- * and servers that do not know it skip it. Nodes run their checks in storage-node/node_problems.c, controllers in
+ * and servers that do not know it skip it. Nodes run their checks in storage-node/node/problem_checks.c, controllers in
  * controller/api/problems.c. Any client that may describe the cluster can read the messages. */
 #ifndef RPC_PROBLEMS_H
 #define RPC_PROBLEMS_H

@@ -12,7 +12,7 @@
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/metadata/image.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/stage.h"
 #include "tests/unit/rpc/frames.h"

@@ -67,6 +67,7 @@ LAYERS = {
     "storage-node/server": 27,
     "storage-node/lag": 28,
     "storage-node/monitor": 29,
+    "storage-node/node": 30,
     "storage-node": 31,
     "cli/text": 8,
     "cli/client": 9,
@@ -83,7 +84,7 @@ LIBRARY_HEADERS = {
 }
 
 # Who puts a program together, and so may name the real world.
-RUNTIME_USERS = ("controller", "storage-node", "cli", "cli/client")
+RUNTIME_USERS = ("cli", "cli/client", "controller", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
 PURE = ("cli/text", "common/base", "common/batch", "common/config", "common/env", "common/json", "common/metadata",

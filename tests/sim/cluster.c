@@ -9,7 +9,7 @@
 #include "common/config/node_config.h"
 #include "controller/controller.h"
 #include "controller/quorum/quorum.h"
-#include "storage-node/node.h"
+#include "storage-node/node/node.h"
 
 #include <stdio.h>
 

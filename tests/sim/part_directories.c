@@ -1,7 +1,7 @@
 /* Part `directories`: every node has two log directories. One of them fails now and then while the other goes on. A
  * directory stays offline until its node restarts, so an operator restarts such nodes, at the latest in the calm spell.
  * The ledger's promises hold through all of that. */
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/process.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"

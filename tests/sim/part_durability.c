@@ -10,7 +10,7 @@
 #include "common/config/topic_config.h"
 #include "common/metadata/image.h"
 #include "storage-node/log/directory/log_directory.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"

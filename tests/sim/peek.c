@@ -2,7 +2,7 @@
 #include "tests/sim/peek.h"
 
 #include "controller/controller.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 const struct image *peek_image(const struct cluster *cluster)
 {

@@ -5,7 +5,7 @@
 #include "storage-node/lag/lag_service.h"
 #include "storage-node/monitor/node_pages.h"
 #include "storage-node/monitor/topic_lines.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 /* Every loop of a calm node has had its turns after this time. */
 #define TURNS_NS (500 * NS_PER_MS)

@@ -3,7 +3,7 @@
 
 #include "common/base/assert.h"
 #include "controller/controller.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/world.h"
 
 #include <inttypes.h>

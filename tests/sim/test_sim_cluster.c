@@ -1,5 +1,5 @@
 /* Whole clusters: they come up, keep what they promised, stop in good order, and do the same for the same seed. */
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/client.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/test_world.h"

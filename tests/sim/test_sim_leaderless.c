@@ -1,7 +1,7 @@
 /* Whole clusters in which a partition is short of replicas or has no leader, and what an operator does then. */
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/script_client.h"

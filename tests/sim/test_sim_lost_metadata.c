@@ -3,7 +3,7 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/rpc/problems.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/stage.h"
 #include "tests/sim/test_world.h"
 #include "wire/describe_cluster.h"

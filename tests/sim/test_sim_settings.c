@@ -2,7 +2,7 @@
 #include "common/config/internal_topics.h"
 #include "common/config/reported_settings.h"
 #include "common/rpc/problems.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/script_client.h"
 #include "tests/sim/test_world.h"

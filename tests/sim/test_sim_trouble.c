@@ -1,7 +1,7 @@
 /* Trouble between members is visible in their logs and in their readiness, and a young quorum hands over. */
 #include "common/rpc/problems.h"
 #include "controller/controller.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/narration.h"
 #include "tests/sim/process.h"

@@ -1,7 +1,7 @@
 /* See wakeups.h. */
 #include "tests/sim/wakeups.h"
 
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/world.h"
 
 #include <inttypes.h>

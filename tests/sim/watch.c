@@ -8,7 +8,7 @@
 #include "controller/controller.h"
 #include "controller/quorum/quorum.h"
 #include "controller/state/ids.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/process.h"
 
 #include <inttypes.h>

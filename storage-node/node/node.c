@@ -5,7 +5,7 @@
  * Listeners are bound from the start, so that a taken port is an error at once, but connections are served only when
  * the node has the cluster's metadata, up to where that tells of the node itself: before that it would answer that
  * nothing exists, and some clients never ask again. */
-#include "storage-node/node.h"
+#include "storage-node/node/node.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
@@ -19,7 +19,7 @@
 #include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "storage-node/server/admin/features.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/wakeups.h"

@@ -1,5 +1,5 @@
 /* Asking the node's loops, and answering health and metrics with what they say: see node_monitor.h. */
-#include "storage-node/node_monitor.h"
+#include "storage-node/node/node_monitor.h"
 
 #include "common/base/memory.h"
 #include "common/env/disk.h"
@@ -8,7 +8,7 @@
 #include "storage-node/lag/lag_service.h"
 #include "storage-node/monitor/node_pages.h"
 #include "storage-node/monitor/topic_lines.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 #include <time.h>
 

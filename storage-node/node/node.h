@@ -5,8 +5,8 @@
  *     node_start    listens, ties to the controllers; on the first loop
  *     node_stop     controlled shutdown, flush, clean mark; `done` on the first loop, then the loops may end
  *     node_destroy  when the loops have ended */
-#ifndef STORAGE_NODE_NODE_H
-#define STORAGE_NODE_NODE_H
+#ifndef NODE_NODE_H
+#define NODE_NODE_H
 
 #include "common/base/threshold.h"
 #include "common/config/config.h"

@@ -5,7 +5,7 @@
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/checkpoint.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 #include <stdio.h>
 

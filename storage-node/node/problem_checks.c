@@ -3,7 +3,7 @@
 #include "common/config/internal_topics.h"
 #include "common/config/members.h"
 #include "common/rpc/problems.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "storage-node/server/admin/features.h"
 
 static void check_controllers(const struct node *node, struct problems *problems)

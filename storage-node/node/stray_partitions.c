@@ -16,7 +16,7 @@
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 #include <stdio.h>
 

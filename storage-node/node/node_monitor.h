@@ -1,6 +1,6 @@
 /* A node as those see it who watch it: its pages on the HTTP listener, and the lag of its groups. */
-#ifndef STORAGE_NODE_NODE_MONITOR_H
-#define STORAGE_NODE_NODE_MONITOR_H
+#ifndef NODE_NODE_MONITOR_H
+#define NODE_NODE_MONITOR_H
 
 struct env;
 struct node;

@@ -1,13 +1,13 @@
-/* What the parts of a node know of it: node.c builds and stops it, node_metadata.c carries changes of the metadata to
- * the loops, node_care.c keeps checkpoints, producer ids and topic creation. */
-#ifndef STORAGE_NODE_NODE_PRIVATE_H
-#define STORAGE_NODE_NODE_PRIVATE_H
+/* What the parts of a node know of it: node.c builds and stops it, metadata_publisher.c carries changes of the metadata
+ * to the loops, checkpoints.c keeps checkpoints, producer ids and topic creation. */
+#ifndef NODE_NODE_PRIVATE_H
+#define NODE_NODE_PRIVATE_H
 
 #include "common/config/addresses.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/cluster/incarnation.h"
 #include "storage-node/log_dirs/directories.h"
-#include "storage-node/node.h"
+#include "storage-node/node/node.h"
 #include "storage-node/server/shard/broadcast.h"
 #include "storage-node/server/shard/service.h"
 
@@ -53,7 +53,7 @@ struct node {
     uint64_t checkpointed_ns; /* when the last one began that was written to all directories; 0: none yet */
     void (*last_checkpoint)(struct node *node); /* a stop waits to write its own; what follows that */
     struct list losses; /* of struct replica_report: to be told when the node has caught up with the metadata */
-    struct list strays;    /* node_strays.c: directories that are kept for the operator */
+    struct list strays;    /* stray_partitions.c: directories that are kept for the operator */
     bool set_aside_listed; /* `strays` includes all that were renamed for the operator */
     struct place_reports *place_reports; /* as the next */
     struct isr_reports *isr_reports; /* NULL before the node starts, and when it has stopped */
@@ -71,14 +71,14 @@ void node_published(struct node *node, const struct image *image);
  * leaves enough descriptors to the logs. Who came before addresses were counted is not counted. */
 void node_tune_gate(struct node *node, int64_t connections, int64_t connections_per_address);
 
-/* node_metadata.c */
+/* metadata_publisher.c */
 void node_publish_init(struct node *node);
 /* Has the loops do what the image says, and serve by it. */
 void node_publish(struct node *node, struct image *image);
 /* The node stops: what was not begun is left. */
 void node_publish_end(struct node *node);
 
-/* node_replicas.c: a partition's wish for another ISR, as in struct replica_set_options. */
+/* replica_requests.c: a partition's wish for another ISR, as in struct replica_set_options. */
 void shard_isr_wished(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
 
 /* A replica has lost records, as in struct replica_set_options. */
@@ -97,7 +97,7 @@ void node_tell_losses(struct node *node);
 /* Whether the connection comes from where another node of the cluster is reached: it may be a follower's. */
 bool node_expects(const struct node *node, const struct net_accepted *accepted);
 
-/* node_strays.c: when the node has caught up with the metadata. */
+/* stray_partitions.c: when the node has caught up with the metadata. */
 void node_remove_strays(struct node *node);
 /* The metadata has stopped assigning the partition at `path` to this node, without recording its removal. */
 void node_keep_stray(struct node *node, const char *path);
@@ -115,23 +115,23 @@ void node_free_name(struct node *node, const char *path, bool late);
  * aside as at a start, once the node is ready. */
 void node_judge_abandoned(struct node *node, const char *path);
 
-/* node_readiness.c: whether no controller has accepted a heartbeat for about a session. A node that is cut off is
+/* readiness.c: whether no controller has accepted a heartbeat for about a session. A node that is cut off is
  * fenced and never told. After the node has started. */
 bool node_is_unheard(const struct node *node, uint64_t now_ns);
 /* The node's replicas that are outside the ISR and that it could bring back by catching up. On any thread. */
 size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id);
 
-/* node_problems.c: service.find_problems. */
+/* problem_checks.c: service.find_problems. */
 void node_find_problems(struct service *service, struct problems *problems);
 /* Reports features that the cluster uses at a lower level than all its nodes support. */
 void node_check_upgrade(const struct image *image, struct problems *problems);
 
-/* node_sync_check.c: every loop has applied `image`. If it has an unsynced mark for this node, confirms the mark to
+/* sync_check.c: every loop has applied `image`. If it has an unsynced mark for this node, confirms the mark to
  * the controllers as soon as the logs of class fsync are durable. */
 void node_sync_check(struct node *node, const struct image *image);
 void node_sync_check_cancel(struct node *node);
 
-/* node_care.c */
+/* checkpoints.c */
 void node_checkpoint_init(struct node *node);
 /* Collects and writes the checkpoints of all directories, behind those on their way; `done` may be NULL. */
 void node_checkpoint_start(struct node *node, void (*done)(struct node *node));

@@ -5,7 +5,7 @@
  * that are durable up to there. Appends that come meanwhile do not move the ends, so a busy node finishes too. */
 #include "common/base/memory.h"
 #include "common/config/reported_settings.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 #define CHECK_INTERVAL_NS (100 * NS_PER_MS)
 

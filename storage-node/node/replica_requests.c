@@ -2,7 +2,7 @@
 #include "common/base/memory.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 static void shard_isr_answered(struct env_message *message)
 {

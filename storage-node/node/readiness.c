@@ -1,6 +1,6 @@
 /* Whether another node may be taken down as far as this one is concerned: the conditions of /readyz that go beyond
  * having started. */
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 
 /* The session timeout is a setting of the controllers. By default it is four and a half heartbeats long. */
 #define UNHEARD_HEARTBEATS 4

@@ -16,7 +16,7 @@
 #include "storage-node/cluster/reconcile.h"
 #include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/fetcher/replica_fetcher.h"
-#include "storage-node/node_private.h"
+#include "storage-node/node/node_private.h"
 #include "storage-node/server/produce/produce_relay.h"
 
 #include <inttypes.h>
