@@ -149,7 +149,8 @@ foreach(folder
         storage-node/server/admin storage-node/server/fetch storage-node/server/group storage-node/server/produce
         storage-node/server/transaction storage-node/server storage-node/lag storage-node/monitor storage-node/node
         storage-node
-        cli
+        cli/text cli/client cli/reassignment cli/cluster cli/consume cli/dev cli/group cli/produce cli/tools cli/topic
+        cli/transaction cli
         tests/bench tests/hostile)
     if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
         add_subdirectory(${folder})

@@ -1,14 +1,14 @@
 /* The command table: every command with its options, help and examples. */
 #include "cli/commands.h"
 
-#include "cli/cluster_commands.h"
-#include "cli/consume_commands.h"
-#include "cli/dev_commands.h"
-#include "cli/group_commands.h"
-#include "cli/produce_commands.h"
-#include "cli/tools_commands.h"
-#include "cli/topic_commands.h"
-#include "cli/transaction_commands.h"
+#include "cli/cluster/cluster_commands.h"
+#include "cli/consume/consume_commands.h"
+#include "cli/dev/dev_commands.h"
+#include "cli/group/group_commands.h"
+#include "cli/produce/produce_commands.h"
+#include "cli/tools/tools_commands.h"
+#include "cli/topic/topic_commands.h"
+#include "cli/transaction/transaction_commands.h"
 
 #define NO_OPTION {NULL, 0, NULL, NULL}
 #define NO_EXAMPLE {NULL, NULL}

@@ -7,7 +7,7 @@
 #define CLI_CLI_H
 
 #include "cli/client/address.h"
-#include "cli/client/given.h"
+#include "cli/client/property_options.h"
 #include "cli/text/command.h"
 #include "cli/text/table.h"
 #include "common/json/json.h"

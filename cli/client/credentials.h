@@ -4,7 +4,7 @@
 #ifndef CLI_CREDENTIALS_H
 #define CLI_CREDENTIALS_H
 
-#include "cli/client/given.h"
+#include "cli/client/property_options.h"
 #include "common/env/disk.h"
 #include "common/env/security.h"
 

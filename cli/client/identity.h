@@ -3,7 +3,7 @@
 #ifndef CLI_IDENTITY_H
 #define CLI_IDENTITY_H
 
-#include "cli/client/given.h"
+#include "cli/client/property_options.h"
 #include "common/sasl/client.h"
 
 struct identity {

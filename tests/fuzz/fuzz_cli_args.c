@@ -3,8 +3,8 @@
 #include "cli/client/cli.h"
 #include "cli/client/properties.h"
 #include "cli/commands.h"
-#include "cli/segment_file.h"
 #include "cli/text/position.h"
+#include "cli/tools/segment_file.h"
 #include "common/base/memory.h"
 #include "tests/fuzz/fuzz.h"
 

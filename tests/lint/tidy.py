@@ -71,7 +71,15 @@ LAYERS = {
     "storage-node": 31,
     "cli/text": 8,
     "cli/client": 9,
+    "cli/reassignment": 10,
+    "cli/cluster": 11,
+    "cli/consume": 11,
     "cli/dev": 11,
+    "cli/group": 11,
+    "cli/produce": 11,
+    "cli/tools": 11,
+    "cli/topic": 11,
+    "cli/transaction": 11,
     "cli": 12,
 }
 SKIPPED = ("build", "__pycache__", "node_modules")
@@ -84,7 +92,7 @@ LIBRARY_HEADERS = {
 }
 
 # Who puts a program together, and so may name the real world.
-RUNTIME_USERS = ("cli", "cli/client", "controller", "storage-node")
+RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
 PURE = ("cli/text", "common/base", "common/batch", "common/config", "common/env", "common/json", "common/metadata",

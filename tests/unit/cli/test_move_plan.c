@@ -1,5 +1,5 @@
 /* Plans for moves. */
-#include "cli/move/move_plan.h"
+#include "cli/reassignment/plan.h"
 #include "tests/unit/cli/tests.h"
 
 #define NODES 4

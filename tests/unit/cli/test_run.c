@@ -1,7 +1,7 @@
 /* Whole command lines, from the words to what is printed, in a directory with the files of a local cluster whose
  * members have stopped. No server is asked. */
+#include "cli/client/password.h"
 #include "cli/commands.h"
-#include "cli/password.h"
 #include "tests/unit/cli/tests.h"
 
 #include <fcntl.h>

@@ -1,5 +1,5 @@
 /* Segment files read offline: what is whole is counted, what is wrong is told with its place. */
-#include "cli/segment_file.h"
+#include "cli/tools/segment_file.h"
 #include "common/base/endian.h"
 #include "common/batch/batch_builder.h"
 #include "tests/unit/cli/tests.h"

@@ -1,0 +1,123 @@
+/* See property_options.h. */
+#include "cli/client/property_options.h"
+
+#include "cli/client/cli.h"
+#include "cli/client/identity.h"
+#include "common/base/memory.h"
+#include "common/config/properties.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static void add(struct given_properties *given, const struct given_property *property)
+{
+    given->items = memory_resize(given->items, given->count + 1, sizeof(*given->items));
+    given->items[given->count++] = *property;
+}
+
+static const char *copy_text(struct given_properties *given, const char *text, size_t size)
+{
+    return arena_copy_string(&given->arena, (struct string){text, size}).data;
+}
+
+/* errno, or 0 with the whole file in `text`. */
+static int read_file(const char *path, struct buffer *text)
+{
+    FILE *file = fopen(path, "re");
+    size_t got = 1;
+
+    if (file == NULL) {
+        return errno;
+    }
+    errno = 0;
+    while (got > 0 && text->size <= PROPERTIES_FILE_MAX) {
+        got = fread(buffer_reserve(text, 4096), 1, 4096, file);
+        text->size += got;
+    }
+    const int failed = ferror(file) ? errno : 0;
+
+    (void)fclose(file);
+    return failed;
+}
+
+static bool add_file(struct given_properties *given, const char *path)
+{
+    struct config_problem problem;
+    struct properties properties;
+    struct buffer text;
+    bool ok = false;
+
+    buffer_init(&text);
+    const int failed = read_file(path, &text);
+
+    if (failed != 0) {
+        cli_error("-X @%s: cannot read the file: %s", path, strerror(failed));
+    } else if (properties_parse(buffer_bytes(&text), &given->arena, &properties, &problem) != STATUS_OK) {
+        cli_error("-X @%s: %s", path, problem.text);
+    } else {
+        for (size_t i = 0; i < properties.count; i++) {
+            char place[512];
+            const int size = snprintf(place, sizeof(place), "%.400s, line %d", path, properties.items[i].line);
+
+            add(given, &(struct given_property){properties.items[i].key.data, properties.items[i].value.data,
+                                                copy_text(given, place, (size_t)size)});
+        }
+        identity_check_file(path, (struct string){(const char *)text.data, text.size});
+        ok = true;
+    }
+    buffer_deinit(&text);
+    return ok;
+}
+
+bool given_properties_read(const struct arguments *arguments, struct given_properties *given)
+{
+    size_t at = 0;
+
+    *given = (struct given_properties){0};
+    arena_init(&given->arena, SIZE_MAX / 2); /* files are bounded one by one */
+    for (const char *text; (text = arguments_next(arguments, "property", &at)) != NULL;) {
+        const char *equals = strchr(text, '=');
+
+        if (text[0] == '@') {
+            if (!add_file(given, text + 1)) {
+                return false;
+            }
+            continue;
+        }
+        if (equals == NULL || equals == text) {
+            cli_error("-X: \"%s\" is not KEY=VALUE", text);
+            cli_hint("for example -X linger.ms=50, or -X @FILE for a properties file");
+            return false;
+        }
+        add(given, &(struct given_property){copy_text(given, text, (size_t)(equals - text)), equals + 1, "-X"});
+    }
+    return true;
+}
+
+void given_properties_add_weak(struct given_properties *given, struct string name, struct string value,
+                               const char *place)
+{
+    const struct given_property property = {copy_text(given, name.data, name.size),
+                                            copy_text(given, value.data, value.size), place};
+
+    add(given, &property);
+    memmove(given->items + 1, given->items, (given->count - 1) * sizeof(*given->items));
+    given->items[0] = property;
+}
+
+void given_properties_deinit(struct given_properties *given)
+{
+    arena_deinit(&given->arena);
+    memory_free(given->items);
+    *given = (struct given_properties){0};
+}
+
+const char *given_property(const struct given_properties *given, const char *name)
+{
+    const char *value = NULL;
+
+    for (size_t i = 0; i < given->count; i++) {
+        value = strcmp(given->items[i].name, name) == 0 ? given->items[i].value : value;
+    }
+    return value;
+}

@@ -1,0 +1,121 @@
+/* millrace leader prefer: partitions go back to their preferred leaders, the first of their replicas. */
+#include "cli/client/cluster.h"
+#include "cli/cluster/cluster_commands.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/elect_leaders.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+struct outcome {
+    int64_t elected;
+    int64_t unneeded;
+    int64_t failed;
+};
+
+static void tell_partition(const struct server *server, struct string topic,
+                           const struct elect_leaders_response_replica_election_results_partition_result *row,
+                           struct outcome *outcome)
+{
+    char what[300];
+
+    if (row->error_code == ERROR_NONE) {
+        outcome->elected++;
+    } else if (row->error_code == ERROR_ELECTION_NOT_NEEDED) {
+        outcome->unneeded++;
+    } else {
+        snprintf(what, sizeof(what), "cannot elect a leader for %.*s-%d", STRING_ARGS(topic), row->partition_id);
+        cli_server_error(what, server->name, row->error_code, row->error_message);
+        outcome->failed++;
+    }
+}
+
+static int tell_outcome(struct cli *cli, const struct server *server, const struct elect_leaders_response *body)
+{
+    struct outcome outcome = {0};
+
+    if (body->error_code != ERROR_NONE) {
+        cli_server_error("cannot elect leaders", server->name, body->error_code, STRING_NULL);
+        return EXIT_FAILED;
+    }
+    for (int32_t i = 0; i < body->replica_election_results_count; i++) {
+        for (int32_t j = 0; j < body->replica_election_results[i].partition_result_count; j++) {
+            tell_partition(server, body->replica_election_results[i].topic,
+                           &body->replica_election_results[i].partition_result[j], &outcome);
+        }
+    }
+    if (cli->json) {
+        struct json_writer *json = cli_json_begin(cli);
+
+        json_member_number(json, "elected", outcome.elected);
+        json_member_number(json, "failed", outcome.failed);
+        cli_json_end(cli);
+    } else {
+        cli_note("elected the preferred leader for %" PRId64 " partition%s%s", outcome.elected,
+                 outcome.elected == 1 ? "" : "s",
+                 outcome.elected == 0 && outcome.failed == 0 ? ": no election was needed" : "");
+    }
+    return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* The partitions of the named topics; the lists are for free_topics. */
+static struct elect_leaders_request_topic_partitions *name_topics(const struct metadata_response *topics)
+{
+    struct elect_leaders_request_topic_partitions *named =
+        memory_alloc_zero((size_t)topics->topics_count + 1, sizeof(*named));
+
+    for (int32_t i = 0; i < topics->topics_count; i++) {
+        named[i].topic = topics->topics[i].name;
+        named[i].partitions_count = topics->topics[i].partitions_count;
+        named[i].partitions =
+            memory_alloc_zero((size_t)named[i].partitions_count + 1, sizeof(*named[i].partitions));
+        for (int32_t j = 0; j < named[i].partitions_count; j++) {
+            named[i].partitions[j] = topics->topics[i].partitions[j].partition_index;
+        }
+    }
+    return named;
+}
+
+static void free_topics(struct elect_leaders_request_topic_partitions *named, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        memory_free(named[i].partitions);
+    }
+    memory_free(named);
+}
+
+int leader_prefer_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+    struct elect_leaders_request request;
+    struct reply topics_reply = {.done = false};
+    struct reply reply = {.done = false};
+    int code = EXIT_FAILED;
+
+    if (teller == NULL) {
+        return EXIT_FAILED;
+    }
+    elect_leaders_request_init(&request);
+    request.timeout_ms = (int32_t)cli->timeout_ms;
+    request.topic_partitions_count = -1;
+    if (cli->arguments.value_count > 0) {
+        const struct metadata_response *topics = cluster_argument_topics(cli, teller, "elect leaders", &topics_reply);
+
+        if (topics == NULL) {
+            reply_deinit(&topics_reply);
+            return EXIT_FAILED;
+        }
+        request.topic_partitions = name_topics(topics);
+        request.topic_partitions_count = topics->topics_count;
+    }
+    if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) == STATUS_OK) {
+        code = tell_outcome(cli, server, reply_body(&reply));
+    }
+    reply_deinit(&reply);
+    free_topics(request.topic_partitions, request.topic_partitions_count);
+    reply_deinit(&topics_reply);
+    return code;
+}

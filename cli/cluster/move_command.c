@@ -1,0 +1,456 @@
+/* millrace move plan, apply, status, cancel: replicas go to other nodes. A plan is the JSON that Kafka's
+ * kafka-reassign-partitions.sh reads and writes: {"version": 1, "partitions": [{"topic", "partition", "replicas"}]},
+ * and optionally "log_dirs" beside "replicas". */
+#include "cli/client/cluster.h"
+#include "cli/cluster/cluster_commands.h"
+#include "cli/reassignment/apply.h"
+#include "cli/reassignment/log_dirs.h"
+#include "cli/reassignment/progress.h"
+#include "cli/text/text.h"
+#include "common/base/encoding.h"
+#include "common/base/memory.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define PLAN_BYTES_MAX ((size_t)256 * 1024 * 1024)
+
+static void print_plan(struct cli *cli, const struct move_plan *plan)
+{
+    struct json_writer *json = cli_json_begin(cli);
+
+    json_member_number(json, "version", 1);
+    json_name(json, "partitions");
+    json_begin_array(json);
+    for (size_t i = 0; i < plan->row_count; i++) {
+        const struct move_row *row = &plan->rows[i];
+
+        if (row->changed) {
+            json_begin_object(json);
+            json_member_string(json, "topic", row->topic);
+            json_member_number(json, "partition", row->partition);
+            json_name(json, "replicas");
+            json_begin_array(json);
+            for (int32_t j = 0; j < row->count; j++) {
+                json_number(json, row->replicas[j]);
+            }
+            json_end_array(json);
+            json_end_object(json);
+        }
+    }
+    json_end_array(json);
+    cli_json_end(cli);
+}
+
+/* What the options ask for; false after an error line. */
+static bool fill_plan(struct cli *cli, struct move_plan *plan, int64_t from, int64_t replicas)
+{
+    bool complete = true;
+
+    if (from >= 0 && !move_plan_knows(plan, (int32_t)from)) {
+        cli_error("the cluster has no node %" PRId64, from);
+        cli_hint("list the nodes: millrace node ls");
+        return false;
+    }
+    if (from >= 0) {
+        complete = move_plan_empty(plan, (int32_t)from);
+    }
+    if (replicas > 0) {
+        complete = move_plan_replicas(plan, (int32_t)replicas) && complete;
+    }
+    if (from < 0 && replicas <= 0) {
+        move_plan_balance(plan);
+    }
+    if (!complete) {
+        cli_error("not enough available nodes for the replication factor");
+        cli_hint("add nodes, or lower the replication factor with --replicas");
+        return false;
+    }
+    cli_note("%zu of %zu partitions would change%s", move_plan_changes(plan), plan->row_count,
+             move_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
+    (void)cli;
+    return true;
+}
+
+int move_plan_command(struct cli *cli)
+{
+    struct reply cluster_reply = {.done = false};
+    struct reply topics_reply = {.done = false};
+    struct move_plan plan;
+    int64_t from;
+    int64_t replicas;
+    int code = EXIT_FAILED;
+
+    if (!cli_option_integer(cli, "from", 0, INT32_MAX, -1, &from) ||
+        !cli_option_integer(cli, "replicas", 1, MOVE_REPLICAS_MAX, 0, &replicas)) {
+        return EXIT_USAGE;
+    }
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_metadata(session) : NULL;
+
+    if (server == NULL) {
+        return EXIT_FAILED;
+    }
+    const struct describe_cluster_response *cluster =
+        cluster_nodes_or_complain(server, "plan reassignments", &cluster_reply);
+    const struct metadata_response *topics =
+        cluster != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
+
+    if (topics != NULL) {
+        move_plan_init(&plan, cluster, topics);
+        if (moves_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
+            print_plan(cli, &plan);
+            code = EXIT_DONE;
+        }
+        move_plan_deinit(&plan);
+    }
+    reply_deinit(&cluster_reply);
+    reply_deinit(&topics_reply);
+    return code;
+}
+
+/* One partition of a plan; false if it is none. */
+static bool read_row(const struct json_value *item, struct move_row *row)
+{
+    const struct json_value *topic = item->kind == JSON_OBJECT ? json_find(item, "topic") : NULL;
+    const struct json_value *partition = topic != NULL ? json_find(item, "partition") : NULL;
+    const struct json_value *replicas = partition != NULL ? json_find(item, "replicas") : NULL;
+    int64_t number;
+
+    if (replicas == NULL || topic->kind != JSON_STRING || replicas->kind != JSON_ARRAY ||
+        json_integer(partition, &number) != STATUS_OK || number < 0 || number > INT32_MAX) {
+        return false;
+    }
+    *row = (struct move_row){.topic = topic->text, .partition = (int32_t)number, .changed = true};
+    for (const struct json_value *id = replicas->first; id != NULL; id = id->next) {
+        if (row->count == MOVE_REPLICAS_MAX || json_integer(id, &number) != STATUS_OK || number < 0 ||
+            number > INT32_MAX) {
+            return false;
+        }
+        row->replicas[row->count++] = (int32_t)number;
+    }
+    return row->count > 0;
+}
+
+/* Appends a struct log_dir_move to `moves` for each directory that a partition of a plan names. False if its "log_dirs"
+ * is not a list of "any" or an absolute path for each replica. */
+static bool read_log_dirs(const struct json_value *item, const struct move_row *row, struct buffer *moves)
+{
+    const struct json_value *paths = json_find(item, "log_dirs");
+    int32_t count = 0;
+
+    if (paths == NULL || paths->kind != JSON_ARRAY) {
+        return paths == NULL || paths->kind == JSON_NULL;
+    }
+    for (const struct json_value *path = paths->first; path != NULL; path = path->next, count++) {
+        if (count == row->count || path->kind != JSON_STRING || path->text.size == 0) {
+            return false;
+        }
+        if (path->text.data[0] == '/') {
+            const struct log_dir_move move = {
+                .topic = row->topic, .partition = row->partition, .node = row->replicas[count], .path = path->text};
+
+            buffer_append(moves, &move, sizeof(move));
+        } else if (!string_is(path->text, "any")) {
+            return false;
+        }
+    }
+    return count == row->count;
+}
+
+/* The rows of a plan, in `arena`; NULL after an error line. `log_dirs`: as `moves` of read_log_dirs. */
+static struct move_row *read_plan(const char *name, struct string text, struct arena *arena, size_t *count,
+                                  struct buffer *log_dirs)
+{
+    struct json_value *plan;
+    const struct json_value *partitions = NULL;
+    struct move_row *rows;
+    size_t error_at;
+
+    if (json_read(text, arena, &plan, &error_at) != STATUS_OK) {
+        cli_error("%s: invalid JSON at byte %zu", name, error_at);
+        return NULL;
+    }
+    if (plan->kind == JSON_OBJECT) {
+        partitions = json_find(plan, "partitions");
+    }
+    if (partitions == NULL || partitions->kind != JSON_ARRAY) {
+        cli_error("%s: not a reassignment plan: the \"partitions\" array is missing", name);
+        cli_hint("create a plan: millrace move plan > FILE");
+        return NULL;
+    }
+    *count = 0;
+    for (const struct json_value *item = partitions->first; item != NULL; item = item->next) {
+        (*count)++;
+    }
+    rows = arena_need(arena, *count, sizeof(*rows));
+    *count = 0;
+    for (const struct json_value *item = partitions->first; item != NULL; item = item->next) {
+        if (!read_row(item, &rows[(*count)++])) {
+            cli_error("%s: partition %zu of the plan needs a topic, a partition and 1 to %d replicas", name, *count,
+                      MOVE_REPLICAS_MAX);
+            return NULL;
+        }
+        if (!read_log_dirs(item, &rows[*count - 1], log_dirs)) {
+            cli_error("%s: log_dirs of partition %zu of the plan needs \"any\" or an absolute path for each replica",
+                      name, *count);
+            return NULL;
+        }
+    }
+    return rows;
+}
+
+/* The whole file, or standard input for "-", as UTF-8 without a byte-order mark; false after an error line. */
+static bool read_file(const char *name, struct buffer *text)
+{
+    FILE *file = strcmp(name, "-") == 0 ? stdin : fopen(name, "re");
+    struct text_decoder decoder;
+    uint8_t piece[65536];
+    size_t size;
+
+    if (file == NULL) {
+        cli_error("cannot read %s", name);
+        return false;
+    }
+    text_decoder_init(&decoder);
+    while ((size = fread(piece, 1, sizeof(piece), file)) > 0 && text->size < PLAN_BYTES_MAX) {
+        text_decoder_add(&decoder, bytes_of(piece, size), text);
+    }
+    text_decoder_end(&decoder, text);
+    if (file != stdin) {
+        fclose(file);
+    }
+    return true;
+}
+
+static int apply_plan(struct cli *cli, struct server *server, const struct move_row *rows, size_t count,
+                      struct buffer *log_dirs)
+{
+    const size_t dir_count = log_dirs->size / sizeof(struct log_dir_move);
+    const int64_t accepted = moves_apply(cli, server, rows, count);
+    size_t dirs_accepted = 0;
+
+    if (accepted < 0) {
+        return EXIT_FAILED;
+    }
+    cli_note("%" PRId64 " of %zu reassignments started; check their progress: millrace move status", accepted,
+             count);
+    if (dir_count > 0 && accepted < (int64_t)count) {
+        cli_error("the plan's log_dirs were not applied, because part of the plan was rejected");
+    } else if (dir_count > 0) {
+        dirs_accepted = moves_apply_log_dirs(cli, server, (struct log_dir_move *)(void *)log_dirs->data, dir_count);
+        cli_note("%zu of %zu replicas assigned to the log directories in the plan", dirs_accepted, dir_count);
+    }
+    if (cli->json) {
+        json_member_number(cli_json_begin(cli), "accepted", accepted);
+        json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
+        json_member_number(&cli->writer, "log_dirs_accepted", (int64_t)dirs_accepted);
+        json_member_number(&cli->writer, "log_dirs_refused", (int64_t)(dir_count - dirs_accepted));
+        cli_json_end(cli);
+    }
+    return accepted == (int64_t)count && dirs_accepted == dir_count ? EXIT_DONE : EXIT_FAILED;
+}
+
+int move_apply_command(struct cli *cli)
+{
+    const char *name = cli->arguments.values[0];
+    struct buffer text;
+    struct buffer log_dirs;
+    struct arena arena;
+    struct move_row *rows = NULL;
+    size_t count = 0;
+
+    buffer_init(&text);
+    buffer_init(&log_dirs);
+    arena_init(&arena, 4 * PLAN_BYTES_MAX);
+    if (read_file(name, &text)) {
+        rows = read_plan(name, (struct string){(const char *)text.data, text.size}, &arena, &count, &log_dirs);
+    }
+    struct session *session = rows != NULL ? cli_session(cli) : NULL;
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    const int code = server != NULL ? apply_plan(cli, server, rows, count, &log_dirs) : EXIT_FAILED;
+
+    arena_deinit(&arena);
+    buffer_deinit(&log_dirs);
+    buffer_deinit(&text);
+    return code;
+}
+
+static void status_rows(struct cli *cli, struct table *table, const struct list_partition_reassignments_response *body,
+                        const struct move_progress *progress)
+{
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
+            const struct list_partition_reassignments_response_topics_partitions *row = &body->topics[i].partitions[j];
+
+            if (cli->json) {
+                json_begin_object(&cli->writer);
+                json_member_string(&cli->writer, "topic", body->topics[i].name);
+                json_member_number(&cli->writer, "partition", row->partition_index);
+                id_list_json(&cli->writer, "replicas", row->replicas, row->replicas_count);
+                id_list_json(&cli->writer, "joining", row->adding_replicas, row->adding_replicas_count);
+                id_list_json(&cli->writer, "leaving", row->removing_replicas, row->removing_replicas_count);
+                json_member_number(&cli->writer, "copied_bytes", progress->copied);
+                json_member_number(&cli->writer, "total_bytes", progress->total);
+                json_end_object(&cli->writer);
+            }
+            table_string(table, body->topics[i].name);
+            table_cell(table, "%d", row->partition_index);
+            id_list_cell(table, row->replicas, row->replicas_count);
+            id_list_cell(table, row->adding_replicas, row->adding_replicas_count);
+            id_list_cell(table, row->removing_replicas, row->removing_replicas_count);
+            table_cell(table, "%d%%",
+                       progress->total > 0 ? (int)(100 * (double)progress->copied / (double)progress->total) : 100);
+            progress++;
+        }
+    }
+}
+
+static struct move_progress sum_up(const struct move_progress *rows, size_t count)
+{
+    struct move_progress sum = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        sum.copied += rows[i].copied;
+        sum.total += rows[i].total;
+    }
+    return sum;
+}
+
+/* Time between the two looks by which the time left is judged. */
+#define RATE_MS 1000
+
+static void tell_time_left(struct cli *cli, const struct describe_cluster_response *cluster,
+                           const struct list_partition_reassignments_response *body, struct move_progress before)
+{
+    struct move_progress *rows;
+    struct move_progress now;
+    size_t count;
+
+    session_sleep(cli->session, RATE_MS);
+    rows = moves_measure(cli, cluster, body, &count);
+    now = sum_up(rows, count);
+    memory_free(rows);
+    if (now.copied >= now.total) {
+        cli_note("all data is copied; the last replicas are joining the ISR");
+    } else if (now.copied > before.copied) {
+        cli_note("%.1f of %.1f MB copied, %" PRId64 " s left at the current rate", (double)now.copied / 1e6,
+                 (double)now.total / 1e6, (now.total - now.copied) / (now.copied - before.copied) * RATE_MS / 1000 + 1);
+    } else {
+        cli_note("%.1f of %.1f MB copied, no progress in the last second", (double)now.copied / 1e6,
+                 (double)now.total / 1e6);
+    }
+}
+
+static void print_moves(struct cli *cli, const struct describe_cluster_response *cluster,
+                        const struct list_partition_reassignments_response *body)
+{
+    size_t count;
+    struct move_progress *progress = moves_measure(cli, cluster, body, &count);
+    struct table table;
+
+    table_init(&table, "TOPIC PARTITION> REPLICAS JOINING LEAVING COPIED>");
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "moves");
+        json_begin_array(&cli->writer);
+    }
+    status_rows(cli, &table, body, progress);
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+        table_deinit(&table);
+    } else if (count == 0) {
+        cli_note("no reassignment is in progress");
+        table_deinit(&table);
+    } else {
+        cli_table_end(cli, &table);
+        tell_time_left(cli, cluster, body, sum_up(progress, count));
+    }
+    memory_free(progress);
+}
+
+int move_status_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct reply cluster_reply = {.done = false};
+    struct reply reply = {.done = false};
+
+    if (server == NULL) {
+        return EXIT_FAILED;
+    }
+    const struct describe_cluster_response *cluster =
+        cluster_nodes_or_complain(server, "list reassignments", &cluster_reply);
+    const struct list_partition_reassignments_response *body =
+        cluster != NULL ? moves_list(cli, server, &reply) : NULL;
+
+    if (body != NULL) {
+        print_moves(cli, cluster, body);
+    }
+    reply_deinit(&reply);
+    reply_deinit(&cluster_reply);
+    return body != NULL ? EXIT_DONE : EXIT_FAILED;
+}
+
+static bool is_named(const struct cli *cli, struct string topic)
+{
+    for (int i = 0; i < cli->arguments.value_count; i++) {
+        if (string_is(topic, cli->arguments.values[i])) {
+            return true;
+        }
+    }
+    return cli->arguments.value_count == 0;
+}
+
+/* False after an error line. */
+static bool named_topics_exist(struct cli *cli)
+{
+    struct server *server = session_metadata(cli->session);
+    struct reply reply = {.done = false};
+    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel reassignments", &reply) != NULL;
+
+    reply_deinit(&reply);
+    return exist;
+}
+
+int move_cancel_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct reply reply = {.done = false};
+    struct move_row *rows = NULL;
+    size_t capacity = 0;
+    size_t count = 0;
+    int64_t accepted = -1;
+
+    if (server == NULL || (cli->arguments.value_count > 0 && !named_topics_exist(cli))) {
+        return EXIT_FAILED;
+    }
+    const struct list_partition_reassignments_response *body = moves_list(cli, server, &reply);
+
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        capacity += (size_t)body->topics[i].partitions_count;
+    }
+    rows = memory_alloc_zero(capacity + 1, sizeof(*rows));
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        for (int32_t j = 0; is_named(cli, body->topics[i].name) && j < body->topics[i].partitions_count; j++) {
+            rows[count++] = (struct move_row){.topic = body->topics[i].name,
+                                              .partition = body->topics[i].partitions[j].partition_index,
+                                              .changed = true};
+        }
+    }
+    if (body != NULL) {
+        accepted = moves_apply(cli, server, rows, count);
+    }
+    if (accepted >= 0 && cli->json) {
+        json_member_number(cli_json_begin(cli), "cancelled", accepted);
+        json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
+        cli_json_end(cli);
+    } else if (accepted >= 0) {
+        cli_note("%" PRId64 " reassignment%s cancelled", accepted, accepted == 1 ? "" : "s");
+    }
+    memory_free(rows);
+    reply_deinit(&reply);
+    return accepted == (int64_t)count ? EXIT_DONE : EXIT_FAILED;
+}

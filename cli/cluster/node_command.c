@@ -1,0 +1,305 @@
+/* millrace node drain, undrain, remove: a node is emptied, filled again, forgotten. A drained node runs on and may be
+ * stopped for good; it gets nothing new (cordoned.log.dirs, KIP-1066) until it is undrained. */
+#include "cli/client/cluster.h"
+#include "cli/client/confirm.h"
+#include "cli/cluster/cluster_commands.h"
+#include "cli/reassignment/apply.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/incremental_alter_configs.h"
+#include "wire/unregister_broker.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* Between two looks at how far the moves are. */
+#define LOOK_MS 500
+
+/* The node's id from the command line; -1 after an error line. */
+static int32_t node_id(const struct cli *cli)
+{
+    const char *text = cli->arguments.values[0];
+    char *end;
+    const long id = strtol(text, &end, 10);
+
+    if (end == text || *end != 0 || id < 0 || id > INT32_MAX) {
+        cli_error("\"%s\" is not a valid node id", text);
+        cli_hint("list the nodes: millrace node ls");
+        return -1;
+    }
+    return (int32_t)id;
+}
+
+/* Prints the result of a command that has succeeded, if it is wanted as JSON. */
+static int node_done(struct cli *cli, int32_t id, const char *state)
+{
+    if (cli->json) {
+        json_member_number(cli_json_begin(cli), "node", id);
+        json_member_text(&cli->writer, "state", state);
+        cli_json_end(cli);
+    }
+    return EXIT_DONE;
+}
+
+/* Whether the node gets new replicas. False after an error line. */
+static bool cordon(const struct cli *cli, struct server *server, int32_t id, bool cordoned)
+{
+    struct incremental_alter_configs_request request;
+    struct incremental_alter_configs_request_resources resource;
+    struct incremental_alter_configs_request_resources_configs config;
+    struct reply reply;
+    char name[16];
+    bool done = false;
+
+    snprintf(name, sizeof(name), "%d", id);
+    incremental_alter_configs_request_init(&request);
+    incremental_alter_configs_request_resources_init(&resource);
+    incremental_alter_configs_request_resources_configs_init(&config);
+    config.name = STRING("cordoned.log.dirs");
+    config.config_operation = cordoned ? 0 : 1;
+    config.value = cordoned ? STRING("*") : STRING_NULL;
+    resource.resource_type = 4;
+    resource.resource_name = string_of(name);
+    resource.configs_count = 1;
+    resource.configs = &config;
+    request.resources_count = 1;
+    request.resources = &resource;
+    if (server_call_or_complain(server, cordoned ? "drain the node" : "undrain the node",
+                                API_INCREMENTAL_ALTER_CONFIGS, &request, &reply) == STATUS_OK) {
+        const struct incremental_alter_configs_response *body = reply_body(&reply);
+
+        done = body->responses_count == 1 && body->responses[0].error_code == ERROR_NONE;
+        if (!done && body->responses_count == 1) {
+            cli_server_error(cordoned ? "cannot drain the node" : "cannot undrain the node", server->name,
+                             body->responses[0].error_code, body->responses[0].error_message);
+        }
+    }
+    (void)cli;
+    reply_deinit(&reply);
+    return done;
+}
+
+/* Replicas on the node, moves included; -1: nobody tells. */
+static int64_t count_replicas(struct server *server, int32_t id)
+{
+    struct reply reply = {.done = false};
+    const struct metadata_response *topics = cluster_topics(server, NULL, 0, &reply);
+    int64_t count = topics != NULL ? 0 : -1;
+
+    for (int32_t i = 0; topics != NULL && i < topics->topics_count; i++) {
+        for (int32_t j = 0; j < topics->topics[i].partitions_count; j++) {
+            const struct metadata_response_topics_partitions *partition = &topics->topics[i].partitions[j];
+
+            for (int32_t k = 0; k < partition->replica_nodes_count; k++) {
+                count += partition->replica_nodes[k] == id;
+            }
+        }
+    }
+    reply_deinit(&reply);
+    return count;
+}
+
+/* Plans and applies the moves that empty the node; false after an error line. */
+static bool move_replicas_off(struct cli *cli, struct server *server, struct move_plan *plan, int32_t id)
+{
+    if (!move_plan_empty(plan, id)) {
+        cli_error("not enough other nodes for the replication factor of some topics");
+        cli_hint("add or undrain a node, or lower their replication factor: millrace move plan --replicas N");
+        cli_note("  internal topics grow back to offsets.topic.replication.factor and "
+                 "transaction.state.log.replication.factor: lower these in the nodes' configuration files first");
+        return false;
+    }
+    return moves_apply(cli, server, plan->rows, plan->row_count) == (int64_t)move_plan_changes(plan);
+}
+
+/* Begins the moves; false after an error line. */
+static bool empty_node(struct cli *cli, struct server *server, struct server *teller, int32_t id)
+{
+    struct reply cluster_reply = {.done = false};
+    struct reply topics_reply = {.done = false};
+    const struct describe_cluster_response *cluster =
+        cluster_nodes_or_complain(teller, "drain the node", &cluster_reply);
+    const struct metadata_response *topics = cluster != NULL ? cluster_topics(teller, NULL, 0, &topics_reply) : NULL;
+    struct move_plan plan;
+    bool begun = false;
+
+    if (topics != NULL) {
+        move_plan_init(&plan, cluster, topics);
+        if (!move_plan_knows(&plan, id)) {
+            cli_error("the cluster has no node %d", id);
+            cli_hint("list the nodes: millrace node ls");
+        } else {
+            begun = moves_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
+        }
+        move_plan_deinit(&plan);
+    }
+    reply_deinit(&topics_reply);
+    reply_deinit(&cluster_reply);
+    return begun;
+}
+
+/* Until nothing is left on the node. */
+static bool wait_until_empty(struct session *session, struct server *teller, int32_t id)
+{
+    int64_t told = -1;
+
+    for (;;) {
+        const int64_t left = count_replicas(teller, id);
+
+        if (left == 0) {
+            return true;
+        }
+        if (left < 0) {
+            cli_error("%s no longer returns topic metadata; the reassignments continue in the background",
+                      teller->name);
+            return false;
+        }
+        if (left != told) {
+            cli_note("%" PRId64 " replica%s left on node %d", left, left == 1 ? "" : "s", id);
+            told = left;
+        }
+        session_sleep(session, LOOK_MS);
+    }
+}
+
+int node_drain_command(struct cli *cli)
+{
+    const int32_t id = node_id(cli);
+    struct session *session = id >= 0 ? cli_session(cli) : NULL;
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+
+    if (id < 0) {
+        return EXIT_USAGE;
+    }
+    if (teller == NULL || !cordon(cli, server, id, true)) {
+        return EXIT_FAILED;
+    }
+    if (!empty_node(cli, server, teller, id)) {
+        /* What has begun goes on; but new replicas are as welcome as before. */
+        (void)cordon(cli, server, id, false);
+        return EXIT_FAILED;
+    }
+    if (arguments_has(&cli->arguments, "no-wait")) {
+        cli_note("node %d is draining; check the progress: millrace move status", id);
+        return node_done(cli, id, "draining");
+    }
+    if (!wait_until_empty(session, teller, id)) {
+        return EXIT_FAILED;
+    }
+    cli_note("node %d is empty: it can be stopped, and removed with millrace node remove %d", id, id);
+    return node_done(cli, id, "drained");
+}
+
+static bool leaves(const struct list_partition_reassignments_response_topics_partitions *row, int32_t id)
+{
+    for (int32_t i = 0; i < row->removing_replicas_count; i++) {
+        if (row->removing_replicas[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Takes back the moves that would take replicas from the node; false after an error line. */
+static bool keep_replicas(const struct cli *cli, struct server *server, int32_t id)
+{
+    struct reply reply = {.done = false};
+    const struct list_partition_reassignments_response *body = moves_list(cli, server, &reply);
+    struct move_row *rows;
+    size_t count = 0;
+    bool kept;
+
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        count += (size_t)body->topics[i].partitions_count;
+    }
+    rows = memory_alloc_zero(count + 1, sizeof(*rows));
+    count = 0;
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
+            if (leaves(&body->topics[i].partitions[j], id)) {
+                rows[count++] = (struct move_row){.topic = body->topics[i].name,
+                                                  .partition = body->topics[i].partitions[j].partition_index,
+                                                  .changed = true};
+            }
+        }
+    }
+    kept = body != NULL && moves_apply(cli, server, rows, count) == (int64_t)count;
+    memory_free(rows);
+    reply_deinit(&reply);
+    return kept;
+}
+
+int node_undrain_command(struct cli *cli)
+{
+    const int32_t id = node_id(cli);
+    struct session *session = id >= 0 ? cli_session(cli) : NULL;
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+
+    if (id < 0) {
+        return EXIT_USAGE;
+    }
+    if (server == NULL || !cordon(cli, server, id, false) || !keep_replicas(cli, server, id)) {
+        return EXIT_FAILED;
+    }
+    cli_note("node %d accepts new replicas again; to rebalance the existing ones: millrace move plan", id);
+    return node_done(cli, id, "undrained");
+}
+
+/* False after an error line: a node that runs would register again, and what it holds would lose a replica for good. */
+static bool may_be_removed(struct server *teller, int32_t id, bool forced)
+{
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(teller, "remove the node", &reply);
+    const int64_t replicas = count_replicas(teller, id);
+    bool may = cluster != NULL;
+
+    for (int32_t i = 0; may && i < cluster->brokers_count; i++) {
+        if (cluster->brokers[i].broker_id == id && !cluster->brokers[i].is_fenced) {
+            cli_error("node %d is running and would register again immediately", id);
+            cli_hint("stop it first");
+            may = false;
+        }
+    }
+    if (may && replicas != 0 && !forced) {
+        cli_error("node %d still has %" PRId64 " replicas", id, replicas);
+        cli_hint("reassign them: millrace node drain %d; or abandon them with --force", id);
+        may = false;
+    }
+    reply_deinit(&reply);
+    return may;
+}
+
+int node_remove_command(struct cli *cli)
+{
+    const int32_t id = node_id(cli);
+    struct session *session = id >= 0 ? cli_session(cli) : NULL;
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+    struct unregister_broker_request request;
+    struct reply reply;
+    int code = EXIT_FAILED;
+
+    if (id < 0) {
+        return EXIT_USAGE;
+    }
+    if (teller == NULL || !may_be_removed(teller, id, arguments_has(&cli->arguments, "force")) ||
+        !confirm(cli, "remove node %d from the cluster", id)) {
+        return EXIT_FAILED;
+    }
+    unregister_broker_request_init(&request);
+    request.broker_id = id;
+    if (server_call_or_complain(server, "remove the node", API_UNREGISTER_BROKER, &request, &reply) == STATUS_OK) {
+        const struct unregister_broker_response *body = reply_body(&reply);
+
+        if (body->error_code != ERROR_NONE) {
+            cli_server_error("cannot remove the node", server->name, body->error_code, body->error_message);
+        } else {
+            cli_note("node %d removed", id);
+            code = node_done(cli, id, "removed");
+        }
+    }
+    reply_deinit(&reply);
+    return code;
+}

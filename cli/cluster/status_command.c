@@ -1,0 +1,359 @@
+/* millrace status: one sentence, then the numbers behind it. Healthy means: every registered node and every known
+ * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its copies in
+ * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h). */
+#include "cli/client/cluster.h"
+#include "cli/cluster/cluster_commands.h"
+#include "cli/cluster/status_problems.h"
+#include "cli/text/text.h"
+#include "common/base/memory.h"
+#include "common/metadata/records.h"
+#include "common/wire/error.h"
+#include "wire/describe_log_dirs.h"
+#include "wire/describe_quorum.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define PROBE_MS 2000
+/* With less free a disk takes no batch, or none for long. */
+#define DISK_FULL_BYTES (1 << 20)
+#define WATCH_MS 1000
+#define WAIT_POLL_MS 200
+
+struct health {
+    bool reached;   /* any server answered */
+    struct buffer reasons; /* "; "-separated, empty if healthy */
+    int64_t controllers;
+    int64_t controllers_up;
+    int32_t leader; /* of the controllers, -1: none or unknown */
+    int64_t nodes;
+    int64_t nodes_up;
+    struct partition_totals totals;
+    struct problem_list problems;
+    char cluster_id[64];
+};
+
+static void reason(struct health *health, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static void reason(struct health *health, const char *format, ...)
+{
+    char text[256];
+    va_list list;
+
+    va_start(list, format);
+    vsnprintf(text, sizeof(text), format, list);
+    va_end(list);
+    buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
+}
+
+static bool answers(struct session *session, struct server *server)
+{
+    (void)session;
+    return server_wait(server, PROBE_MS);
+}
+
+/* Asks one server what it finds wrong. `name` is the server's in the output, as in "node 1". */
+static void collect_problems(struct server *server, int8_t endpoint_type, const char *name, struct health *health)
+{
+    struct describe_cluster_request request;
+    struct reply reply;
+
+    if (server_version(server, API_DESCRIBE_CLUSTER) < 1) {
+        return;
+    }
+    describe_cluster_request_init(&request);
+    request.endpoint_type = endpoint_type;
+    request.include_problems = true;
+    if (server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        problem_list_add(&health->problems, name, reply_body(&reply));
+    } else {
+        reason(health, "%s does not report its state (%s)", name, status_text(reply.call.status));
+    }
+    reply_deinit(&reply);
+}
+
+/* Controllers as the active one lists them, or those of the command line. */
+static void look_at_controllers(struct session *session, struct health *health)
+{
+    const struct address_list *known = &session->cli->controllers;
+    bool responded = false;
+
+    health->leader = -1;
+    /* Connections are opened side by side; waiting for one gives the others time too. */
+    for (size_t i = 0; i < known->count; i++) {
+        (void)server_at(session, &known->items[i]);
+    }
+    for (size_t i = 0; i < known->count; i++) {
+        struct server *server = server_at(session, &known->items[i]);
+        char name[sizeof("controller ") + sizeof(server->name)];
+        struct reply reply;
+
+        health->controllers++;
+        if (!answers(session, server)) {
+            reason(health, "controller %s does not respond (%s)", server->name, status_text(server->why));
+            continue;
+        }
+        health->reached = true;
+        health->controllers_up++;
+        snprintf(name, sizeof(name), "controller %s", server->name);
+        collect_problems(server, CLUSTER_CONTROLLERS, name, health);
+        if (health->leader >= 0 || server_version(server, API_DESCRIBE_CLUSTER) < 1) {
+            continue;
+        }
+        const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_CONTROLLERS, &reply);
+
+        responded = responded || body != NULL;
+        session->controllers_deny = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
+        if (body != NULL && body->error_code == ERROR_NONE) {
+            health->leader = body->controller_id;
+            snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+        }
+        reply_deinit(&reply);
+    }
+    /* Controllers that deny us do not name their leader; the nodes report if there is none. */
+    if (responded && health->leader < 0 && !session->controllers_deny) {
+        reason(health, "the controllers have no leader");
+    }
+}
+
+/* What keeps a node from taking records: a full disk, a directory that has failed. */
+static void look_at_directories(struct server *server, int32_t node_id, struct health *health)
+{
+    struct describe_log_dirs_request request;
+    struct reply reply;
+
+    if (server_version(server, API_DESCRIBE_LOG_DIRS) < 0) {
+        return;
+    }
+    describe_log_dirs_request_init(&request);
+    request.topics_count = -1;
+    if (server_call(server, API_DESCRIBE_LOG_DIRS, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        const struct describe_log_dirs_response *body = reply_body(&reply);
+
+        for (int32_t i = 0; i < body->results_count; i++) {
+            const struct describe_log_dirs_response_results *dir = &body->results[i];
+
+            if (dir->usable_bytes >= 0 && dir->usable_bytes < DISK_FULL_BYTES) {
+                reason(health, "the disk of %.*s on node %d is full", STRING_ARGS(dir->log_dir), node_id);
+            } else if (dir->error_code != ERROR_NONE) {
+                reason(health, "node %d cannot write to %.*s, see its log for the cause", node_id,
+                       STRING_ARGS(dir->log_dir));
+            }
+        }
+    }
+    reply_deinit(&reply);
+}
+
+static void look_at_node(struct session *session, struct health *health,
+                         const struct describe_cluster_response_brokers *node)
+{
+    struct server *server = server_at_host(session, node->host, node->port);
+
+    health->nodes++;
+    if (node->is_fenced) {
+        reason(health, "node %d is fenced", node->broker_id);
+    } else if (!answers(session, server)) {
+        reason(health, "node %d at %s does not respond (%s)", node->broker_id, server->name, status_text(server->why));
+    } else {
+        char name[sizeof("node -2147483648")];
+
+        health->nodes_up++;
+        snprintf(name, sizeof(name), "node %d", node->broker_id);
+        collect_problems(server, CLUSTER_NODES, name, health);
+        look_at_directories(server, node->broker_id, health);
+    }
+}
+
+static void look_at_topics(struct server *server, struct health *health)
+{
+    struct reply reply;
+    const struct metadata_response *body = cluster_topics(server, NULL, 0, &reply);
+
+    if (body == NULL) {
+        reason(health, "%s %s", server->name,
+               server_is_controller(server) ? "is a controller, not a storage node" : "did not return topic metadata");
+    }
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        partition_totals_add(&health->totals, &body->topics[i]);
+    }
+    if (health->totals.leaderless > 0) {
+        reason(health, "%" PRId64 " partition%s no leader", health->totals.leaderless,
+               health->totals.leaderless == 1 ? " has" : "s have");
+    }
+    if (health->totals.under_replicated > 0) {
+        reason(health, "%" PRId64 " partition%s out-of-sync replicas", health->totals.under_replicated,
+               health->totals.under_replicated == 1 ? " has" : "s have");
+    }
+    reply_deinit(&reply);
+}
+
+/* The voters as the active controller sees them, asked through a node: the command line may name only some
+ * controllers, or none. */
+static void look_at_quorum(struct server *server, struct health *health)
+{
+    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
+    struct describe_quorum_request_topics topic = {
+        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
+    struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
+    struct reply reply;
+
+    if (server_version(server, API_DESCRIBE_QUORUM) < 1) {
+        return;
+    }
+    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        quorum_reasons(reply_body(&reply), &health->reasons);
+    } else {
+        reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply.call.status));
+    }
+    reply_deinit(&reply);
+}
+
+static void look_at_nodes(struct session *session, struct health *health)
+{
+    struct server *server = session_find_node(session);
+    struct reply reply;
+
+    if (server == NULL) {
+        struct buffer why;
+
+        buffer_init(&why);
+        session_tell_why(session, &session->cli->nodes, &why);
+        health->nodes = (int64_t)session->cli->nodes.count;
+        reason(health, "no storage node responds (%.*s)", (int)why.size, why.size > 0 ? (const char *)why.data : "");
+        buffer_deinit(&why);
+        return;
+    }
+    health->reached = true;
+    const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, &reply);
+
+    if (body == NULL || body->error_code != ERROR_NONE) {
+        const bool anonymous = reply.call.status == STATUS_CLOSED && session->identity == NULL;
+
+        reason(health, "%s did not list the cluster's nodes%s", server->name,
+               anonymous ? " (it closed the connection: perhaps it requires SASL, see -X security.protocol)" : "");
+    } else {
+        snprintf(health->cluster_id, sizeof(health->cluster_id), "%.*s", STRING_ARGS(body->cluster_id));
+        for (int32_t i = 0; i < body->brokers_count; i++) {
+            (void)server_at_host(session, body->brokers[i].host, body->brokers[i].port);
+        }
+        for (int32_t i = 0; i < body->brokers_count; i++) {
+            look_at_node(session, health, &body->brokers[i]);
+        }
+        if (body->brokers_count == 0) {
+            reason(health, "no node is registered");
+        }
+    }
+    reply_deinit(&reply);
+    look_at_topics(server, health);
+    /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
+    if (health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
+        look_at_quorum(server, health);
+    }
+}
+
+static void print_health(struct cli *cli, const struct health *health)
+{
+    const bool healthy = health->reasons.size == 0;
+
+    if (cli->json) {
+        struct json_writer *json = cli_json_begin(cli);
+
+        json_member_bool(json, "healthy", healthy);
+        json_member_string(json, "reasons", (struct string){(const char *)health->reasons.data, health->reasons.size});
+        json_member_text(json, "cluster_id", health->cluster_id);
+        json_member_number(json, "controllers", health->controllers);
+        json_member_number(json, "controllers_up", health->controllers_up);
+        json_member_number(json, "controller_leader", health->leader);
+        json_member_number(json, "nodes", health->nodes);
+        json_member_number(json, "nodes_up", health->nodes_up);
+        json_member_number(json, "topics", health->totals.topics);
+        json_member_number(json, "partitions", health->totals.partitions);
+        json_member_number(json, "partitions_without_leader", health->totals.leaderless);
+        json_member_number(json, "partitions_under_replicated", health->totals.under_replicated);
+        json_member_text(json, "access", cli->session->identity != NULL ? "signed_in" : "anybody");
+        problem_list_json(&health->problems, json);
+        cli_json_end(cli);
+        return;
+    }
+    buffer_append_format(&cli->text, "%s", healthy ? "Healthy" : "Unhealthy: ");
+    text_append_shown(&cli->text, (struct string){(const char *)health->reasons.data, health->reasons.size});
+    buffer_append_format(&cli->text, "\n\nCluster       ");
+    text_append_shown(&cli->text, string_of(health->cluster_id));
+    buffer_append_format(&cli->text, "\n");
+    if (health->controllers > 0) {
+        buffer_append_format(&cli->text, "Controllers   %" PRId64 " of %" PRId64 " respond, leader ",
+                             health->controllers_up,
+                             health->controllers);
+        buffer_append_format(&cli->text, health->leader >= 0 ? "%d\n" : "unknown\n", health->leader);
+    }
+    buffer_append_format(&cli->text, "Nodes         %" PRId64 " of %" PRId64 " serve\n", health->nodes_up,
+                         health->nodes);
+    buffer_append_format(&cli->text,
+                         "Topics        %" PRId64 " with %" PRId64 " partitions, %" PRId64 " without leader, %" PRId64
+                         " under-replicated\n",
+                         health->totals.topics, health->totals.partitions, health->totals.leaderless,
+                         health->totals.under_replicated);
+    buffer_append_format(&cli->text, "Access        %s has full access\n",
+                         cli->session->identity != NULL ? "every authenticated client" : "every client that connects");
+    problem_list_notices(&health->problems, &cli->text);
+    (void)cli_print(buffer_bytes(&cli->text));
+    buffer_clear(&cli->text);
+}
+
+/* Looks once; true if all is well. */
+static bool look(struct cli *cli, struct session *session, bool print)
+{
+    struct health health = {0};
+
+    buffer_init(&health.reasons);
+    problem_list_init(&health.problems);
+    look_at_controllers(session, &health);
+    look_at_nodes(session, &health);
+    problem_list_reasons(&health.problems, &health.reasons);
+    if (cli->cluster_id[0] != '\0' && health.cluster_id[0] != '\0' && strcmp(cli->cluster_id, health.cluster_id) != 0) {
+        reason(&health, "the servers do not belong to cluster %s, which %s specifies", cli->cluster_id,
+               cli->servers_from);
+    }
+    const bool healthy = health.reasons.size == 0;
+
+    if (print || healthy) {
+        print_health(cli, &health);
+    }
+    problem_list_deinit(&health.problems);
+    buffer_deinit(&health.reasons);
+    return healthy;
+}
+
+int status_command(struct cli *cli)
+{
+    const bool watch = arguments_has(&cli->arguments, "watch");
+    const bool wait = arguments_has(&cli->arguments, "wait");
+    struct session *session = cli_session(cli);
+
+    if (session == NULL) {
+        return EXIT_FAILED;
+    }
+    if (watch) {
+        for (;;) {
+            if (isatty(STDOUT_FILENO) && !cli->json) {
+                (void)cli_print(bytes_of("\033[H\033[2J", 7));
+            }
+            (void)look(cli, session, true);
+            if (ferror(stdout)) {
+                return EXIT_DONE;
+            }
+            session_sleep(session, WATCH_MS);
+        }
+    }
+    const uint64_t deadline = env_now_ns(session->env) + cli->timeout_ms * NS_PER_MS;
+
+    while (wait && env_now_ns(session->env) < deadline) {
+        if (look(cli, session, false)) {
+            return EXIT_DONE;
+        }
+        session_sleep(session, WAIT_POLL_MS);
+    }
+    return look(cli, session, true) ? EXIT_DONE : EXIT_FAILED;
+}

@@ -1,0 +1,246 @@
+/* millrace upgrade: raises the formats that the cluster has agreed on (KIP-584) to the newest that all its servers
+ * know. The controllers see to nodes that cannot follow, but do not know of each other's versions: here each is
+ * asked. */
+#include "cli/client/cluster.h"
+#include "cli/cluster/cluster_commands.h"
+#include "common/base/version.h"
+#include "common/metadata/records.h"
+#include "common/wire/error.h"
+#include "wire/api_versions.h"
+#include "wire/describe_quorum.h"
+#include "wire/update_features.h"
+
+#include <stdio.h>
+
+#define FEATURES_MAX 16
+
+/* One feature: where it is, and how far it can go. */
+struct feature {
+    struct string name;
+    int16_t level;     /* finalized; 0: not */
+    int16_t level_max; /* that every server knows */
+};
+
+struct features {
+    struct feature list[FEATURES_MAX];
+    int count;
+};
+
+static int16_t supported_max(const struct api_versions_response *body, struct string name)
+{
+    for (int32_t i = 0; i < body->supported_features_count; i++) {
+        if (string_equal(body->supported_features[i].name, name)) {
+            return body->supported_features[i].max_version;
+        }
+    }
+    return 0;
+}
+
+/* What the first server tells; the others can only lower it. */
+static void learn_features(const struct api_versions_response *body, struct features *features)
+{
+    for (int32_t i = 0; i < body->supported_features_count && features->count < FEATURES_MAX; i++) {
+        struct feature *feature = &features->list[features->count++];
+
+        *feature = (struct feature){.name = body->supported_features[i].name,
+                                    .level_max = body->supported_features[i].max_version};
+        for (int32_t j = 0; j < body->finalized_features_count; j++) {
+            if (string_equal(body->finalized_features[j].name, feature->name)) {
+                feature->level = body->finalized_features[j].max_version_level;
+            }
+        }
+    }
+}
+
+/* From version 4 on servers also tell of features that may be absent; what a connection begins with is older. */
+static const struct api_versions_response *ask_versions(struct server *server, struct reply *reply)
+{
+    struct api_versions_request request;
+
+    api_versions_request_init(&request);
+    request.client_software_name = STRING("millrace");
+    request.client_software_version = STRING(MILLRACE_VERSION);
+    return server_call(server, API_API_VERSIONS, 4, &request, reply) == STATUS_OK ? reply_body(reply) : NULL;
+}
+
+/* Asks one server; false after an error line. */
+static bool ask_server(struct cli *cli, const char *role, const struct describe_cluster_response_brokers *broker,
+                       struct features *features)
+{
+    struct server *server = server_at_host(cli->session, broker->host, broker->port);
+    struct reply reply = {.done = false};
+    const struct api_versions_response *body =
+        server_wait(server, cli->timeout_ms) ? ask_versions(server, &reply) : NULL;
+
+    if (body == NULL) {
+        cli_error("%s %d at %s does not respond, so its supported feature levels are unknown", role, broker->broker_id,
+                  server->name);
+        cli_hint("start it; or, if it is a node that is gone permanently: millrace node remove %d", broker->broker_id);
+        reply_deinit(&reply);
+        return false;
+    }
+    for (int i = 0; i < features->count; i++) {
+        const int16_t max = supported_max(body, features->list[i].name);
+
+        if (max < features->list[i].level_max) {
+            cli_note("%s %d supports %.*s only up to level %d", role, broker->broker_id,
+                     STRING_ARGS(features->list[i].name), max);
+            features->list[i].level_max = max;
+        }
+    }
+    reply_deinit(&reply);
+    return true;
+}
+
+/* Asks all of one role; false after an error line. */
+static bool ask_all(struct cli *cli, struct server *server, int8_t type, const char *role, struct features *features)
+{
+    struct reply reply = {.done = false};
+    const struct describe_cluster_response *body = cluster_describe(server, type, &reply);
+    bool known = body != NULL && body->error_code == ERROR_NONE;
+
+    if (!known) {
+        cli_error("cannot upgrade: %s did not list the cluster's %ss", server->name, role);
+    }
+    for (int32_t i = 0; known && i < body->brokers_count; i++) {
+        known = ask_server(cli, role, &body->brokers[i], features);
+    }
+    reply_deinit(&reply);
+    return known;
+}
+
+/* Queries every controller; false after an error line. A storage node does not list the controllers in DescribeCluster,
+ * but it forwards DescribeQuorum, whose response has their addresses. */
+static bool ask_controllers(struct cli *cli, struct server *server, struct features *features)
+{
+    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
+    struct describe_quorum_request_topics topic = {
+        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
+    const struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
+    struct reply reply;
+
+    if (server_is_controller(server)) {
+        return ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
+    }
+    if (server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &request, &reply) != STATUS_OK) {
+        reply_deinit(&reply);
+        return false;
+    }
+    const struct describe_quorum_response *body = reply_body(&reply);
+    bool known = body->error_code == ERROR_NONE && body->nodes_count > 0;
+
+    for (int32_t i = 0; i < body->nodes_count; i++) {
+        known = known && body->nodes[i].listeners_count > 0;
+    }
+    if (body->error_code != ERROR_NONE) {
+        cli_server_error("cannot list the controllers", server->name, body->error_code, body->error_message);
+    } else if (!known) {
+        cli_error("cannot upgrade: %s did not list the controllers' addresses", server->name);
+        cli_hint("specify them with --controllers HOST:PORT");
+    }
+    for (int32_t i = 0; known && i < body->nodes_count; i++) {
+        const struct describe_quorum_response_nodes *voter = &body->nodes[i];
+        const struct describe_cluster_response_brokers controller = {
+            .broker_id = voter->node_id, .host = voter->listeners[0].host, .port = voter->listeners[0].port};
+
+        known = ask_server(cli, "controller", &controller, features);
+    }
+    reply_deinit(&reply);
+    return known;
+}
+
+static void print_features(struct cli *cli, const struct features *features)
+{
+    struct table table;
+
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "features");
+        json_begin_array(&cli->writer);
+        for (int i = 0; i < features->count; i++) {
+            json_begin_object(&cli->writer);
+            json_member_string(&cli->writer, "name", features->list[i].name);
+            json_member_number(&cli->writer, "level", features->list[i].level);
+            json_member_number(&cli->writer, "possible", features->list[i].level_max);
+            json_end_object(&cli->writer);
+        }
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+        return;
+    }
+    table_init(&table, "FEATURE LEVEL> POSSIBLE>");
+    for (int i = 0; i < features->count; i++) {
+        table_string(&table, features->list[i].name);
+        table_cell(&table, "%d", features->list[i].level);
+        table_cell(&table, "%d", features->list[i].level_max);
+    }
+    cli_table_end(cli, &table);
+}
+
+/* How many levels there are to raise; `updates` has room for all features. */
+static int32_t find_updates(const struct features *features, struct update_features_request_feature_updates *updates)
+{
+    int32_t count = 0;
+
+    for (int i = 0; i < features->count; i++) {
+        if (features->list[i].level < features->list[i].level_max) {
+            update_features_request_feature_updates_init(&updates[count]);
+            updates[count].feature = features->list[i].name;
+            updates[count++].max_version_level = features->list[i].level_max;
+        }
+    }
+    return count;
+}
+
+static int raise_levels(struct cli *cli, struct server *server, struct features *features)
+{
+    struct update_features_request_feature_updates updates[FEATURES_MAX];
+    struct update_features_request request;
+    struct reply reply;
+    int code = EXIT_FAILED;
+
+    update_features_request_init(&request);
+    request.timeout_ms = (int32_t)cli->timeout_ms;
+    request.feature_updates = updates;
+    request.feature_updates_count = find_updates(features, updates);
+    if (request.feature_updates_count == 0 || arguments_has(&cli->arguments, "dry-run")) {
+        return EXIT_DONE;
+    }
+    if (server_call_or_complain(server, "upgrade", API_UPDATE_FEATURES, &request, &reply) == STATUS_OK) {
+        const struct update_features_response *body = reply_body(&reply);
+
+        if (body->error_code != ERROR_NONE) {
+            cli_server_error("cannot upgrade", server->name, body->error_code, body->error_message);
+        } else {
+            code = EXIT_DONE;
+            for (int i = 0; i < features->count; i++) {
+                features->list[i].level = features->list[i].level_max;
+            }
+        }
+    }
+    reply_deinit(&reply);
+    return code;
+}
+
+int upgrade_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct features features = {.count = 0};
+    struct reply reply = {.done = false};
+    int code = EXIT_FAILED;
+
+    if (server == NULL) {
+        return EXIT_FAILED;
+    }
+    const struct api_versions_response *body = ask_versions(server, &reply);
+
+    if (body != NULL) {
+        learn_features(body, &features);
+    }
+    if (ask_controllers(cli, server, &features) && ask_all(cli, server, CLUSTER_NODES, "node", &features)) {
+        code = raise_levels(cli, server, &features);
+        print_features(cli, &features);
+    }
+    reply_deinit(&reply);
+    return code;
+}

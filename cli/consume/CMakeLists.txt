@@ -1,0 +1,4 @@
+# millrace consume.
+millrace_library(cli_consume
+    SOURCES consume_command.c consume_group.c fetcher.c start_offsets.c
+    LINK cli_client cli_text runtime wire base)

@@ -1,0 +1,82 @@
+/* The driver of `millrace consume`: what its files share. consume_command.c prepares and runs the loop, start_offsets.c
+ * finds where to begin, fetcher.c talks to the leaders. One full fetch per leader is under way at any time. */
+#ifndef CLI_CONSUME_H
+#define CLI_CONSUME_H
+
+#include "cli/client/consumer.h"
+#include "cli/client/properties.h"
+#include "cli/client/routes.h"
+#include "cli/text/format.h"
+#include "cli/text/position.h"
+
+struct positions {
+    struct position start;
+    struct position stop;
+    bool has_stop;
+};
+
+struct consume_group;
+struct fetch_call;
+
+struct consume_partition {
+    int32_t index;
+    bool placed;         /* the next two are known: its leader has told where to begin */
+    int64_t offset;      /* next to read */
+    int64_t offset_stop; /* INT64_MAX: none */
+    bool done;           /* nothing more is wanted of it */
+    bool followed;       /* its place came from the log, not from the user: the log may have left it behind since */
+    bool lost;           /* the leader does not have `offset`; consume_find_lost comes next */
+    const struct fetch_call *fetch; /* that it is asked for in; NULL: none */
+    uint64_t retry_ns;   /* not asked before */
+    int16_t code;        /* last error, 0 if none */
+};
+
+struct consume {
+    struct cli *cli;
+    struct session *session;
+    struct client_properties properties;
+    struct routes routes;
+    const struct positions *positions; /* that the command line names */
+    bool all_placed;     /* all partitions are */
+    bool told_unled;     /* that some wait for a leader */
+    struct consumer consumer;
+    struct consume_partition *partitions;
+    size_t partition_count;
+    struct consume_partition **by_index; /* of `partitions`, by their numbers; NULL where a partition is not read */
+    size_t index_count;
+    struct consume_group *group; /* that gives us the partitions; NULL: none */
+    bool interrupted;
+    bool by_hand;    /* by Ctrl-C, which the exit code tells */
+    struct format format;
+    bool json;
+    bool until_end;  /* -e */
+    int64_t left;    /* records still wanted, INT64_MAX: all */
+    int64_t printed;
+    struct buffer out;
+    bool woken;
+    bool stale;
+    bool failed;     /* an error line was printed */
+    bool closed;     /* nobody reads our output */
+    uint64_t asked_ns;
+    uint64_t progress_ns; /* when a fetch last succeeded, later by the time spent printing since; may lie ahead */
+};
+
+/* To be called whenever `partitions` are new: builds `by_index`. */
+void consume_index_partitions(struct consume *consume);
+/* NULL: the partition is not read. */
+struct consume_partition *consume_find_partition(const struct consume *consume, int32_t index);
+/* Starts fetches from every leader that has none under way. */
+void consume_fetch(struct consume *consume);
+/* Finds where to begin in partitions that have got a leader. Asks leaders, and waits. */
+void consume_place(struct consume *consume);
+/* The same for all partitions, which are new: waits until they have leaders, as members of groups do, whose places
+ * count for others. False after an error line. */
+bool consume_place_all(struct consume *consume);
+/* Finds where partitions go on whose start has moved over their place. Asks leaders, and waits. */
+void consume_find_lost(struct consume *consume);
+/* True if nothing more is to be read. */
+bool consume_done(const struct consume *consume);
+/* Writes what has been printed so far. */
+void consume_flush(struct consume *consume);
+
+#endif

@@ -1,0 +1,294 @@
+/* millrace consume: reads a topic and prints its records. See consume.h.
+ *
+ *     positions -> offsets (ListOffsets) -> fetcher.c -> consumer -> format -> standard output */
+#include "cli/consume/consume_commands.h"
+#include "cli/consume/consume_group.h"
+#include "cli/text/text.h"
+#include "common/base/memory.h"
+#include "common/runtime/runtime.h"
+#include "common/wire/error.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <time.h>
+
+#define TOPIC_PATIENCE_MS 5000
+#define ROUTES_AGE_MIN_NS (100 * NS_PER_MS)
+#define LOOK_MS 100
+#define FORMAT_SIZE_MAX 1024
+
+static int64_t wall_ms(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_REALTIME, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+/* The -o options: at most one start and one stop, as in kcat. */
+static bool take_positions(const struct cli *cli, struct positions *positions)
+{
+    size_t at = 0;
+
+    *positions = (struct positions){0};
+    for (const char *text; (text = arguments_next(&cli->arguments, "from", &at)) != NULL;) {
+        struct position position;
+
+        if (strcmp(text, "json") == 0) {
+            cli_error("--from: \"json\" is not a position; in consume, -o means --from, so use --json for JSON output");
+            return false;
+        }
+        if (position_parse(text, wall_ms(), &position) != STATUS_OK) {
+            cli_error("--from: \"%s\" is not a valid position", text);
+            cli_hint("use beginning, end, 123 (offset), -123 (before the end), 1h (ago), 2026-12-24T18:30 (UTC), s@MS "
+                     "or e@TIME (stop time)");
+            return false;
+        }
+        if (position.stop) {
+            positions->stop = position;
+            positions->has_stop = true;
+        } else {
+            positions->start = position;
+        }
+    }
+    return true;
+}
+
+/* -f, or what -K and -D ask for. */
+static bool take_format(const struct cli *cli, struct consume *consume)
+{
+    const char *text = arguments_value(&cli->arguments, "format");
+    const char *delimiter = arguments_value(&cli->arguments, "delimiter");
+    const char *key_delimiter = arguments_value(&cli->arguments, "key-delimiter");
+    char made[FORMAT_SIZE_MAX];
+    size_t error_at;
+
+    consume->json = arguments_has(&cli->arguments, "json") || cli->json;
+    if (text == NULL) {
+        snprintf(made, sizeof(made), "%s%s%%s%s", key_delimiter != NULL ? "%k" : "",
+                 key_delimiter != NULL ? key_delimiter : "", delimiter != NULL ? delimiter : "\\n");
+        text = made;
+    }
+    if (format_compile(&consume->format, text, &error_at) != STATUS_OK) {
+        cli_error("--format: \"%s\" is invalid at \"%s\"", text, text + error_at);
+        cli_hint("use %%s value, %%S value size, %%k key, %%K key size, %%t topic, %%p partition, %%o offset, "
+                 "%%T timestamp, %%h headers, %%%%, \\n \\t \\xNN");
+        return false;
+    }
+    consume->format.null_word = arguments_has(&cli->arguments, "null");
+    return true;
+}
+
+/* The partitions that -p names, or all. */
+static bool take_partitions(struct consume *consume)
+{
+    const struct cli *cli = consume->cli;
+    const int32_t count = consume->routes.partition_count;
+    size_t at = 0;
+
+    consume->partitions = memory_alloc_zero((size_t)count + 1, sizeof(*consume->partitions));
+    for (const char *text; (text = arguments_next(&cli->arguments, "partition", &at)) != NULL;) {
+        int64_t index;
+        bool twice = false;
+
+        if (!integer_parse(text, &index) || index < 0 || index >= count) {
+            cli_error("topic %.*s has no partition %s", STRING_ARGS(consume->routes.topic), text);
+            cli_hint("the topic has partitions 0 to %d", count - 1);
+            return false;
+        }
+        for (size_t i = 0; i < consume->partition_count; i++) {
+            twice = twice || consume->partitions[i].index == index;
+        }
+        if (!twice) {
+            consume->partitions[consume->partition_count++].index = (int32_t)index;
+        }
+    }
+    for (int32_t i = 0; consume->partition_count == 0 && i < count; i++) {
+        consume->partitions[i].index = i;
+    }
+    consume->partition_count = consume->partition_count == 0 ? (size_t)count : consume->partition_count;
+    consume_index_partitions(consume);
+    return true;
+}
+
+static void refresh_routes(struct consume *consume)
+{
+    const uint64_t now_ns = env_now_ns(consume->session->env);
+    int16_t code;
+
+    if (!consume->stale || now_ns - consume->asked_ns < ROUTES_AGE_MIN_NS) {
+        return;
+    }
+    consume->asked_ns = now_ns;
+    consume->stale = false;
+    if (routes_refresh(consume->session, &consume->routes, &code) != STATUS_OK || code != ERROR_NONE) {
+        consume->stale = true;
+    }
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        const struct consume_partition *partition = &consume->partitions[i];
+
+        consume->stale = consume->stale || (!partition->done && consume->routes.leaders[partition->index] < 0);
+    }
+}
+
+/* When the end is awaited, a partition that cannot be read must not keep us for ever. */
+static void complain_stuck(struct consume *consume)
+{
+    const uint64_t patience_ns = consume->cli->timeout_ms * NS_PER_MS;
+
+    if (!consume->until_end || env_now_ns(consume->session->env) < consume->progress_ns + patience_ns) {
+        return;
+    }
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        const struct consume_partition *partition = &consume->partitions[i];
+
+        if (!partition->done && !consume->failed) {
+            cli_error("cannot read %.*s-%d: no response for %u s, last error %s", STRING_ARGS(consume->routes.topic),
+                      partition->index, consume->cli->timeout_ms / 1000,
+                      consume->routes.leaders[partition->index] < 0 ? "LEADER_NOT_AVAILABLE"
+                                                                    : kafka_error_name(partition->code));
+            cli_hint("check the cluster: millrace status");
+            consume->failed = true;
+        }
+    }
+}
+
+/* A leader may be asked as soon as the connection to it is open. */
+static void server_changed(void *context, struct server *server)
+{
+    struct consume *consume = context;
+
+    (void)server;
+    consume->woken = true;
+    env_stop(consume->session->env);
+}
+
+/* Takes part in the group's next generation, and goes on where it has committed; elsewhere as the options say. */
+static bool become_member(struct consume *consume)
+{
+    return consume_group_join(consume, arguments_value(&consume->cli->arguments, "group")) &&
+           consume_place_all(consume) && consume_group_resume(consume);
+}
+
+static void consume_run(struct consume *consume)
+{
+    consume->progress_ns = env_now_ns(consume->session->env);
+    consume->session->changed = server_changed;
+    consume->session->context = consume;
+    while (!consume_done(consume)) {
+        refresh_routes(consume);
+        consume_place(consume);
+        consume_find_lost(consume);
+        consume->woken = false;
+        consume_fetch(consume);
+        (void)session_wait(consume->session, &consume->woken, LOOK_MS);
+        complain_stuck(consume);
+        if (consume->group != NULL && !consume_group_tend(consume) && !become_member(consume)) {
+            consume->failed = true;
+        }
+    }
+    consume_flush(consume);
+}
+
+static void consume_interrupted(void *context)
+{
+    struct consume *consume = context;
+
+    consume->interrupted = true;
+    consume->woken = true;
+    env_stop(consume->session->env);
+}
+
+static void consume_interrupted_by_hand(void *context)
+{
+    ((struct consume *)context)->by_hand = true;
+    consume_interrupted(context);
+}
+
+/* As a member of a group: it is left in order also when somebody interrupts us. */
+static bool consume_as_member(struct consume *consume)
+{
+    static const struct {
+        int number;
+        void (*callback)(void *context);
+    } SIGNALS[] = {{SIGINT, consume_interrupted_by_hand}, {SIGTERM, consume_interrupted}};
+
+    if (arguments_has(&consume->cli->arguments, "partition")) {
+        cli_error("--partition cannot be used with --group: the group assigns the partitions");
+        return false;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(SIGNALS); i++) {
+        if (runtime_on_signal(consume->session->loop, SIGNALS[i].number, SIGNALS[i].callback, consume) != STATUS_OK) {
+            cli_error("cannot install signal handlers");
+            return false;
+        }
+    }
+    if (become_member(consume)) {
+        consume_run(consume);
+    } else {
+        consume->failed = true;
+    }
+    if (consume->group != NULL) {
+        consume_group_leave(consume);
+    }
+    return true;
+}
+
+static int consume_prepared(struct consume *consume)
+{
+    const bool quiet = arguments_has(&consume->cli->arguments, "quiet");
+
+    if (!routes_learn(consume->session, &consume->routes, TOPIC_PATIENCE_MS)) {
+        return EXIT_FAILED;
+    }
+    if (arguments_has(&consume->cli->arguments, "group")) {
+        if (!consume_as_member(consume)) {
+            return EXIT_USAGE;
+        }
+    } else if (!take_partitions(consume)) {
+        return EXIT_USAGE;
+    } else {
+        consume_run(consume);
+    }
+    if (consume->until_end && !quiet && !consume->failed && !consume->closed) {
+        cli_note("%" PRId64 " record%s", consume->printed, consume->printed == 1 ? "" : "s");
+    }
+    return consume->failed ? EXIT_FAILED : consume->by_hand ? EXIT_INTERRUPTED : EXIT_DONE;
+}
+
+static void consume_free(struct consume *consume)
+{
+    if (consume->session != NULL) {
+        session_destroy(consume->session);
+    }
+    consumer_deinit(&consume->consumer);
+    routes_deinit(&consume->routes);
+    format_deinit(&consume->format);
+    buffer_deinit(&consume->out);
+    memory_free(consume->partitions);
+    memory_free(consume->by_index);
+    memory_free(consume);
+}
+
+int consume_command(struct cli *cli)
+{
+    struct consume *consume = memory_alloc_zero(1, sizeof(*consume));
+    struct positions positions;
+    int code = EXIT_USAGE;
+
+    consume->cli = cli;
+    consume->until_end = arguments_has(&cli->arguments, "exit");
+    buffer_init(&consume->out);
+    consumer_init(&consume->consumer);
+    routes_init(&consume->routes, string_of(cli->arguments.values[0]));
+    if (client_properties_read(cli, &consume->properties) && take_positions(cli, &positions) &&
+        take_format(cli, consume) &&
+        cli_option_integer(cli, "count", 1, INT64_MAX - 1, INT64_MAX, &consume->left)) {
+        consume->positions = &positions;
+        consume->session = cli_session(cli);
+        code = consume->session != NULL ? consume_prepared(consume) : EXIT_FAILED;
+    }
+    consume_free(consume);
+    return code;
+}

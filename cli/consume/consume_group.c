@@ -1,0 +1,356 @@
+/* See consume_group.h. */
+#include "cli/consume/consume_group.h"
+
+#include "cli/client/assignor.h"
+#include "cli/client/groups.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/heartbeat.h"
+#include "wire/join_group.h"
+#include "wire/leave_group.h"
+#include "wire/offset_commit.h"
+#include "wire/sync_group.h"
+
+#include <stdio.h>
+
+#define SESSION_MS 30000
+/* Others wait so long for us; less than a command waits for an answer. */
+#define REBALANCE_MS 20000
+#define HEARTBEAT_NS (3 * NS_PER_SECOND)
+#define COMMIT_NS NS_PER_SECOND
+/* Without members' epochs and topics' ids. */
+#define JOIN_VERSION 5
+#define SYNC_VERSION 3
+#define HEARTBEAT_VERSION 3
+#define LEAVE_VERSION 3
+#define COMMIT_VERSION 7
+
+struct consume_group {
+    struct string name;
+    char *member_id; /* "" before we have one */
+    int32_t generation;
+    int64_t *committed; /* of consume->partitions; -1: nothing of ours */
+    uint64_t heartbeat_ns;
+    uint64_t commit_ns;
+};
+
+static int16_t heartbeat_error(const void *response)
+{
+    return ((const struct heartbeat_response *)response)->error_code;
+}
+
+/* The group has moved on, and takes us back if we ask. */
+static bool meets_again(int16_t code)
+{
+    return code == ERROR_REBALANCE_IN_PROGRESS || code == ERROR_ILLEGAL_GENERATION ||
+           code == ERROR_UNKNOWN_MEMBER_ID || code == ERROR_MEMBER_ID_REQUIRED;
+}
+
+static void forget_member(struct consume_group *group, struct string id)
+{
+    memory_free(group->member_id);
+    group->member_id = memory_copy_text(id.data, id.size);
+}
+
+/* A call to the group's node. *code gets the answer's error, or what keeps it from coming, as one that passes. */
+static void ask(struct consume *consume, int16_t key, int16_t version, const void *request,
+                int16_t (*error_of)(const void *response), struct reply *reply, int16_t *code)
+{
+    struct server *server = group_server(consume->session, consume->group->name, "consume as a member of the group");
+
+    memset(reply, 0, sizeof(*reply));
+    *code = ERROR_NETWORK_EXCEPTION;
+    if (server == NULL) {
+        consume->failed = true;
+    } else if (server_call(server, key, version, request, reply) == STATUS_OK) {
+        *code = error_of(reply_body(reply));
+    }
+}
+
+/* --- joining --- */
+
+static int16_t join_error(const void *response)
+{
+    return ((const struct join_group_response *)response)->error_code;
+}
+
+static void send_join(struct consume *consume, struct reply *reply, int16_t *code)
+{
+    struct consume_group *group = consume->group;
+    struct join_group_request_protocols protocol = {.name = STRING(ASSIGNOR_NAME)};
+    struct join_group_request request;
+    struct buffer metadata;
+
+    buffer_init(&metadata);
+    assignor_subscribe(consume->routes.topic, &metadata);
+    protocol.metadata = buffer_bytes(&metadata);
+    join_group_request_init(&request);
+    request.group_id = group->name;
+    request.session_timeout_ms = SESSION_MS;
+    request.rebalance_timeout_ms = REBALANCE_MS;
+    request.member_id = string_of(group->member_id);
+    request.protocol_type = STRING("consumer");
+    request.protocols = &protocol;
+    request.protocols_count = 1;
+    ask(consume, API_JOIN_GROUP, JOIN_VERSION, &request, join_error, reply, code);
+    buffer_deinit(&metadata);
+}
+
+/* As the leader: who reads what. The assignments are for the caller to end. */
+static bool assign(struct consume *consume, const struct join_group_response *joined, struct arena *arena,
+                   struct assignor_member **members)
+{
+    const size_t count = (size_t)joined->members_count;
+    struct assignor_topic *topics;
+    size_t topic_count;
+
+    *members = arena_need(arena, count + 1, sizeof(**members));
+    for (size_t i = 0; i < count; i++) {
+        (*members)[i].id = joined->members[i].member_id;
+        (*members)[i].metadata = joined->members[i].metadata;
+    }
+    topics = assignor_topics(*members, count, arena, &topic_count);
+    for (size_t i = 0; i < topic_count; i++) {
+        struct routes routes;
+        int16_t code;
+
+        routes_init(&routes, topics[i].name);
+        if (routes_refresh(consume->session, &routes, &code) == STATUS_OK && code == ERROR_NONE) {
+            topics[i].partition_count = routes.partition_count;
+        }
+        routes_deinit(&routes);
+    }
+    assignor_range(*members, count, topics, topic_count);
+    return true;
+}
+
+static int16_t sync_error(const void *response)
+{
+    return ((const struct sync_group_response *)response)->error_code;
+}
+
+/* Brings the assignments if we lead, and gets ours. */
+static void send_sync(struct consume *consume, const struct join_group_response *joined, struct reply *reply,
+                      int16_t *code)
+{
+    const bool leads = string_equal(joined->leader, joined->member_id);
+    struct assignor_member *members = NULL;
+    struct sync_group_request request;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    sync_group_request_init(&request);
+    request.group_id = consume->group->name;
+    request.generation_id = joined->generation_id;
+    request.member_id = string_of(consume->group->member_id);
+    if (leads && assign(consume, joined, &arena, &members)) {
+        request.assignments_count = joined->members_count;
+        request.assignments = arena_need(&arena, (size_t)joined->members_count, sizeof(*request.assignments));
+        for (int32_t i = 0; i < joined->members_count; i++) {
+            request.assignments[i].member_id = members[i].id;
+            request.assignments[i].assignment = buffer_bytes(&members[i].assignment);
+        }
+    }
+    ask(consume, API_SYNC_GROUP, SYNC_VERSION, &request, sync_error, reply, code);
+    for (int32_t i = 0; i < request.assignments_count; i++) {
+        buffer_deinit(&members[i].assignment);
+    }
+    arena_deinit(&arena);
+}
+
+static bool take_partitions(struct consume *consume, struct bytes assignment)
+{
+    struct consume_group *group = consume->group;
+    int32_t *partitions;
+    struct arena arena;
+    int32_t count;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    count = assignor_partitions(assignment, consume->routes.topic, &arena, &partitions);
+    if (count < 0) {
+        cli_error("cannot parse the assignment received from group %.*s", STRING_ARGS(group->name));
+        consume->failed = true;
+        count = 0;
+    }
+    consume->partitions = memory_alloc_zero((size_t)count + 1, sizeof(*consume->partitions));
+    group->committed = memory_alloc_zero((size_t)count + 1, sizeof(*group->committed));
+    for (int32_t i = 0; i < count; i++) {
+        if (partitions[i] >= 0 && partitions[i] < consume->routes.partition_count) {
+            group->committed[consume->partition_count] = -1;
+            consume->partitions[consume->partition_count++].index = partitions[i];
+        }
+    }
+    consume_index_partitions(consume);
+    arena_deinit(&arena);
+    return !consume->failed;
+}
+
+/* One attempt; false: another one, unless it has failed. */
+static bool join_once(struct consume *consume)
+{
+    struct consume_group *group = consume->group;
+    struct reply joined;
+    struct reply synced;
+    int16_t code;
+    bool done = false;
+
+    send_join(consume, &joined, &code);
+    if (code == ERROR_NONE || code == ERROR_MEMBER_ID_REQUIRED) {
+        forget_member(group, ((const struct join_group_response *)reply_body(&joined))->member_id);
+    } else if (code == ERROR_UNKNOWN_MEMBER_ID) {
+        forget_member(group, STRING(""));
+    }
+    if (code == ERROR_NONE) {
+        const struct join_group_response *body = reply_body(&joined);
+
+        group->generation = body->generation_id;
+        send_sync(consume, body, &synced, &code);
+        done = code == ERROR_NONE &&
+               take_partitions(consume, ((const struct sync_group_response *)reply_body(&synced))->assignment);
+        reply_deinit(&synced);
+    }
+    if (code != ERROR_NONE && !meets_again(code) && !kafka_error_retriable(code) && !consume->failed) {
+        cli_server_error("cannot join the group", "the group coordinator", code, STRING_NULL);
+        consume->failed = true;
+    }
+    reply_deinit(&joined);
+    return done;
+}
+
+bool consume_group_join(struct consume *consume, const char *name)
+{
+    if (consume->group == NULL) {
+        consume->group = memory_alloc_zero(1, sizeof(*consume->group));
+        consume->group->name = string_of(name);
+        forget_member(consume->group, STRING(""));
+    }
+    /* Answers that are still to come for the old ones are passed over. */
+    memory_free(consume->partitions);
+    memory_free(consume->group->committed);
+    consume->group->committed = NULL;
+    consume->partitions = NULL;
+    consume->partition_count = 0;
+    consume->index_count = 0;
+    while (!consume->failed && !consume->closed && !join_once(consume)) {
+        session_sleep(consume->session, 100);
+    }
+    consume->group->heartbeat_ns = env_now_ns(consume->session->env);
+    consume->group->commit_ns = consume->group->heartbeat_ns;
+    return !consume->failed;
+}
+
+bool consume_group_resume(struct consume *consume)
+{
+    struct group_positions positions;
+
+    if (!group_positions_ask(consume->session, consume->group->name, false, &positions)) {
+        return false;
+    }
+    for (size_t i = 0; i < positions.count; i++) {
+        const struct group_position *row = &positions.rows[i];
+        struct consume_partition *partition = consume_find_partition(consume, row->partition);
+
+        if (partition != NULL && row->committed >= 0 && string_equal(row->topic, consume->routes.topic)) {
+            partition->offset = row->committed;
+            consume->group->committed[partition - consume->partitions] = row->committed;
+        }
+    }
+    group_positions_free(&positions);
+    return true;
+}
+
+/* --- reading --- */
+
+/* What was printed is read. Returns the error code. */
+static int16_t commit(struct consume *consume)
+{
+    struct consume_group *group = consume->group;
+    struct offset_commit_request_topics topic;
+    struct offset_commit_request request;
+    struct reply reply;
+    int16_t code = ERROR_NONE;
+
+    consume_flush(consume);
+    offset_commit_request_init(&request);
+    offset_commit_request_topics_init(&topic);
+    request.group_id = group->name;
+    request.generation_id_or_member_epoch = group->generation;
+    request.member_id = string_of(group->member_id);
+    request.topics = &topic;
+    request.topics_count = 1;
+    topic.name = consume->routes.topic;
+    topic.partitions = memory_alloc_zero(consume->partition_count + 1, sizeof(*topic.partitions));
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        if (consume->partitions[i].offset != group->committed[i]) {
+            struct offset_commit_request_topics_partitions *row = &topic.partitions[topic.partitions_count++];
+
+            offset_commit_request_topics_partitions_init(row);
+            row->partition_index = consume->partitions[i].index;
+            row->committed_offset = consume->partitions[i].offset;
+        }
+    }
+    if (topic.partitions_count > 0) {
+        ask(consume, API_OFFSET_COMMIT, COMMIT_VERSION, &request, group_commit_error, &reply, &code);
+        reply_deinit(&reply);
+    }
+    for (size_t i = 0, next = 0; code == ERROR_NONE && next < (size_t)topic.partitions_count; i++) {
+        if (consume->partitions[i].index == topic.partitions[next].partition_index) {
+            group->committed[i] = topic.partitions[next++].committed_offset;
+        }
+    }
+    memory_free(topic.partitions);
+    return code;
+}
+
+bool consume_group_tend(struct consume *consume)
+{
+    struct consume_group *group = consume->group;
+    const uint64_t now_ns = env_now_ns(consume->session->env);
+    struct heartbeat_request request;
+    struct reply reply;
+    int16_t code;
+
+    if (now_ns >= group->commit_ns + COMMIT_NS) {
+        group->commit_ns = now_ns;
+        (void)commit(consume); /* what keeps it from being taken the heartbeat tells */
+    }
+    if (now_ns < group->heartbeat_ns + HEARTBEAT_NS) {
+        return true;
+    }
+    group->heartbeat_ns = now_ns;
+    heartbeat_request_init(&request);
+    request.group_id = group->name;
+    request.generation_id = group->generation;
+    request.member_id = string_of(group->member_id);
+    ask(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, heartbeat_error, &reply, &code);
+    reply_deinit(&reply);
+    if (!meets_again(code)) {
+        return true;
+    }
+    (void)commit(consume);
+    return false;
+}
+
+static int16_t leave_error(const void *response)
+{
+    return ((const struct leave_group_response *)response)->error_code;
+}
+
+void consume_group_leave(struct consume *consume)
+{
+    struct consume_group *group = consume->group;
+    struct leave_group_request_members member = {.member_id = string_of(group->member_id)};
+    const struct leave_group_request request = {.group_id = group->name, .members = &member, .members_count = 1};
+    struct reply reply;
+    int16_t code;
+
+    if (group->committed != NULL && commit(consume) != ERROR_NONE) {
+        cli_note("the final offset commit failed: the group may read the last records again");
+    }
+    ask(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, leave_error, &reply, &code);
+    reply_deinit(&reply);
+    memory_free(group->member_id);
+    memory_free(group->committed);
+    memory_free(group);
+    consume->group = NULL;
+}

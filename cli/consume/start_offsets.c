@@ -1,0 +1,155 @@
+/* Where `millrace consume` begins in each partition: see consume.h. */
+#include "cli/client/offsets.h"
+#include "cli/consume/consume.h"
+#include "common/base/memory.h"
+
+/* Of the partitions that are being placed. */
+struct offset_lists {
+    size_t count;
+    size_t *places;   /* in consume->partitions */
+    int32_t *indexes;
+    int64_t *start;
+    int64_t *other;
+};
+
+static bool ask_offsets(struct consume *consume, const struct offset_lists *lists, int64_t timestamp_ms,
+                        int64_t *offsets)
+{
+    return offsets_list(consume->session, &consume->routes, lists->indexes, lists->count, timestamp_ms,
+                        consume->properties.read_committed, offsets);
+}
+
+/* Where a time, or the lack of records from it on, puts us. */
+static bool time_offsets(struct consume *consume, const struct offset_lists *lists, int64_t timestamp_ms,
+                         int64_t *offsets,
+                         int64_t *scratch)
+{
+    if (!ask_offsets(consume, lists, timestamp_ms, offsets) || !ask_offsets(consume, lists, OFFSETS_END, scratch)) {
+        return false;
+    }
+    for (size_t i = 0; i < lists->count; i++) {
+        offsets[i] = offsets[i] < 0 ? scratch[i] : offsets[i];
+    }
+    return true;
+}
+
+static bool start_offsets(struct consume *consume, const struct position *start, const struct offset_lists *lists)
+{
+    switch (start->kind) {
+    case POSITION_BEGINNING:
+        return ask_offsets(consume, lists, OFFSETS_BEGINNING, lists->start);
+    case POSITION_END:
+        return ask_offsets(consume, lists, OFFSETS_END, lists->start);
+    case POSITION_TIME:
+        return time_offsets(consume, lists, start->value, lists->start, lists->other);
+    case POSITION_OFFSET:
+        for (size_t i = 0; i < lists->count; i++) {
+            lists->start[i] = start->value;
+        }
+        return true;
+    case POSITION_TAIL:
+        if (!ask_offsets(consume, lists, OFFSETS_END, lists->start) ||
+            !ask_offsets(consume, lists, OFFSETS_BEGINNING, lists->other)) {
+            return false;
+        }
+        for (size_t i = 0; i < lists->count; i++) {
+            const int64_t offset = lists->start[i] - start->value;
+
+            lists->start[i] = offset > lists->other[i] ? offset : lists->other[i];
+        }
+        return true;
+    }
+    return false;
+}
+
+/* Asks for the partitions in `lists` and notes what comes. */
+static bool place_listed(struct consume *consume, const struct offset_lists *lists)
+{
+    const struct positions *positions = consume->positions;
+
+    if (!start_offsets(consume, &positions->start, lists)) {
+        return false;
+    }
+    for (size_t i = 0; i < lists->count; i++) {
+        struct consume_partition *partition = &consume->partitions[lists->places[i]];
+
+        partition->offset = lists->start[i];
+        partition->offset_stop = INT64_MAX;
+        partition->followed = positions->start.kind != POSITION_OFFSET;
+    }
+    if (positions->has_stop) {
+        if (!time_offsets(consume, lists, positions->stop.value, lists->start, lists->other)) {
+            return false;
+        }
+        for (size_t i = 0; i < lists->count; i++) {
+            struct consume_partition *partition = &consume->partitions[lists->places[i]];
+
+            partition->offset_stop = lists->start[i];
+            partition->done = partition->offset >= lists->start[i];
+        }
+    }
+    for (size_t i = 0; i < lists->count; i++) {
+        consume->partitions[lists->places[i]].placed = true;
+    }
+    return true;
+}
+
+/* Those that wait are read once they have a leader, and it is asked again who that is. */
+static void tell_unled(struct consume *consume, size_t unled)
+{
+    consume->stale = consume->stale || unled > 0;
+    if (unled > 0 && !consume->told_unled) {
+        consume->told_unled = true;
+        cli_note("%.*s: %zu partition%s no leader and will be read once a leader is elected",
+                 STRING_ARGS(consume->routes.topic), unled, unled == 1 ? " has" : "s have");
+    }
+}
+
+/* `waits`: for leaders, too. */
+static void place(struct consume *consume, bool waits)
+{
+    const size_t count = consume->partition_count;
+    struct offset_lists lists = {
+        .places = memory_alloc_zero(count + 1, sizeof(size_t)),
+        .indexes = memory_alloc_zero(count + 1, sizeof(int32_t)),
+        .start = memory_alloc_zero(count + 1, sizeof(int64_t)),
+        .other = memory_alloc_zero(count + 1, sizeof(int64_t)),
+    };
+    size_t unled = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        const struct consume_partition *partition = &consume->partitions[i];
+
+        if (partition->placed) {
+            continue;
+        }
+        if (!waits && consume->routes.leaders[partition->index] < 0) {
+            unled++;
+            continue;
+        }
+        lists.places[lists.count] = i;
+        lists.indexes[lists.count++] = partition->index;
+    }
+    tell_unled(consume, unled);
+    if (lists.count > 0 && !place_listed(consume, &lists)) {
+        consume->failed = true;
+    }
+    consume->all_placed = unled == 0;
+    memory_free(lists.places);
+    memory_free(lists.indexes);
+    memory_free(lists.start);
+    memory_free(lists.other);
+}
+
+void consume_place(struct consume *consume)
+{
+    if (!consume->all_placed) {
+        place(consume, false);
+    }
+}
+
+bool consume_place_all(struct consume *consume)
+{
+    place(consume, true);
+    return !consume->failed;
+}

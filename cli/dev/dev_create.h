@@ -1,0 +1,23 @@
+/* Making a local cluster of the members that were chosen, and starting it. Whatever fails here has printed its error
+ * line. */
+#ifndef CLI_DEV_CREATE_H
+#define CLI_DEV_CREATE_H
+
+#include "cli/client/cli.h"
+#include "cli/dev/dev_cluster.h"
+
+/* A line of the properties of all members of a role, unless the command line gives another one for the key. */
+struct dev_default {
+    enum dev_role role;
+    const char *key;
+    const char *value;
+};
+
+/* Sets cluster->option: what commands about the cluster in `path`, NULL for the default, are given. */
+void dev_set_option(struct dev_cluster *cluster, const char *path);
+/* Draws the cluster's id and writes its files, with the lines of --set and --set-controller. */
+bool dev_make(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count);
+/* Starts all members that do not run. */
+bool dev_start_all(const struct dev_cluster *cluster);
+
+#endif

@@ -1,0 +1,124 @@
+/* See dev_report.h. */
+#include "cli/dev/dev_report.h"
+
+#include "cli/dev/dev_files.h"
+#include "cli/text/text.h"
+
+#include <limits.h>
+#include <stdlib.h>
+
+void dev_tell_ports(const struct dev_cluster *cluster, const struct dev_layout *layout)
+{
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        const struct dev_member *member = &cluster->members[i];
+        const uint32_t port = dev_layout_port(layout, member->role, member->id);
+        char name[32];
+
+        if (member->port != port) {
+            cli_note("port %u is in use: %s listens on %u", port, dev_member_name(member, name), member->port);
+        }
+    }
+}
+
+void dev_tell_kept(const struct cli *cli, const struct dev_cluster *cluster)
+{
+    static const char *const options[2] = {[DEV_CONTROLLER] = "set-controller", [DEV_NODE] = "set"};
+    const char *port = arguments_value(&cli->arguments, "port");
+
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        const struct dev_member *member = &cluster->members[i];
+        size_t at = 0;
+        int64_t asked;
+        char name[32];
+        char path[DEV_PATH_MAX];
+
+        dev_member_name(member, name);
+        dev_member_path(cluster, member, ".properties", path);
+        for (const char *line; (line = arguments_next(&cli->arguments, options[member->role], &at)) != NULL;) {
+            if (!dev_file_has_line(path, line)) {
+                cli_note("%s was created without %s; add the setting to %s, then run: millrace dev restart %s%s", name,
+                         line, path, name, cluster->option);
+            }
+        }
+        if (member->role == DEV_NODE && member->id == 1 && port != NULL && integer_parse(port, &asked) &&
+            asked != member->port) {
+            cli_note("the cluster was created with other ports: %s listens on %u", name, member->port);
+        }
+    }
+}
+
+/* Whether the commands that follow, typed here, find the cluster by its profile. */
+static bool found_from_here(const struct dev_cluster *cluster)
+{
+    char here[PATH_MAX];
+
+    return getenv("MILLRACE_BOOTSTRAP") == NULL && getenv("MILLRACE_CONTROLLERS") == NULL &&
+           realpath(DEV_DIRECTORY_DEFAULT, here) != NULL && strcmp(here, cluster->directory) == 0;
+}
+
+/* Every line below "Next" can be typed as it stands. */
+static void report_next(struct cli *cli, const struct dev_cluster *cluster, const struct buffer *nodes,
+                        const struct buffer *controllers, bool passing)
+{
+    struct buffer text;
+    struct buffer way;
+
+    buffer_init(&text);
+    buffer_init(&way);
+    buffer_append_format(&text, "Next\n");
+    if (!found_from_here(cluster) && cluster->secure) {
+        buffer_append_format(&way, " -X @%s/client.properties", cluster->directory);
+    } else if (!found_from_here(cluster)) {
+        buffer_append_format(&text, "  export MILLRACE_BOOTSTRAP=%.*s MILLRACE_CONTROLLERS=%.*s\n", (int)nodes->size,
+                             (const char *)nodes->data, (int)controllers->size, (const char *)controllers->data);
+    }
+    buffer_append_format(&text,
+                         "  millrace topic create hello --partitions 3%.*s\n"
+                         "  echo 'Hello, stream!' | millrace produce hello%.*s\n"
+                         "  millrace consume hello --from beginning --exit%.*s\n",
+                         (int)way.size, (const char *)way.data, (int)way.size, (const char *)way.data, (int)way.size,
+                         (const char *)way.data);
+    buffer_deinit(&way);
+    if (passing) {
+        buffer_append_format(&text, "Stop and remove all data\n  Ctrl-C, or close standard input\n");
+    } else {
+        buffer_append_format(&text,
+                             "Stop\n  millrace dev down%s\n"
+                             "Stop and remove all data\n  millrace dev down --purge%s\n",
+                             cluster->option, cluster->option);
+    }
+    cli_append_commands(&cli->text, (struct string){(const char *)text.data, text.size});
+    buffer_deinit(&text);
+}
+
+void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t took_ms, bool passing)
+{
+    struct buffer nodes;
+    struct buffer controllers;
+
+    buffer_init(&nodes);
+    buffer_init(&controllers);
+    dev_cluster_addresses(cluster, DEV_NODE, &nodes);
+    dev_cluster_addresses(cluster, DEV_CONTROLLER, &controllers);
+    if (cli->json) {
+        struct json_writer *json = cli_json_begin(cli);
+
+        json_member_string(json, "bootstrap", (struct string){(const char *)nodes.data, nodes.size});
+        json_member_string(json, "controllers", (struct string){(const char *)controllers.data, controllers.size});
+        json_member_text(json, "cluster_id", cluster->cluster_id);
+        json_member_text(json, "directory", cluster->directory);
+        json_member_number(json, "ready_ms", (int64_t)took_ms);
+        cli_json_end(cli);
+    } else {
+        buffer_append_format(&cli->text, "Ready in %.1f s\nClients      %.*s\nControllers  %.*s\nData, logs   %s\n",
+                             (double)took_ms / 1000, (int)nodes.size, (const char *)nodes.data, (int)controllers.size,
+                             (const char *)controllers.data, cluster->directory);
+        if (cluster->secure) {
+            buffer_append_format(&cli->text, "Credentials  %s/client.properties\n", cluster->directory);
+        }
+        report_next(cli, cluster, &nodes, &controllers, passing);
+        (void)cli_print(buffer_bytes(&cli->text));
+    }
+    buffer_deinit(&nodes);
+    buffer_deinit(&controllers);
+}

@@ -1,0 +1,2 @@
+# millrace group.
+millrace_library(cli_group SOURCES group_command.c group_describe.c lag.c seek.c LINK cli_client cli_text wire base)

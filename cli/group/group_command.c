@@ -1,0 +1,202 @@
+/* millrace group ls and delete. */
+#include "cli/client/cluster.h"
+#include "cli/client/confirm.h"
+#include "cli/client/groups.h"
+#include "cli/group/group_commands.h"
+#include "cli/group/group_list.h"
+#include "cli/text/text.h"
+#include "common/wire/error.h"
+#include "wire/delete_groups.h"
+
+#include <stdio.h>
+
+#define POLL_MS 100
+
+bool groups_all_coordinated(struct server *node)
+{
+    static const char *const topic = "__consumer_offsets";
+    struct reply reply;
+    const struct metadata_response *body = cluster_topics(node, &topic, 1, &reply);
+    const int32_t count = body != NULL && body->topics_count == 1 ? body->topics[0].partitions_count : 0;
+    int32_t leaderless = 0;
+
+    for (int32_t i = 0; i < count; i++) {
+        leaderless += body->topics[0].partitions[i].leader_id < 0 ? 1 : 0;
+    }
+    if (body == NULL) {
+        server_complain(node, "list groups", reply.call.status);
+    } else if (leaderless > 0) {
+        cli_error("cannot list all groups: no coordinator for %d of the %d partitions of %s", leaderless, count, topic);
+        cli_hint("check the cluster: millrace status");
+    }
+    reply_deinit(&reply);
+    return body != NULL && leaderless == 0;
+}
+
+/* Asks again while the node loads groups, until the command's timeout. False after an error line; the reply is for
+ * reply_deinit in any case. */
+static bool list_at(struct server *node, struct reply *reply)
+{
+    struct session *session = node->session;
+    const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
+    struct list_groups_request request;
+
+    list_groups_request_init(&request);
+    while (server_call_or_complain(node, "list groups", API_LIST_GROUPS, &request, reply) == STATUS_OK) {
+        const int16_t code = ((const struct list_groups_response *)reply_body(reply))->error_code;
+
+        if (code == ERROR_NONE) {
+            return true;
+        }
+        if (code != ERROR_COORDINATOR_LOAD_IN_PROGRESS || env_now_ns(session->env) >= deadline) {
+            cli_server_error("cannot list groups", node->name, code, STRING_NULL);
+            break;
+        }
+        reply_deinit(reply);
+        session_sleep(session, POLL_MS);
+    }
+    return false;
+}
+
+bool groups_each(struct cli *cli,
+                 void (*each)(void *context, const struct list_groups_response_groups *group, int32_t node_id),
+                 void *context)
+{
+    struct session *session = cli_session(cli);
+    struct server *server = session != NULL ? session_node(session) : NULL;
+    struct reply nodes;
+    bool done = true;
+
+    if (server == NULL) {
+        return false;
+    }
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "list groups", &nodes);
+
+    for (int32_t i = 0; cluster != NULL && i < cluster->brokers_count && done; i++) {
+        struct server *node;
+        struct reply reply;
+
+        if (cluster->brokers[i].is_fenced) {
+            continue; /* its groups have moved */
+        }
+        node = server_at_host(session, cluster->brokers[i].host, cluster->brokers[i].port);
+        if (node == NULL || !server_wait(node, cli->timeout_ms)) {
+            cli_error("cannot list the groups of node %d: it does not respond", cluster->brokers[i].broker_id);
+            done = false;
+            continue;
+        }
+        done = list_at(node, &reply);
+        if (done) {
+            const struct list_groups_response *body = reply_body(&reply);
+
+            for (int32_t k = 0; k < body->groups_count; k++) {
+                each(context, &body->groups[k], cluster->brokers[i].broker_id);
+            }
+        }
+        reply_deinit(&reply);
+    }
+    done = done && cluster != NULL;
+    reply_deinit(&nodes);
+    return done;
+}
+
+struct listing {
+    struct cli *cli;
+    struct table table;
+};
+
+static void list_one(void *context, const struct list_groups_response_groups *group, int32_t node_id)
+{
+    struct listing *listing = context;
+    struct json_writer *json = &listing->cli->writer;
+
+    if (listing->cli->json) {
+        json_begin_object(json);
+        json_member_string(json, "name", group->group_id);
+        json_member_string(json, "state", group->group_state);
+        json_member_string(json, "type", group->group_type);
+        json_member_string(json, "protocol_type", group->protocol_type);
+        json_member_number(json, "coordinator", node_id);
+        json_end_object(json);
+    }
+    table_string(&listing->table, group->group_id);
+    table_string(&listing->table, group->group_state);
+    table_string(&listing->table, group->group_type);
+    table_cell(&listing->table, "%d", node_id);
+}
+
+int group_ls_command(struct cli *cli)
+{
+    struct listing listing = {.cli = cli};
+    struct session *session = cli_session(cli);
+    struct server *node = session != NULL ? session_node(session) : NULL;
+    bool complete;
+    bool done;
+
+    if (node == NULL) {
+        return EXIT_FAILED;
+    }
+    /* The groups that have a coordinator are shown all the same. */
+    complete = groups_all_coordinated(node);
+    cli_rows_begin(cli, "groups", "NAME STATE TYPE NODE>", &listing.table);
+    done = groups_each(cli, list_one, &listing);
+    cli_rows_end(cli, &listing.table, done);
+    return done && complete ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* --- delete --- */
+
+static int16_t deleted_error(const void *response)
+{
+    const struct delete_groups_response *body = response;
+
+    return body->results_count == 1 ? body->results[0].error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR;
+}
+
+/* As `topic delete` shows each topic. `reply` has no response if no coordinator was reached. */
+static void show_deletion(struct json_writer *json, struct string name, bool deleted, const struct reply *reply)
+{
+    const bool responded = reply->done && reply->call.status == STATUS_OK;
+    const int16_t code = responded ? deleted_error(reply_body(reply)) : (int16_t)ERROR_COORDINATOR_NOT_AVAILABLE;
+
+    json_begin_object(json);
+    json_member_string(json, "name", name);
+    json_member_text(json, "error", deleted ? NULL : kafka_error_name(code));
+    json_member_text(json, "message", NULL);
+    json_end_object(json);
+}
+
+int group_delete_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    int code = EXIT_DONE;
+
+    if (session == NULL || !confirm(cli, "delete %d group%s and all committed offsets", cli->arguments.value_count,
+                                    cli->arguments.value_count == 1 ? "" : "s")) {
+        return EXIT_FAILED;
+    }
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "groups");
+        json_begin_array(&cli->writer);
+    }
+    for (int i = 0; i < cli->arguments.value_count; i++) {
+        struct string name = string_of(cli->arguments.values[i]);
+        const struct delete_groups_request request = {.groups_names = &name, .groups_names_count = 1};
+        struct reply reply;
+        const bool deleted = group_call(session, name, "delete the group", API_DELETE_GROUPS, VERSION_ANY, &request,
+                                        deleted_error, &reply);
+
+        if (cli->json) {
+            show_deletion(&cli->writer, name, deleted, &reply);
+        } else if (deleted) {
+            cli_note("%s deleted", cli->arguments.values[i]);
+        }
+        code = deleted ? code : EXIT_FAILED;
+        reply_deinit(&reply);
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+    }
+    return code;
+}

@@ -1,0 +1,230 @@
+/* millrace group lag and watch: how far groups are behind, in records and in time. What is not known is shown as "-",
+ * never as 0. */
+#include "cli/client/groups.h"
+#include "cli/group/group_commands.h"
+#include "cli/group/group_list.h"
+#include "common/base/memory.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define WATCH_MS 1000
+
+static void number_cell(struct table *table, int64_t number)
+{
+    if (number < 0) {
+        table_string(table, STRING("-"));
+    } else {
+        table_cell(table, "%" PRId64, number);
+    }
+}
+
+static void time_cell(struct table *table, int64_t ms)
+{
+    if (ms < 0) {
+        table_string(table, STRING("-"));
+    } else if (ms < 10000) {
+        table_cell(table, "%.1f s", (double)ms / 1000);
+    } else if (ms < 2 * 3600 * 1000) {
+        table_cell(table, "%" PRId64 " s", ms / 1000);
+    } else {
+        table_cell(table, "%" PRId64 " h", ms / 3600000);
+    }
+}
+
+static void json_known(struct json_writer *json, const char *name, int64_t value)
+{
+    json_name(json, name);
+    if (value < 0) {
+        json_null(json);
+    } else {
+        json_number(json, value);
+    }
+}
+
+static void position_row(struct cli *cli, struct table *table, const char *group, const struct group_position *row)
+{
+    struct json_writer *json = &cli->writer;
+
+    if (cli->json) {
+        json_begin_object(json);
+        json_member_text(json, "group", group);
+        json_member_string(json, "topic", row->topic);
+        json_member_number(json, "partition", row->partition);
+        json_known(json, "committed", row->committed);
+        json_known(json, "end_offset", row->end);
+        json_known(json, "lag", row->lag);
+        json_known(json, "lag_ms", row->lag_ms);
+        json_end_object(json);
+    }
+    table_string(table, string_of(group));
+    table_string(table, row->topic);
+    table_cell(table, "%d", row->partition);
+    number_cell(table, row->committed);
+    number_cell(table, row->end);
+    number_cell(table, row->lag);
+    time_cell(table, row->lag_ms);
+}
+
+/* The whole group in one row: the sum of what is left to read, the longest time. One partition that is not known makes
+ * the sum unknown. */
+static struct group_position sum_of(const struct group_positions *positions)
+{
+    struct group_position sum = {.lag = 0, .lag_ms = 0};
+
+    for (size_t i = 0; i < positions->count; i++) {
+        const struct group_position *row = &positions->rows[i];
+
+        sum.lag = sum.lag < 0 || row->lag < 0 ? -1 : sum.lag + row->lag;
+        if (sum.lag_ms >= 0) {
+            sum.lag_ms = row->lag_ms < 0 || row->lag_ms > sum.lag_ms ? row->lag_ms : sum.lag_ms;
+        }
+    }
+    if (positions->count == 0) {
+        sum.lag = sum.lag_ms = -1;
+    }
+    return sum;
+}
+
+static void sum_row(struct cli *cli, struct table *table, const char *group, const struct group_positions *positions)
+{
+    const struct group_position sum = sum_of(positions);
+
+    if (cli->json) {
+        json_begin_object(&cli->writer);
+        json_member_text(&cli->writer, "group", group);
+        json_member_number(&cli->writer, "partitions", (int64_t)positions->count);
+        json_known(&cli->writer, "lag", sum.lag);
+        json_known(&cli->writer, "lag_ms", sum.lag_ms);
+        json_end_object(&cli->writer);
+    }
+    table_string(table, string_of(group));
+    table_cell(table, "%zu", positions->count);
+    number_cell(table, sum.lag);
+    time_cell(table, sum.lag_ms);
+}
+
+/* Names of groups; each owned. */
+struct names {
+    char **items;
+    size_t count;
+};
+
+static void add_name(void *context, const struct list_groups_response_groups *group, int32_t node_id)
+{
+    struct names *names = context;
+
+    (void)node_id;
+    names->items = memory_resize(names->items, names->count + 1, sizeof(*names->items));
+    names->items[names->count++] = memory_copy_text(group->group_id.data, group->group_id.size);
+}
+
+struct search {
+    struct string name;
+    bool found;
+};
+
+static void match_name(void *context, const struct list_groups_response_groups *group, int32_t node_id)
+{
+    struct search *search = context;
+
+    (void)node_id;
+    search->found = search->found || string_equal(group->group_id, search->name);
+}
+
+/* One that has committed nothing may be there all the same. */
+static bool group_is_there(struct cli *cli, const char *name)
+{
+    struct search search = {.name = string_of(name)};
+
+    if (!groups_each(cli, match_name, &search)) {
+        return false;
+    }
+    if (!search.found) {
+        cli_error("group %s does not exist", name);
+        cli_hint("check the name: millrace group ls");
+    }
+    return search.found;
+}
+
+/* One table: of the named groups by partition, of all groups one row each. */
+static bool show_lag(struct cli *cli, const char *const *names, size_t count, bool sums)
+{
+    struct group_positions *positions = memory_alloc_zero(count + 1, sizeof(*positions));
+    struct string *groups = memory_alloc_zero(count + 1, sizeof(*groups));
+    struct table table;
+    bool done;
+
+    for (size_t i = 0; i < count; i++) {
+        groups[i] = string_of(names[i]);
+    }
+    done = group_positions_ask_many(cli_session(cli), groups, count, true, positions);
+    cli_rows_begin(cli, "groups",
+                   sums ? "GROUP PARTITIONS> LAG> BEHIND>"
+                        : "GROUP TOPIC PARTITION> COMMITTED> END> LAG> BEHIND>",
+                   &table);
+    for (size_t i = 0; i < count; i++) {
+        done = done && (sums || positions[i].count > 0 || group_is_there(cli, names[i]));
+        if (done && sums) {
+            sum_row(cli, &table, names[i], &positions[i]);
+        }
+        for (size_t k = 0; k < positions[i].count && !sums; k++) {
+            position_row(cli, &table, names[i], &positions[i].rows[k]);
+        }
+        group_positions_free(&positions[i]);
+    }
+    memory_free(positions);
+    memory_free(groups);
+    cli_rows_end(cli, &table, done);
+    return done;
+}
+
+/* `watches`: groups without a coordinator get their error line, and are no reason to end. */
+static int show_groups(struct cli *cli, bool watches)
+{
+    struct names all = {0};
+    struct server *node;
+    bool complete;
+    bool done;
+
+    if (cli_session(cli) == NULL) {
+        return EXIT_FAILED;
+    }
+    if (cli->arguments.value_count > 0) {
+        return show_lag(cli, cli->arguments.values, (size_t)cli->arguments.value_count, false) ? EXIT_DONE
+                                                                                               : EXIT_FAILED;
+    }
+    node = session_node(cli->session);
+    if (node == NULL) {
+        return EXIT_FAILED;
+    }
+    complete = groups_all_coordinated(node);
+    done = groups_each(cli, add_name, &all) && show_lag(cli, (const char *const *)all.items, all.count, true);
+    for (size_t i = 0; i < all.count; i++) {
+        memory_free(all.items[i]);
+    }
+    memory_free(all.items);
+    return done && (complete || watches) ? EXIT_DONE : EXIT_FAILED;
+}
+
+int group_lag_command(struct cli *cli)
+{
+    return show_groups(cli, false);
+}
+
+int group_watch_command(struct cli *cli)
+{
+    for (;;) {
+        if (isatty(STDOUT_FILENO) && !cli->json) {
+            (void)cli_print(bytes_of("\033[H\033[2J", 7));
+        }
+        if (show_groups(cli, true) != EXIT_DONE) {
+            return EXIT_FAILED;
+        }
+        if (ferror(stdout)) {
+            return EXIT_DONE;
+        }
+        session_sleep(cli->session, WATCH_MS);
+    }
+}

@@ -1,0 +1,200 @@
+/* millrace group seek: has a group without members go on elsewhere. Shows what will change before it does it. */
+#include "cli/client/confirm.h"
+#include "cli/client/groups.h"
+#include "cli/client/offsets.h"
+#include "cli/group/group_commands.h"
+#include "cli/text/position.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/offset_commit.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* With names of topics. */
+#define COMMIT_VERSION 9
+
+struct seek {
+    struct cli *cli;
+    struct session *session;
+    const char *group;
+    struct position to;
+    struct routes routes;
+    int32_t *partitions;
+    size_t count;
+    int64_t *from; /* -1: nothing is committed */
+    int64_t *offsets;
+};
+
+/* Where the position is in each partition: within the log, whatever was asked for. */
+static bool seek_find(struct seek *seek)
+{
+    const bool by_time = seek->to.kind == POSITION_TIME;
+    int64_t *start = memory_alloc_zero(seek->count, sizeof(*start));
+    int64_t *end = memory_alloc_zero(seek->count, sizeof(*end));
+    const bool done =
+        offsets_list(seek->session, &seek->routes, seek->partitions, seek->count, OFFSETS_BEGINNING, false, start) &&
+        offsets_list(seek->session, &seek->routes, seek->partitions, seek->count, OFFSETS_END, false, end) &&
+        (!by_time || offsets_list(seek->session, &seek->routes, seek->partitions, seek->count, seek->to.value, false,
+                                  seek->offsets));
+
+    for (size_t i = 0; i < seek->count && done; i++) {
+        int64_t offset = seek->offsets[i];
+
+        switch (seek->to.kind) {
+        case POSITION_BEGINNING:
+            offset = start[i];
+            break;
+        case POSITION_END:
+            offset = end[i];
+            break;
+        case POSITION_OFFSET:
+            offset = seek->to.value;
+            break;
+        case POSITION_TAIL:
+            offset = end[i] - seek->to.value;
+            break;
+        case POSITION_TIME:
+            offset = offset < 0 ? end[i] : offset; /* nothing is so new */
+            break;
+        }
+        seek->offsets[i] = offset < start[i] ? start[i] : offset > end[i] ? end[i] : offset;
+    }
+    memory_free(start);
+    memory_free(end);
+    return done;
+}
+
+static bool seek_find_present(struct seek *seek)
+{
+    struct group_positions positions;
+
+    if (!group_positions_ask(seek->session, string_of(seek->group), false, &positions)) {
+        return false;
+    }
+    for (size_t i = 0; i < seek->count; i++) {
+        seek->from[i] = -1;
+    }
+    for (size_t k = 0; k < positions.count; k++) {
+        /* The chosen partitions are consecutive. */
+        const int64_t index = (int64_t)positions.rows[k].partition - seek->partitions[0];
+
+        if (string_equal(positions.rows[k].topic, seek->routes.topic) && index >= 0 && index < (int64_t)seek->count) {
+            seek->from[index] = positions.rows[k].committed;
+        }
+    }
+    group_positions_free(&positions);
+    return true;
+}
+
+static void seek_show(struct seek *seek)
+{
+    struct cli *cli = seek->cli;
+    struct table table;
+
+    cli_rows_begin(cli, "partitions", "TOPIC PARTITION> FROM> TO>", &table);
+    for (size_t i = 0; i < seek->count; i++) {
+        if (cli->json) {
+            json_begin_object(&cli->writer);
+            json_member_string(&cli->writer, "topic", seek->routes.topic);
+            json_member_number(&cli->writer, "partition", seek->partitions[i]);
+            json_member_number(&cli->writer, "from", seek->from[i]);
+            json_member_number(&cli->writer, "to", seek->offsets[i]);
+            json_end_object(&cli->writer);
+        }
+        table_string(&table, seek->routes.topic);
+        table_cell(&table, "%d", seek->partitions[i]);
+        if (seek->from[i] < 0) {
+            table_string(&table, STRING("-"));
+        } else {
+            table_cell(&table, "%" PRId64, seek->from[i]);
+        }
+        table_cell(&table, "%" PRId64, seek->offsets[i]);
+    }
+    cli_rows_end(cli, &table, true);
+}
+
+static bool seek_commit(struct seek *seek)
+{
+    struct offset_commit_request_topics topic;
+    struct offset_commit_request request;
+    struct reply reply;
+    bool done;
+
+    offset_commit_request_init(&request);
+    offset_commit_request_topics_init(&topic);
+    request.group_id = string_of(seek->group);
+    request.topics = &topic;
+    request.topics_count = 1;
+    topic.name = seek->routes.topic;
+    topic.partitions = memory_alloc_zero(seek->count, sizeof(*topic.partitions));
+    topic.partitions_count = (int32_t)seek->count;
+    for (size_t i = 0; i < seek->count; i++) {
+        offset_commit_request_topics_partitions_init(&topic.partitions[i]);
+        topic.partitions[i].partition_index = seek->partitions[i];
+        topic.partitions[i].committed_offset = seek->offsets[i];
+    }
+    done = group_call(seek->session, request.group_id, "reset the offsets (the group must have no members)",
+                      API_OFFSET_COMMIT, COMMIT_VERSION, &request, group_commit_error, &reply);
+    reply_deinit(&reply);
+    memory_free(topic.partitions);
+    return done;
+}
+
+/* The partitions of the command line, or all. False after an error line. */
+static bool seek_choose(struct seek *seek)
+{
+    int64_t only;
+
+    if (!routes_learn(seek->session, &seek->routes, seek->cli->timeout_ms) ||
+        !cli_option_integer(seek->cli, "partition", 0, seek->routes.partition_count - 1, -1, &only)) {
+        return false;
+    }
+    seek->count = only >= 0 ? 1 : (size_t)seek->routes.partition_count;
+    seek->partitions = memory_alloc_zero(seek->count + 1, sizeof(*seek->partitions));
+    seek->from = memory_alloc_zero(seek->count + 1, sizeof(*seek->from));
+    seek->offsets = memory_alloc_zero(seek->count + 1, sizeof(*seek->offsets));
+    for (size_t i = 0; i < seek->count; i++) {
+        seek->partitions[i] = only >= 0 ? (int32_t)only : (int32_t)i;
+    }
+    return true;
+}
+
+static int seek_run(struct seek *seek)
+{
+    if (!seek_choose(seek) || !seek_find(seek) || !seek_find_present(seek)) {
+        return EXIT_FAILED;
+    }
+    seek_show(seek);
+    if (arguments_has(&seek->cli->arguments, "dry-run")) {
+        return EXIT_DONE;
+    }
+    if (!confirm(seek->cli, "reset the offsets of group %s as shown", seek->group) || !seek_commit(seek)) {
+        return EXIT_FAILED;
+    }
+    cli_note("the offsets of group %s were reset", seek->group);
+    return EXIT_DONE;
+}
+
+int group_seek_command(struct cli *cli)
+{
+    const char *to = arguments_value(&cli->arguments, "to");
+    struct seek seek = {.cli = cli, .session = cli_session(cli), .group = cli->arguments.values[0]};
+    int code;
+
+    if (seek.session == NULL) {
+        return EXIT_FAILED;
+    }
+    if (to == NULL || position_parse(to, env_wall_ms(seek.session->env), &seek.to) != STATUS_OK || seek.to.stop) {
+        cli_error(to == NULL ? "group seek needs --to" : "--to is not a valid position");
+        cli_hint("use beginning, end, 123, -123 (before the end), s@-1h (from an hour ago)");
+        return EXIT_USAGE;
+    }
+    routes_init(&seek.routes, string_of(cli->arguments.values[1]));
+    code = seek_run(&seek);
+    routes_deinit(&seek.routes);
+    memory_free(seek.partitions);
+    memory_free(seek.from);
+    memory_free(seek.offsets);
+    return code;
+}

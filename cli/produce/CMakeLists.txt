@@ -1,0 +1,4 @@
+# millrace produce.
+millrace_library(cli_produce
+    SOURCES produce_command.c produce_source.c retention_warning.c sender.c
+    LINK cli_client cli_text runtime wire base)

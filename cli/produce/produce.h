@@ -1,0 +1,49 @@
+/* The driver of `millrace produce`: what its files share. produce_source.c reads, produce_command.c runs the loop,
+ * sender.c talks to the leaders, retention_warning.c warns of old records. Callbacks only note what happened and wake
+ * the loop; deciding happens between its turns. */
+#ifndef CLI_PRODUCE_H
+#define CLI_PRODUCE_H
+
+#include "cli/client/producer.h"
+#include "cli/client/properties.h"
+#include "cli/client/routes.h"
+#include "cli/text/produce_input.h"
+
+/* Error lines about records; further ones are only counted. */
+#define PRODUCE_COMPLAINTS_MAX 10
+
+struct produce {
+    struct cli *cli;
+    struct session *session;
+    struct client_properties properties;
+    struct producer producer;
+    struct routes routes;
+    struct list calls;   /* of struct produce_call, in flight */
+    bool woken;          /* something happened since the loop looked */
+    bool stale;          /* leaders should be asked for again */
+    bool hopeless;       /* a leader cannot take records, an error line said why */
+    uint64_t asked_ns;   /* when they were last */
+    uint64_t leader_patience_ns; /* --timeout if it was given: so long may no leader take records of a partition */
+    int complaints;
+    bool waiting_told;   /* a note has said that a leader takes nothing */
+    int16_t last_code;    /* of a leader that refused a batch for now; 0: none did */
+    bool retention_known;
+    int64_t retention_ms; /* of the topic, if a record made us ask; -1: none */
+    int64_t old;          /* records that it will remove */
+};
+
+/* Sends all that may be sent now. */
+void produce_send(struct produce *produce);
+/* Gets or renews the producer's identity; false after an error line if that cannot be. */
+bool produce_identify(struct produce *produce);
+/* Passes what the routes say on to the producer. */
+void produce_take_routes(struct produce *produce);
+/* An error line about a partition, unless there were many already. */
+void produce_complain(struct produce *produce, int32_t partition, const char *where, int16_t code,
+                      struct string message);
+/* Looks at a time that a record brought along. Asks a node the first time that one is old, and waits. */
+void produce_notice_age(struct produce *produce, int64_t timestamp_ms);
+/* A line about old records, if there were any. */
+void produce_tell_age(const struct produce *produce);
+
+#endif

@@ -1,0 +1,393 @@
+/* millrace produce: reads records from standard input or files and writes them to a topic. See produce.h.
+ *
+ *     produce_source.c -> records -> producer -> sender.c -> leaders
+ *
+ * Reading stops while the producer's memory is full, so a slow cluster slows the pipe in front of us. */
+#include "cli/produce/produce_commands.h"
+#include "cli/produce/produce_source.h"
+#include "common/base/memory.h"
+#include "common/runtime/runtime.h"
+#include "common/wire/error.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define OPTIONS_SIZE_MAX 65536
+#define ROUTES_AGE_MIN_NS (100 * NS_PER_MS)
+/* A topic just created may be unknown to a node for a moment. */
+#define TOPIC_PATIENCE_MS 5000
+#define HEADERS_MAX 64
+
+/* What options say of every record. */
+struct produce_setup {
+    struct arena arena;
+    struct record_header headers[HEADERS_MAX];
+    struct produce_input_options input;
+    int64_t partition; /* or PRODUCE_PARTITION_ANY */
+};
+
+struct run {
+    struct produce *produce;
+    const struct produce_setup *setup;
+    struct produce_source source;
+    bool interrupted;
+};
+
+static void interrupted(void *context)
+{
+    struct run *run = context;
+
+    /* The second time nothing is waited for, nor the first if nothing was read yet. */
+    if (run->interrupted || run->produce->producer.partition_count == 0) {
+        _exit(EXIT_INTERRUPTED);
+    }
+    if (run->produce->producer.pending > 0) {
+        cli_note("interrupted: waiting for pending records; interrupt again to exit immediately");
+    }
+    run->interrupted = true;
+    if (!run->source.ended) {
+        produce_source_interrupt(&run->source);
+    }
+    run->produce->woken = true;
+    env_stop(run->produce->session->env);
+}
+
+/* What waits for a leader may go as soon as the connection to it is open. */
+static void server_changed(void *context, struct server *server)
+{
+    struct produce *produce = context;
+
+    (void)server;
+    produce->woken = true;
+    env_stop(produce->session->env);
+}
+
+static void add_record(struct run *run, const struct produce_record *record)
+{
+    struct produce *produce = run->produce;
+    struct record_draft draft = record->draft;
+    int32_t partition =
+        run->setup->partition != PRODUCE_PARTITION_ANY ? (int32_t)run->setup->partition : record->partition;
+
+    if (draft.timestamp == TIMESTAMP_NONE) {
+        draft.timestamp = env_wall_ms(produce->session->env);
+    } else {
+        produce_notice_age(produce, draft.timestamp);
+    }
+    if (partition == PRODUCE_PARTITION_ANY) {
+        partition = producer_choose(&produce->producer, draft.key);
+    }
+    if (partition >= produce->producer.partition_count) {
+        produce->producer.failed++;
+        produce_complain(produce, partition, "the metadata", ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
+        return;
+    }
+    if (producer_add(&produce->producer, partition, &draft, env_now_ns(produce->session->env)) != STATUS_OK) {
+        if (produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
+            cli_error("a record of %zu bytes, including key, headers and batch overhead, is larger than "
+                      "max.request.size (%zu)",
+                      RECORD_BATCH_HEADER_SIZE + record_size(&draft, 0, 0), produce->producer.options.request_size_max);
+            cli_hint("raise the limit with -X max.request.size=BYTES and, if needed, the topic's max.message.bytes");
+        }
+    }
+}
+
+/* Records of what has been read, until there is none or the producer is full. True: there may be more. */
+static bool take_records(struct run *run)
+{
+    struct produce_record record;
+
+    while (!producer_is_full(&run->produce->producer)) {
+        const enum status status = produce_source_next(&run->source, &record);
+
+        if (status == STATUS_END) {
+            return false;
+        }
+        if (status == STATUS_OK) {
+            add_record(run, &record);
+        }
+    }
+    return true;
+}
+
+static void refresh_routes(struct produce *produce)
+{
+    const uint64_t now_ns = env_now_ns(produce->session->env);
+    int16_t code;
+
+    if (!produce->stale || now_ns - produce->asked_ns < ROUTES_AGE_MIN_NS) {
+        return;
+    }
+    produce->asked_ns = now_ns;
+    if (routes_refresh(produce->session, &produce->routes, &code) == STATUS_OK && code == ERROR_NONE) {
+        produce->stale = false;
+        produce_take_routes(produce);
+    }
+    for (int32_t i = 0; i < produce->routes.partition_count; i++) {
+        /* While somebody is being elected we keep asking. */
+        produce->stale = produce->stale || produce->routes.leaders[i] < 0;
+    }
+}
+
+static void complain_expired(struct produce *produce)
+{
+    const uint64_t now_ns = env_now_ns(produce->session->env);
+    const int64_t late = producer_expire(&produce->producer, now_ns);
+    const int64_t unled = producer_give_up(&produce->producer, produce->leader_patience_ns, now_ns);
+
+    if (late + unled == 0 || produce->complaints++ >= PRODUCE_COMPLAINTS_MAX) {
+        return;
+    }
+    if (late > 0) {
+        cli_error("%" PRId64 " records were not acknowledged within delivery.timeout.ms%s%s", late,
+                  produce->last_code != ERROR_NONE ? "; last error " : "",
+                  produce->last_code != ERROR_NONE ? kafka_error_name(produce->last_code) : "");
+    }
+    if (unled > 0) {
+        cli_error("%" PRId64 " records were not written: no partition leader accepted them within %u s%s%s", unled,
+                  produce->cli->timeout_ms / 1000, produce->last_code != ERROR_NONE ? "; last error " : "",
+                  produce->last_code != ERROR_NONE ? kafka_error_name(produce->last_code) : "");
+    }
+    cli_hint("check the cluster: millrace status");
+}
+
+static uint32_t sleep_ms(const struct produce *produce)
+{
+    const uint64_t now_ns = env_now_ns(produce->session->env);
+    const uint64_t wakeup_ns = producer_wakeup_ns(&produce->producer, now_ns);
+    uint64_t ms = wakeup_ns > now_ns ? (wakeup_ns - now_ns + NS_PER_MS - 1) / NS_PER_MS : 1;
+
+    if (produce->stale && ms > 100) {
+        ms = 100;
+    }
+    return ms < 1000 ? (uint32_t)ms : 1000;
+}
+
+/* False if it had to give up. */
+static bool produce_run(struct run *run)
+{
+    struct produce *produce = run->produce;
+    struct produce_source *source = &run->source;
+
+    for (;;) {
+        if (producer_wants_identity(&produce->producer) && !produce_identify(produce)) {
+            return false;
+        }
+        refresh_routes(produce);
+        produce->woken = false;
+        const bool more = take_records(run);
+
+        if (source->ended && !more) {
+            producer_flush(&produce->producer);
+            if (produce->producer.pending == 0) {
+                produce_source_finish(source);
+                return true;
+            }
+        }
+        complain_expired(produce);
+        produce_send(produce);
+        if (produce->hopeless) {
+            return false;
+        }
+        if (!producer_is_full(&produce->producer)) {
+            produce_source_read(source);
+        }
+        (void)session_wait(produce->session, &produce->woken, sleep_ms(produce));
+    }
+}
+
+/* The partitions that records went to: "hello-1@0" for one record, else their number. */
+static void describe_places(const struct produce *produce, struct buffer *out)
+{
+    const struct producer_partition *only = NULL;
+    int count = 0;
+
+    for (int32_t i = 0; i < produce->producer.partition_count; i++) {
+        if (produce->producer.partitions[i].delivered > 0) {
+            only = &produce->producer.partitions[i];
+            count++;
+        }
+    }
+    if (count != 1) {
+        buffer_append_format(out, "%.*s (%d partitions)", STRING_ARGS(produce->routes.topic), count);
+    } else if (only->first_offset < 0) {
+        buffer_append_format(out, "%.*s-%d", STRING_ARGS(produce->routes.topic), only->index);
+    } else if (only->delivered == 1) {
+        buffer_append_format(out, "%.*s-%d@%" PRId64, STRING_ARGS(produce->routes.topic), only->index,
+                             only->first_offset);
+    } else {
+        buffer_append_format(out, "%.*s-%d@%" PRId64 "..%" PRId64, STRING_ARGS(produce->routes.topic), only->index,
+                             only->first_offset, only->last_offset);
+    }
+}
+
+static void report_json(const struct produce *produce, int64_t failed, uint64_t took_ms)
+{
+    struct json_writer *json = cli_json_begin(produce->cli);
+
+    json_member_string(json, "topic", produce->routes.topic);
+    json_member_number(json, "delivered", produce->producer.delivered);
+    json_member_number(json, "failed", failed);
+    json_member_number(json, "bytes", produce->producer.bytes);
+    json_member_number(json, "took_ms", (int64_t)took_ms);
+    json_name(json, "partitions");
+    json_begin_array(json);
+    for (int32_t i = 0; i < produce->producer.partition_count; i++) {
+        const struct producer_partition *partition = &produce->producer.partitions[i];
+
+        if (partition->delivered > 0) {
+            json_begin_object(json);
+            json_member_number(json, "partition", i);
+            json_member_number(json, "delivered", partition->delivered);
+            json_member_number(json, "first_offset", partition->first_offset);
+            json_member_number(json, "last_offset", partition->first_offset < 0 ? -1 : partition->last_offset);
+            json_end_object(json);
+        }
+    }
+    json_end_array(json);
+    cli_json_end(produce->cli);
+}
+
+static int report(const struct produce *produce, int64_t unread, uint64_t took_ms)
+{
+    /* Something is pending only if we had to give up. */
+    const int64_t failed = produce->producer.failed + produce->producer.pending + unread;
+    struct buffer places;
+
+    if (produce->cli->json) {
+        report_json(produce, failed, took_ms);
+        return failed > 0 ? EXIT_FAILED : EXIT_DONE;
+    }
+    buffer_init(&places);
+    describe_places(produce, &places);
+    if (produce->producer.delivered > 0) {
+        cli_note("%" PRId64 " record%s delivered to %.*s, %" PRId64 " failed, %" PRIu64 " ms",
+                 produce->producer.delivered, produce->producer.delivered == 1 ? "" : "s", (int)places.size,
+                 (const char *)places.data, failed, took_ms);
+    } else {
+        cli_note("0 records delivered, %" PRId64 " failed", failed);
+    }
+    buffer_deinit(&places);
+    return failed > 0 ? EXIT_FAILED : EXIT_DONE;
+}
+
+static bool take_headers(const struct cli *cli, struct produce_setup *setup)
+{
+    size_t at = 0;
+
+    setup->input.headers = setup->headers;
+    for (const char *pair; (pair = arguments_next(&cli->arguments, "header", &at)) != NULL;) {
+        const char *equals = strchr(pair, '=');
+
+        if (setup->input.header_count == HEADERS_MAX) {
+            cli_error("too many headers: the limit is %d", HEADERS_MAX);
+            return false;
+        }
+        struct record_header *header = &setup->headers[setup->input.header_count++];
+
+        /* As kcat: without '=' the value is null. */
+        header->key = (struct string){pair, equals != NULL ? (size_t)(equals - pair) : strlen(pair)};
+        header->value = equals != NULL ? bytes_of(equals + 1, strlen(equals + 1)) : BYTES_NULL;
+    }
+    return true;
+}
+
+static bool take_options(const struct cli *cli, struct produce_setup *setup, struct client_properties *properties)
+{
+    const char *delimiter = arguments_value(&cli->arguments, "delimiter");
+    const char *key_delimiter = arguments_value(&cli->arguments, "key-delimiter");
+    const char *key = arguments_value(&cli->arguments, "key");
+    const char *compression = arguments_value(&cli->arguments, "compression");
+    const char *acks = arguments_value(&cli->arguments, "acks");
+    const char *why = "";
+    const char *nearest;
+
+    if (!client_properties_read(cli, properties) || !take_headers(cli, setup) ||
+        !cli_option_integer(cli, "partition", -1, INT32_MAX, PRODUCE_PARTITION_ANY, &setup->partition)) {
+        return false;
+    }
+    if (compression != NULL &&
+        client_property_set(properties, "compression.type", compression, &why, &nearest) != STATUS_OK) {
+        cli_error("--compression: \"%s\" is not %s", compression, why);
+        return false;
+    }
+    if (acks != NULL && client_property_set(properties, "acks", acks, &why, &nearest) != STATUS_OK) {
+        cli_error("--acks: \"%s\" is not %s", acks, why);
+        return false;
+    }
+    if ((delimiter != NULL && delimiter_parse(delimiter, &setup->arena, &setup->input.delimiter) != STATUS_OK) ||
+        (key_delimiter != NULL &&
+         delimiter_parse(key_delimiter, &setup->arena, &setup->input.key_delimiter) != STATUS_OK)) {
+        cli_error("a delimiter must not be empty and may use only the escapes \\n \\t \\r \\0 \\\\ and \\xNN");
+        return false;
+    }
+    setup->input.key = key != NULL ? bytes_of(key, strlen(key)) : BYTES_NULL;
+    setup->input.whole = arguments_has(&cli->arguments, "whole");
+    setup->input.empty_is_null = arguments_has(&cli->arguments, "null");
+    setup->input.json = arguments_has(&cli->arguments, "json");
+    return true;
+}
+
+/* Runs the prepared command; the exit code. */
+static int produce_prepared(struct produce *produce, const struct produce_setup *setup)
+{
+    const struct arguments *arguments = &produce->cli->arguments;
+    struct run run = {.produce = produce, .setup = setup};
+    const uint64_t began_ns = env_now_ns(produce->session->env);
+    int code = EXIT_FAILED;
+
+    produce_source_init(&run.source, produce, &setup->input, arguments->values + 1, arguments->value_count - 1);
+    if (runtime_on_signal(produce->session->loop, SIGINT, interrupted, &run) != STATUS_OK) {
+        cli_note("cannot handle SIGINT: an interrupt will lose unsent records");
+    }
+    if (routes_learn(produce->session, &produce->routes, TOPIC_PATIENCE_MS)) {
+        produce_take_routes(produce);
+        if (setup->partition >= produce->routes.partition_count) {
+            cli_error("topic %.*s has no partition %d", STRING_ARGS(produce->routes.topic), (int)setup->partition);
+            cli_hint("the topic has partitions 0 to %d", produce->routes.partition_count - 1);
+        } else {
+            produce->session->changed = server_changed;
+            produce->session->context = produce;
+            const bool whole = produce_run(&run);
+
+            code = report(produce, run.source.failed, (env_now_ns(produce->session->env) - began_ns) / NS_PER_MS);
+            code = whole ? code : EXIT_FAILED;
+            code = run.interrupted ? EXIT_INTERRUPTED : code;
+            produce_tell_age(produce);
+        }
+    }
+    /* Nothing may call back into memory that is about to go. */
+    session_destroy(produce->session);
+    produce_source_deinit(&run.source);
+    return code;
+}
+
+int produce_command(struct cli *cli)
+{
+    struct produce *produce = memory_alloc_zero(1, sizeof(*produce));
+    struct produce_setup *setup = memory_alloc_zero(1, sizeof(*setup));
+    int code = EXIT_USAGE;
+
+    arena_init(&setup->arena, OPTIONS_SIZE_MAX);
+    produce->cli = cli;
+    produce->leader_patience_ns =
+        arguments_global(&cli->arguments, "timeout") != NULL ? cli->timeout_ms * NS_PER_MS : UINT64_MAX;
+    list_init(&produce->calls);
+    if (take_options(cli, setup, &produce->properties)) {
+        code = EXIT_FAILED;
+        produce->session = cli_session(cli);
+        if (produce->session != NULL) {
+            routes_init(&produce->routes, string_of(cli->arguments.values[0]));
+            producer_init(&produce->producer, &produce->properties.producer, env_random(produce->session->env));
+            code = produce_prepared(produce, setup);
+            producer_deinit(&produce->producer);
+            routes_deinit(&produce->routes);
+        }
+    }
+    arena_deinit(&setup->arena);
+    memory_free(setup);
+    memory_free(produce);
+    return code;
+}

@@ -1,0 +1,229 @@
+/* Reading for `millrace produce`: see produce_source.h. */
+#include "cli/produce/produce_source.h"
+
+#include "common/base/assert.h"
+#include "common/base/encoding.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define READ_SIZE 65536
+/* The worker looks that often whether it is still wanted. */
+#define READ_POLL_MS 100
+#define STANDARD_INPUT "-"
+
+static bool is_standard_input(const struct produce_source *source)
+{
+    return strcmp(*source->files, STANDARD_INPUT) == 0;
+}
+
+static const char *source_name(const struct produce_source *source)
+{
+    return is_standard_input(source) ? "standard input" : *source->files;
+}
+
+static void begin_file(struct produce_source *source)
+{
+    if (is_standard_input(source) && isatty(STDIN_FILENO)) {
+        cli_note("enter one record per line; press Ctrl-D to finish");
+    }
+    produce_input_init(&source->input, source->options);
+    source->begun = false;
+    source->through = false;
+    source->descriptor = is_standard_input(source) ? STDIN_FILENO : -1;
+}
+
+void produce_source_init(struct produce_source *source, struct produce *produce,
+                         const struct produce_input_options *options, const char *const *files, int file_count)
+{
+    static const char *const standard_input[] = {STANDARD_INPUT};
+
+    *source = (struct produce_source){
+        .produce = produce,
+        .options = options,
+        .files = file_count > 0 ? files : standard_input,
+        .file_count = file_count > 0 ? file_count : 1,
+    };
+    buffer_init(&source->text);
+    begin_file(source);
+}
+
+static void end_file(struct produce_source *source)
+{
+    produce_input_deinit(&source->input);
+    if (source->descriptor > STDIN_FILENO) {
+        close(source->descriptor);
+    }
+    source->descriptor = -1;
+}
+
+void produce_source_deinit(struct produce_source *source)
+{
+    ASSERT(!source->reading);
+    end_file(source);
+    buffer_deinit(&source->text);
+}
+
+/* An error line about something that becomes no record, unless there were many already. */
+static void complain(struct produce_source *source, const char *format, ...) PRINTF_LIKE(2, 3);
+
+static void complain(struct produce_source *source, const char *format, ...)
+{
+    char text[512];
+    va_list list;
+
+    source->failed++;
+    if (source->produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
+        va_start(list, format);
+        vsnprintf(text, sizeof(text), format, list);
+        va_end(list);
+        cli_error("%s", text);
+    }
+}
+
+/* -EAGAIN: nothing has come for a while. */
+static ssize_t read_some(int descriptor, struct buffer *text)
+{
+    struct pollfd watched = {.fd = descriptor, .events = POLLIN};
+
+    if (poll(&watched, 1, READ_POLL_MS) == 0) {
+        return -EAGAIN;
+    }
+    const ssize_t got = read(descriptor, buffer_reserve(text, READ_SIZE), READ_SIZE);
+
+    if (got < 0) {
+        return -errno;
+    }
+    text->size += (size_t)got;
+    return got;
+}
+
+static void read_work(struct env_job *job)
+{
+    struct produce_source *source = CONTAINER_OF(job, struct produce_source, job);
+
+    if (source->descriptor < 0) {
+        source->descriptor = open(*source->files, O_RDONLY | O_CLOEXEC);
+        if (source->descriptor < 0) {
+            source->got = -errno;
+            return;
+        }
+    }
+    source->got = read_some(source->descriptor, &source->text);
+}
+
+/* A photo has no lines: where nothing says how to cut it, a file with zero bytes is one record. */
+static void recognize(struct produce_source *source)
+{
+    struct produce_input *input = &source->input;
+    struct text_decoder decoder;
+    struct buffer text;
+
+    if (source->begun || is_standard_input(source) || input->options.whole || input->options.json ||
+        input->options.delimiter.data != NULL || input->options.key_delimiter.data != NULL) {
+        return;
+    }
+    buffer_init(&text);
+    text_decoder_init(&decoder);
+    text_decoder_add(&decoder, buffer_bytes(&source->text), &text);
+    input->options.whole = text.size > 0 && memchr(text.data, '\0', text.size) != NULL;
+    buffer_deinit(&text);
+    if (input->options.whole) {
+        cli_note("%s is not a text file and is sent as one record (-D '\\n' splits it into lines)", *source->files);
+    }
+}
+
+static void take_read(struct produce_source *source)
+{
+    if (source->got > 0) {
+        recognize(source);
+        source->begun = true;
+        produce_input_add(&source->input, buffer_bytes(&source->text));
+        buffer_clear(&source->text);
+        return;
+    }
+    source->through = true;
+    if (source->got == 0) {
+        produce_input_end(&source->input);
+    } else {
+        complain(source, "cannot read %s: %s", source_name(source), strerror((int)-source->got));
+    }
+}
+
+static void read_done(struct env_job *job)
+{
+    struct produce_source *source = CONTAINER_OF(job, struct produce_source, job);
+
+    source->reading = false;
+    if (!source->ended && !source->through && source->got != -EAGAIN && source->got != -EINTR) {
+        take_read(source);
+    }
+    source->produce->woken = true;
+    env_stop(source->produce->session->env);
+}
+
+void produce_source_read(struct produce_source *source)
+{
+    if (!source->reading && !source->ended && !source->through) {
+        source->reading = true;
+        source->job.work = read_work;
+        source->job.done = read_done;
+        env_submit(source->produce->session->env, ENV_LANE_READ, &source->job);
+    }
+}
+
+/* Leaves a file of which all records have been taken. */
+static void next_file(struct produce_source *source)
+{
+    if (source->file_count == 1) {
+        source->ended = true;
+        return;
+    }
+    end_file(source);
+    buffer_clear(&source->text);
+    source->files++;
+    source->file_count--;
+    begin_file(source);
+}
+
+enum status produce_source_next(struct produce_source *source, struct produce_record *record)
+{
+    const char *why;
+    const enum status status = produce_input_next(&source->input, record, &why);
+
+    if (status == STATUS_END) {
+        if (source->through && !source->reading && !source->ended) {
+            next_file(source);
+        }
+    } else if (status != STATUS_OK) {
+        complain(source, "%s, %s %" PRId64 ": %s", source_name(source),
+                 source->options->delimiter.data == NULL ? "line" : "record", source->input.number, why);
+        /* What follows something too large is not looked at. */
+        source->through = source->through || status == STATUS_TOO_LARGE;
+    }
+    return status;
+}
+
+void produce_source_interrupt(struct produce_source *source)
+{
+    source->ended = true;
+    source->interrupted = true;
+}
+
+void produce_source_finish(struct produce_source *source)
+{
+    if (!source->interrupted) {
+        return;
+    }
+    if (!is_standard_input(source)) {
+        complain(source, "interrupted: %s was not read completely%s", *source->files,
+                 source->file_count > 1 ? ", and the remaining files were skipped" : "");
+    } else if (produce_input_unfinished(&source->input)) {
+        complain(source, "interrupted: record %" PRId64 " of the input was not complete", source->input.number + 1);
+    }
+}

@@ -1,0 +1,164 @@
+/* Moves, as requests. */
+#include "cli/reassignment/apply.h"
+
+#include "cli/client/drained.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/alter_partition_reassignments.h"
+
+#include <stdio.h>
+
+/* Partitions in one request: the controllers decide on it at once. */
+#define ROWS_MAX 1000
+
+struct request_rows {
+    struct alter_partition_reassignments_request_topics topics[ROWS_MAX];
+    struct alter_partition_reassignments_request_topics_partitions partitions[ROWS_MAX];
+    int32_t topic_count;
+    int32_t partition_count;
+};
+
+/* Rows of one topic that follow each other share its name. */
+static void add_row(struct request_rows *all, const struct move_row *row)
+{
+    struct alter_partition_reassignments_request_topics_partitions *partition =
+        &all->partitions[all->partition_count++];
+    struct alter_partition_reassignments_request_topics *topic =
+        all->topic_count > 0 ? &all->topics[all->topic_count - 1] : NULL;
+
+    if (topic == NULL || !string_equal(topic->name, row->topic)) {
+        topic = &all->topics[all->topic_count++];
+        alter_partition_reassignments_request_topics_init(topic);
+        topic->name = row->topic;
+        topic->partitions = partition;
+    }
+    topic->partitions_count++;
+    alter_partition_reassignments_request_topics_partitions_init(partition);
+    partition->partition_index = row->partition;
+    partition->replicas_count = row->count > 0 ? row->count : -1;
+    partition->replicas = row->count > 0 ? (int32_t *)(uintptr_t)row->replicas : NULL;
+}
+
+/* How many were accepted; -1 if none were judged. */
+static int64_t tell_refused(const struct server *server, const struct alter_partition_reassignments_response *body)
+{
+    int64_t accepted = 0;
+
+    if (body->error_code != ERROR_NONE) {
+        cli_server_error("cannot reassign partitions", server->name, body->error_code, body->error_message);
+        return -1;
+    }
+    for (int32_t i = 0; i < body->responses_count; i++) {
+        const struct alter_partition_reassignments_response_responses *topic = &body->responses[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            char what[300];
+
+            if (topic->partitions[j].error_code == ERROR_NONE) {
+                accepted++;
+                continue;
+            }
+            snprintf(what, sizeof(what), "cannot reassign %.*s-%d", STRING_ARGS(topic->name),
+                     topic->partitions[j].partition_index);
+            cli_server_error(what, server->name, topic->partitions[j].error_code, topic->partitions[j].error_message);
+        }
+    }
+    return accepted;
+}
+
+static int64_t send_rows(const struct cli *cli, struct server *server, struct request_rows *all)
+{
+    struct alter_partition_reassignments_request request;
+    struct reply reply;
+    int64_t accepted = -1;
+
+    alter_partition_reassignments_request_init(&request);
+    request.timeout_ms = (int32_t)cli->timeout_ms;
+    request.topics_count = all->topic_count;
+    request.topics = all->topics;
+    if (server_call_or_complain(server, "reassign partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply) ==
+        STATUS_OK) {
+        accepted = tell_refused(server, reply_body(&reply));
+    }
+    reply_deinit(&reply);
+    return accepted;
+}
+
+int64_t moves_apply(const struct cli *cli, struct server *server, const struct move_row *rows, size_t count)
+{
+    struct request_rows *all = memory_alloc_zero(1, sizeof(*all));
+    int64_t accepted = 0;
+
+    for (size_t i = 0; i < count && accepted >= 0; i++) {
+        if (rows[i].changed) {
+            add_row(all, &rows[i]);
+        }
+        if (all->partition_count == ROWS_MAX || (i + 1 == count && all->partition_count > 0)) {
+            const int64_t more = send_rows(cli, server, all);
+
+            accepted = more < 0 ? -1 : accepted + more;
+            *all = (struct request_rows){.topic_count = 0};
+        }
+    }
+    memory_free(all);
+    return accepted;
+}
+
+const struct list_partition_reassignments_response *moves_list(const struct cli *cli, struct server *server,
+                                                               struct reply *reply)
+{
+    struct list_partition_reassignments_request request;
+    const struct list_partition_reassignments_response *body;
+
+    list_partition_reassignments_request_init(&request);
+    request.timeout_ms = (int32_t)cli->timeout_ms;
+    request.topics_count = -1;
+    if (server_call_or_complain(server, "list reassignments", API_LIST_PARTITION_REASSIGNMENTS, &request, reply) !=
+        STATUS_OK) {
+        return NULL;
+    }
+    body = reply_body(reply);
+    if (body->error_code != ERROR_NONE) {
+        cli_server_error("cannot list reassignments", server->name, body->error_code, body->error_message);
+        return NULL;
+    }
+    return body;
+}
+
+/* False after an error line. */
+static bool exclude_drained(struct server *server, struct move_plan *plan)
+{
+    struct describe_configs_request request;
+    struct arena arena;
+    struct reply reply;
+
+    arena_init(&arena, SIZE_MAX);
+    drained_request_init(&request, &arena, plan->node_count);
+    for (size_t i = 0; i < plan->node_count; i++) {
+        drained_request_add(&request, &arena, plan->nodes[i].id);
+    }
+    const bool described =
+        server_call_or_complain(server, "find drained nodes", API_DESCRIBE_CONFIGS, &request, &reply) == STATUS_OK;
+
+    for (size_t i = 0; described && i < plan->node_count; i++) {
+        plan->nodes[i].usable = plan->nodes[i].usable && !drained_in(reply_body(&reply), plan->nodes[i].id);
+    }
+    reply_deinit(&reply);
+    arena_deinit(&arena);
+    return described;
+}
+
+bool moves_prepare_plan(const struct cli *cli, struct server *server, struct move_plan *plan)
+{
+    struct reply reply = {.done = false};
+    const struct list_partition_reassignments_response *moves = moves_list(cli, server, &reply);
+
+    if (moves != NULL) {
+        move_plan_assume_finished(plan, moves);
+    }
+    reply_deinit(&reply);
+    /* Only nodes describe the settings of nodes. */
+    struct server *node = moves != NULL ? session_node(server->session) : NULL;
+
+    return node != NULL && exclude_drained(node, plan);
+}

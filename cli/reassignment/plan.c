@@ -1,0 +1,291 @@
+/* Planning moves. */
+#include "cli/reassignment/plan.h"
+
+#include "common/base/memory.h"
+
+#include <stdlib.h>
+
+static struct move_node *find_node(const struct move_plan *plan, int32_t id)
+{
+    for (size_t i = 0; i < plan->node_count; i++) {
+        if (plan->nodes[i].id == id) {
+            return &plan->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool row_has(const struct move_row *row, int32_t id)
+{
+    for (int32_t i = 0; i < row->count; i++) {
+        if (row->replicas[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void add_row(struct move_plan *plan, const struct metadata_response_topics *topic,
+                    const struct metadata_response_topics_partitions *partition)
+{
+    struct move_row *row = &plan->rows[plan->row_count++];
+
+    row->topic = topic->name;
+    row->partition = partition->partition_index;
+    for (int32_t i = 0; i < partition->replica_nodes_count && i < MOVE_REPLICAS_MAX; i++) {
+        struct move_node *node = find_node(plan, partition->replica_nodes[i]);
+
+        row->replicas[row->count++] = partition->replica_nodes[i];
+        if (node != NULL) {
+            node->replicas++;
+        }
+    }
+}
+
+void move_plan_init(struct move_plan *plan, const struct describe_cluster_response *cluster,
+                    const struct metadata_response *topics)
+{
+    size_t rows = 0;
+
+    *plan = (struct move_plan){.nodes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*plan->nodes))};
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        plan->nodes[plan->node_count++] = (struct move_node){.id = cluster->brokers[i].broker_id,
+                                                             .rack = cluster->brokers[i].rack,
+                                                             .usable = !cluster->brokers[i].is_fenced};
+    }
+    for (int32_t i = 0; i < topics->topics_count; i++) {
+        rows += (size_t)topics->topics[i].partitions_count;
+    }
+    plan->rows = memory_alloc_zero(rows + 1, sizeof(*plan->rows));
+    for (int32_t i = 0; i < topics->topics_count; i++) {
+        for (int32_t j = 0; j < topics->topics[i].partitions_count; j++) {
+            add_row(plan, &topics->topics[i], &topics->topics[i].partitions[j]);
+        }
+    }
+}
+
+void move_plan_deinit(struct move_plan *plan)
+{
+    memory_free(plan->nodes);
+    memory_free(plan->rows);
+    *plan = (struct move_plan){0};
+}
+
+bool move_plan_knows(const struct move_plan *plan, int32_t node)
+{
+    for (size_t i = 0; i < plan->row_count; i++) {
+        if (row_has(&plan->rows[i], node)) {
+            return true;
+        }
+    }
+    return find_node(plan, node) != NULL;
+}
+
+/* True if another replica than number `except` lies in the node's rack. */
+static bool rack_taken(const struct move_plan *plan, const struct move_row *row, int32_t except,
+                       const struct move_node *node)
+{
+    for (int32_t i = 0; node->rack.size > 0 && i < row->count; i++) {
+        const struct move_node *other = i != except ? find_node(plan, row->replicas[i]) : NULL;
+
+        if (other != NULL && string_equal(other->rack, node->rack)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The best node for one more replica, or for number `except` instead of where it is; NULL: there is none. */
+static struct move_node *choose_node(const struct move_plan *plan, const struct move_row *row, int32_t except)
+{
+    struct move_node *best = NULL;
+    bool best_taken = false;
+
+    for (size_t i = 0; i < plan->node_count; i++) {
+        struct move_node *node = &plan->nodes[i];
+        bool taken;
+
+        if (!node->usable || row_has(row, node->id)) {
+            continue;
+        }
+        taken = rack_taken(plan, row, except, node);
+        if (best == NULL || taken < best_taken || (taken == best_taken && node->replicas < best->replicas)) {
+            best = node;
+            best_taken = taken;
+        }
+    }
+    return best;
+}
+
+static void replace(const struct move_plan *plan, struct move_row *row, int32_t at, struct move_node *node)
+{
+    struct move_node *before = find_node(plan, row->replicas[at]);
+
+    if (before != NULL) {
+        before->replicas--;
+    }
+    row->replicas[at] = node->id;
+    row->changed = true;
+    node->replicas++;
+}
+
+bool move_plan_empty(struct move_plan *plan, int32_t id)
+{
+    struct move_node *emptied = find_node(plan, id);
+    bool complete = true;
+
+    if (emptied != NULL) {
+        emptied->usable = false;
+    }
+    for (size_t i = 0; i < plan->row_count; i++) {
+        struct move_row *row = &plan->rows[i];
+
+        for (int32_t j = 0; j < row->count; j++) {
+            struct move_node *node = row->replicas[j] == id ? choose_node(plan, row, j) : NULL;
+
+            if (node != NULL) {
+                replace(plan, row, j, node);
+            } else if (row->replicas[j] == id) {
+                complete = false;
+            }
+        }
+    }
+    return complete;
+}
+
+/* The replica to give up: one on a node that is not there, else one on the fullest; the preferred leader stays. */
+static int32_t choose_surplus(const struct move_plan *plan, const struct move_row *row)
+{
+    int32_t worst = row->count - 1;
+    int64_t most = -1;
+
+    for (int32_t i = 1; i < row->count; i++) {
+        const struct move_node *node = find_node(plan, row->replicas[i]);
+        const int64_t replicas = node != NULL && node->usable ? node->replicas : INT64_MAX;
+
+        if (replicas > most) {
+            most = replicas;
+            worst = i;
+        }
+    }
+    return worst;
+}
+
+static void drop(const struct move_plan *plan, struct move_row *row, int32_t at)
+{
+    struct move_node *node = find_node(plan, row->replicas[at]);
+
+    if (node != NULL) {
+        node->replicas--;
+    }
+    row->count--;
+    memmove(&row->replicas[at], &row->replicas[at + 1], (size_t)(row->count - at) * sizeof(row->replicas[0]));
+    row->changed = true;
+}
+
+static void drop_leaving(const struct move_plan *plan, struct move_row *row,
+                         const struct list_partition_reassignments_response_topics_partitions *move)
+{
+    for (int32_t i = 0; i < move->removing_replicas_count; i++) {
+        for (int32_t at = row->count - 1; at >= 0 && row->count > 1; at--) {
+            if (row->replicas[at] == move->removing_replicas[i]) {
+                drop(plan, row, at);
+            }
+        }
+    }
+    row->changed = false;
+}
+
+static int compare_rows(const void *left, const void *right)
+{
+    const struct move_row *a = *(const struct move_row *const *)left;
+    const struct move_row *b = *(const struct move_row *const *)right;
+
+    if (a->partition != b->partition) {
+        return a->partition < b->partition ? -1 : 1;
+    }
+    return string_compare(a->topic, b->topic);
+}
+
+void move_plan_assume_finished(struct move_plan *plan, const struct list_partition_reassignments_response *moves)
+{
+    struct move_row **sorted = memory_alloc_zero(plan->row_count + 1, sizeof(struct move_row *));
+
+    for (size_t i = 0; i < plan->row_count; i++) {
+        sorted[i] = &plan->rows[i];
+    }
+    qsort(sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct move_row wanted = {.topic = topic->name, .partition = topic->partitions[j].partition_index};
+            const struct move_row *key = &wanted;
+            struct move_row **found = bsearch(&key, sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
+
+            if (found != NULL) {
+                drop_leaving(plan, *found, &topic->partitions[j]);
+            }
+        }
+    }
+    memory_free(sorted);
+}
+
+bool move_plan_replicas(struct move_plan *plan, int32_t count)
+{
+    bool complete = true;
+
+    for (size_t i = 0; i < plan->row_count; i++) {
+        struct move_row *row = &plan->rows[i];
+
+        while (row->count > count) {
+            drop(plan, row, choose_surplus(plan, row));
+        }
+        while (row->count < count && row->count < MOVE_REPLICAS_MAX) {
+            struct move_node *node = choose_node(plan, row, -1);
+
+            if (node == NULL) {
+                complete = false;
+                break;
+            }
+            row->replicas[row->count++] = node->id;
+            row->changed = true;
+            node->replicas++;
+        }
+    }
+    return complete;
+}
+
+void move_plan_balance(struct move_plan *plan)
+{
+    bool moved = true;
+
+    /* Each move brings two nodes nearer to each other, so this ends. */
+    while (moved) {
+        moved = false;
+        for (size_t i = 0; i < plan->row_count; i++) {
+            struct move_row *row = &plan->rows[i];
+
+            for (int32_t j = 0; j < row->count; j++) {
+                const struct move_node *from = find_node(plan, row->replicas[j]);
+                struct move_node *to = choose_node(plan, row, j);
+
+                if (from != NULL && from->usable && to != NULL && from->replicas > to->replicas + 1 &&
+                    (!rack_taken(plan, row, j, to) || rack_taken(plan, row, j, from))) {
+                    replace(plan, row, j, to);
+                    moved = true;
+                }
+            }
+        }
+    }
+}
+
+size_t move_plan_changes(const struct move_plan *plan)
+{
+    size_t changes = 0;
+
+    for (size_t i = 0; i < plan->row_count; i++) {
+        changes += plan->rows[i].changed;
+    }
+    return changes;
+}

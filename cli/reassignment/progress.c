@@ -1,0 +1,125 @@
+/* How far moves are. */
+#include "cli/reassignment/progress.h"
+
+#include "common/base/memory.h"
+#include "wire/describe_log_dirs.h"
+
+/* What the nodes told of one partition. */
+struct sizes {
+    int64_t largest;
+    int64_t joined; /* by the joining replicas together */
+};
+
+static bool joins(const struct list_partition_reassignments_response_topics_partitions *row, int32_t node)
+{
+    for (int32_t i = 0; i < row->adding_replicas_count; i++) {
+        if (row->adding_replicas[i] == node) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The sizes that a node tells of one moving topic; `sizes` begins with the topic's first partition. */
+static void take_topic(const struct describe_log_dirs_response_results_topics *told, int32_t node,
+                       const struct list_partition_reassignments_response_topics *topic, struct sizes *sizes)
+{
+    for (int32_t i = 0; i < told->partitions_count; i++) {
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            if (topic->partitions[j].partition_index == told->partitions[i].partition_index) {
+                const int64_t size = told->partitions[i].partition_size;
+
+                sizes[j].largest = size > sizes[j].largest ? size : sizes[j].largest;
+                sizes[j].joined += joins(&topic->partitions[j], node) ? size : 0;
+            }
+        }
+    }
+}
+
+static void take_answer(const struct describe_log_dirs_response *body, int32_t node,
+                        const struct list_partition_reassignments_response *moves, struct sizes *sizes)
+{
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        for (int32_t j = 0; j < body->results_count; j++) {
+            for (int32_t k = 0; k < body->results[j].topics_count; k++) {
+                if (string_equal(body->results[j].topics[k].name, moves->topics[i].name)) {
+                    take_topic(&body->results[j].topics[k], node, &moves->topics[i], sizes);
+                }
+            }
+        }
+        sizes += moves->topics[i].partitions_count;
+    }
+}
+
+/* The moving partitions, as a question; the lists are for free_question. */
+static struct describe_log_dirs_request_topics *make_question(const struct list_partition_reassignments_response *moves)
+{
+    struct describe_log_dirs_request_topics *topics =
+        memory_alloc_zero((size_t)moves->topics_count + 1, sizeof(*topics));
+
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
+
+        topics[i].topic = topic->name;
+        topics[i].partitions_count = topic->partitions_count;
+        topics[i].partitions =
+            memory_alloc_zero((size_t)topic->partitions_count + 1, sizeof(*topics[i].partitions));
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            topics[i].partitions[j] = topic->partitions[j].partition_index;
+        }
+    }
+    return topics;
+}
+
+static void free_question(struct describe_log_dirs_request_topics *topics, int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        memory_free(topics[i].partitions);
+    }
+    memory_free(topics);
+}
+
+static void ask_node(struct cli *cli, const struct describe_cluster_response_brokers *node,
+                     const struct describe_log_dirs_request *request,
+                     const struct list_partition_reassignments_response *moves, struct sizes *sizes)
+{
+    struct server *server = server_at_host(cli->session, node->host, node->port);
+    struct reply reply = {.done = false};
+
+    if (!node->is_fenced && server_wait(server, cli->timeout_ms) &&
+        server_call(server, API_DESCRIBE_LOG_DIRS, VERSION_ANY, request, &reply) == STATUS_OK) {
+        take_answer(reply_body(&reply), node->broker_id, moves, sizes);
+    }
+    reply_deinit(&reply);
+}
+
+struct move_progress *moves_measure(struct cli *cli, const struct describe_cluster_response *cluster,
+                                    const struct list_partition_reassignments_response *moves, size_t *count)
+{
+    struct describe_log_dirs_request request;
+    struct move_progress *rows;
+    struct sizes *sizes;
+    size_t at = 0;
+
+    *count = 0;
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        *count += (size_t)moves->topics[i].partitions_count;
+    }
+    rows = memory_alloc_zero(*count + 1, sizeof(*rows));
+    sizes = memory_alloc_zero(*count + 1, sizeof(*sizes));
+    describe_log_dirs_request_init(&request);
+    request.topics_count = moves->topics_count;
+    request.topics = make_question(moves);
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        ask_node(cli, &cluster->brokers[i], &request, moves, sizes);
+    }
+    for (int32_t i = 0; i < moves->topics_count; i++) {
+        for (int32_t j = 0; j < moves->topics[i].partitions_count; j++, at++) {
+            rows[at].total = sizes[at].largest * moves->topics[i].partitions[j].adding_replicas_count;
+            rows[at].copied = sizes[at].joined < rows[at].total ? sizes[at].joined : rows[at].total;
+        }
+    }
+    free_question(request.topics, request.topics_count);
+    memory_free(sizes);
+    return rows;
+}

@@ -1,0 +1,240 @@
+/* millrace generate grafana and alerts: a dashboard, and rules that tell when something is wrong. Both ask for series
+ * that /metrics has; docs/monitoring.md describes them. */
+#include "cli/tools/tools_commands.h"
+
+#include <stdio.h>
+
+#define PANEL_WIDTH 8
+#define PANEL_HEIGHT 7
+#define PANELS_IN_ROW 3
+
+struct panel {
+    const char *title;
+    const char *expression;
+    const char *legend;
+    const char *unit; /* Grafana's names */
+};
+
+static const struct panel panels[] = {
+    {"Bytes in", "sum by (topic) (rate(kafka_server_brokertopicmetrics_bytesin_total{topic!=\"\"}[$__rate_interval]))",
+     "{{topic}}", "Bps"},
+    {"Bytes out",
+     "sum by (topic) (rate(kafka_server_brokertopicmetrics_bytesout_total{topic!=\"\"}[$__rate_interval]))",
+     "{{topic}}", "Bps"},
+    {"Records in",
+     "sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total{topic!=\"\"}[$__rate_interval]))",
+     "{{topic}}", "short"},
+    {"Produce latency, 99th percentile",
+     "histogram_quantile(0.99, sum by (le, instance) "
+     "(rate(millrace_request_seconds_bucket{request=\"Produce\"}[$__rate_interval])))",
+     "{{instance}}", "s"},
+    {"Requests", "sum by (request) (rate(kafka_network_requestmetrics_requests_total[$__rate_interval]))",
+     "{{request}}", "reqps"},
+    {"Errors", "sum by (request, error) (rate(kafka_network_requestmetrics_errors_total[$__rate_interval]))",
+     "{{request}} {{error}}", "reqps"},
+    {"Consumer lag, records", "sum by (group) (kafka_consumergroup_group_sum_lag)", "{{group}}", "short"},
+    {"Consumer lag, time", "max by (group) (kafka_consumergroup_group_max_lag_seconds)", "{{group}}", "s"},
+    {"Event loop utilization", "millrace_loop_busy_ratio", "{{instance}} {{loop}}", "percentunit"},
+    {"Under-replicated partitions", "sum(kafka_server_replicamanager_underreplicatedpartitions)", "under-replicated",
+     "short"},
+    {"Partitions without a leader", "sum(kafka_controller_kafkacontroller_offlinepartitionscount)", "offline",
+     "short"},
+    {"Active controllers", "sum(kafka_controller_kafkacontroller_activecontrollercount)", "active", "short"},
+    {"Free disk space", "min by (instance, directory) (millrace_disk_usable_bytes)", "{{instance}} {{directory}}",
+     "bytes"},
+    {"Acknowledged, not synced", "sum by (instance) (millrace_acknowledged_unsynced_bytes)", "{{instance}}", "bytes"},
+    {"Memory", "process_resident_memory_bytes{job=\"millrace\"}", "{{instance}}", "bytes"},
+};
+
+static void write_panel(struct json_writer *json, const struct panel *panel, int64_t place)
+{
+    json_begin_object(json);
+    json_member_number(json, "id", place + 1);
+    json_member_text(json, "type", "timeseries");
+    json_member_text(json, "title", panel->title);
+    json_name(json, "gridPos");
+    json_begin_object(json);
+    json_member_number(json, "x", place % PANELS_IN_ROW * PANEL_WIDTH);
+    json_member_number(json, "y", place / PANELS_IN_ROW * PANEL_HEIGHT);
+    json_member_number(json, "w", PANEL_WIDTH);
+    json_member_number(json, "h", PANEL_HEIGHT);
+    json_end_object(json);
+    json_name(json, "datasource");
+    json_begin_object(json);
+    json_member_text(json, "type", "prometheus");
+    json_member_text(json, "uid", "${datasource}");
+    json_end_object(json);
+    json_name(json, "fieldConfig");
+    json_begin_object(json);
+    json_name(json, "defaults");
+    json_begin_object(json);
+    json_member_text(json, "unit", panel->unit);
+    json_member_number(json, "min", 0);
+    json_end_object(json);
+    json_name(json, "overrides");
+    json_begin_array(json);
+    json_end_array(json);
+    json_end_object(json);
+    json_name(json, "targets");
+    json_begin_array(json);
+    json_begin_object(json);
+    json_member_text(json, "refId", "A");
+    json_member_text(json, "expr", panel->expression);
+    json_member_text(json, "legendFormat", panel->legend);
+    json_end_object(json);
+    json_end_array(json);
+    json_end_object(json);
+}
+
+static void write_datasource_choice(struct json_writer *json)
+{
+    json_name(json, "templating");
+    json_begin_object(json);
+    json_name(json, "list");
+    json_begin_array(json);
+    json_begin_object(json);
+    json_member_text(json, "name", "datasource");
+    json_member_text(json, "type", "datasource");
+    json_member_text(json, "query", "prometheus");
+    json_end_object(json);
+    json_end_array(json);
+    json_end_object(json);
+}
+
+int generate_grafana_command(struct cli *cli)
+{
+    struct json_writer json;
+    struct buffer text;
+    bool done;
+
+    (void)cli;
+    buffer_init(&text);
+    json_writer_init(&json, &text);
+    json_begin_object(&json);
+    json_member_text(&json, "title", "Millrace");
+    json_member_text(&json, "uid", "millrace");
+    json_member_number(&json, "schemaVersion", 36);
+    json_member_text(&json, "refresh", "30s");
+    json_name(&json, "time");
+    json_begin_object(&json);
+    json_member_text(&json, "from", "now-1h");
+    json_member_text(&json, "to", "now");
+    json_end_object(&json);
+    write_datasource_choice(&json);
+    json_name(&json, "panels");
+    json_begin_array(&json);
+    for (size_t i = 0; i < ARRAY_COUNT(panels); i++) {
+        write_panel(&json, &panels[i], (int64_t)i);
+    }
+    json_end_array(&json);
+    json_end_object(&json);
+    buffer_append(&text, "\n", 1);
+    done = cli_print(buffer_bytes(&text));
+    buffer_deinit(&text);
+    return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+struct rule {
+    const char *name;
+    const char *expression;
+    const char *patience; /* for so long it has to be true */
+    const char *severity;
+    const char *summary;
+    const char *remedy;
+};
+
+static const struct rule rules[] = {
+    {"MillraceDown", "up{job=\"millrace\"} == 0", "2m", "critical", "{{ $labels.instance }} does not respond",
+     "check that the process is running, and read its log"},
+    {"MillraceRestarts", "changes(process_start_time_seconds{job=\"millrace\"}[15m]) > 2", "0m", "warning",
+     "{{ $labels.instance }} restarts repeatedly", "see its log for the cause of the exits"},
+    {"MillraceDiskFull", "millrace_disk_usable_bytes / millrace_disk_size_bytes < 0.15", "5m", "warning",
+     "{{ $labels.directory }} of {{ $labels.instance }} is nearly full",
+     "reduce retention, or reassign partitions to other nodes"},
+    {"MillraceDirectoryOffline", "kafka_log_logmanager_offlinelogdirectorycount > 0", "10s", "critical",
+     "a log directory of {{ $labels.instance }} is offline", "replace the disk, then restart the node"},
+    {"MillraceActiveController", "sum(kafka_controller_kafkacontroller_activecontrollercount) != 1", "30s", "critical",
+     "{{ $value }} controllers are active; expected 1",
+     "a majority of the controllers must be running; check with: millrace quorum"},
+    {"MillracePartitionsOffline", "sum(kafka_controller_kafkacontroller_offlinepartitionscount) > 0", "10s",
+     "critical", "{{ $value }} partitions have no leader",
+     "start the nodes that host their replicas; check with: millrace status"},
+    {"MillraceUnderMinIsr", "kafka_server_replicamanager_underminisrpartitioncount > 0", "10s", "critical",
+     "{{ $value }} partitions led by {{ $labels.instance }} are below min.insync.replicas and reject acks=all",
+     "restart the nodes that are down"},
+    {"MillraceUnderReplicated", "kafka_server_replicamanager_underreplicatedpartitions > 0", "5m", "warning",
+     "{{ $value }} partitions led by {{ $labels.instance }} are under-replicated",
+     "check which nodes are down: millrace node ls"},
+    {"MillraceCertificateEnds", "millrace_certificate_expiry_timestamp_seconds - time() < 14 * 86400", "1h", "warning",
+     "the certificate of {{ $labels.listener }} on {{ $labels.instance }} expires in {{ $value | humanizeDuration }}",
+     "replace the certificate file; the server reloads it automatically"},
+    {"MillraceLagGrows",
+     "kafka_consumergroup_group_max_lag_seconds > 300 and delta(kafka_consumergroup_group_sum_lag[10m]) > 0", "10m",
+     "warning", "group {{ $labels.group }} is {{ $value | humanizeDuration }} behind and its lag is growing",
+     "check its members: millrace group describe {{ $labels.group }}"},
+};
+
+static void write_rule_json(struct json_writer *json, const struct rule *rule)
+{
+    json_begin_object(json);
+    json_member_text(json, "alert", rule->name);
+    json_member_text(json, "expr", rule->expression);
+    json_member_text(json, "for", rule->patience);
+    json_name(json, "labels");
+    json_begin_object(json);
+    json_member_text(json, "severity", rule->severity);
+    json_end_object(json);
+    json_name(json, "annotations");
+    json_begin_object(json);
+    json_member_text(json, "summary", rule->summary);
+    json_member_text(json, "description", rule->remedy);
+    json_end_object(json);
+    json_end_object(json);
+}
+
+/* Prometheus reads JSON as YAML and rejects unknown members, so the document has no "_command" and "_version". */
+static int print_alerts_json(struct cli *cli)
+{
+    struct json_writer *json = &cli->writer;
+
+    json_writer_init(json, &cli->text);
+    json_begin_object(json);
+    json_name(json, "groups");
+    json_begin_array(json);
+    json_begin_object(json);
+    json_member_text(json, "name", "millrace");
+    json_name(json, "rules");
+    json_begin_array(json);
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
+        write_rule_json(json, &rules[i]);
+    }
+    json_end_array(json);
+    json_end_object(json);
+    json_end_array(json);
+    cli_json_end(cli);
+    return EXIT_DONE;
+}
+
+int generate_alerts_command(struct cli *cli)
+{
+    struct buffer text;
+    bool done;
+
+    if (cli->json) {
+        return print_alerts_json(cli);
+    }
+    buffer_init(&text);
+    buffer_append_format(&text, "# Prometheus alerting rules, generated by millrace generate alerts.\ngroups:\n"
+                                "  - name: millrace\n    rules:\n");
+    for (size_t i = 0; i < ARRAY_COUNT(rules); i++) {
+        buffer_append_format(&text,
+                             "      - alert: %s\n        expr: '%s'\n        for: %s\n"
+                             "        labels:\n          severity: %s\n"
+                             "        annotations:\n          summary: '%s'\n          description: '%s'\n",
+                             rules[i].name, rules[i].expression, rules[i].patience, rules[i].severity,
+                             rules[i].summary, rules[i].remedy);
+    }
+    done = cli_print(buffer_bytes(&text));
+    buffer_deinit(&text);
+    return done ? EXIT_DONE : EXIT_FAILED;
+}

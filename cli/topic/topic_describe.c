@@ -1,0 +1,301 @@
+/* millrace topic ls and describe: looking at topics. */
+#include "cli/client/cluster.h"
+#include "cli/client/offsets.h"
+#include "cli/text/text.h"
+#include "cli/topic/topic_commands.h"
+#include "cli/topic/topic_health.h"
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+/* All topics or the named ones from a server that tells; NULL after an error line. */
+static const struct metadata_response *ask_topics(struct cli *cli, struct reply *reply, struct server **server)
+{
+    struct session *session = cli_session(cli);
+    const struct metadata_response *body = NULL;
+    const bool named = cli->arguments.value_count > 0;
+
+    memset(reply, 0, sizeof(*reply));
+    *server = session != NULL ? session_metadata(session) : NULL;
+    if (*server != NULL) {
+        body = cluster_topics(*server, named ? cli->arguments.values : NULL, cli->arguments.value_count, reply);
+        if (body == NULL) {
+            server_complain(*server, "list topics", reply->call.status);
+        }
+    }
+    return body;
+}
+
+static void health_text(const struct partition_totals *totals, char text[64])
+{
+    if (totals->leaderless > 0) {
+        snprintf(text, 64, "%" PRId64 " without leader", totals->leaderless);
+    } else if (totals->under_replicated > 0) {
+        snprintf(text, 64, "%" PRId64 " under-replicated", totals->under_replicated);
+    } else {
+        snprintf(text, 64, "ok");
+    }
+}
+
+static bool topic_wanted(const struct cli *cli, const struct metadata_response_topics *topic,
+                         const struct partition_totals *totals)
+{
+    if (topic->is_internal && !arguments_has(&cli->arguments, "internal")) {
+        return false;
+    }
+    if (arguments_has(&cli->arguments, "under-replicated") && totals->under_replicated == 0) {
+        return false;
+    }
+    return !arguments_has(&cli->arguments, "no-leader") || totals->leaderless > 0;
+}
+
+static void topic_row(struct cli *cli, struct table *table, const struct metadata_response_topics *topic,
+                      const struct partition_totals *totals)
+{
+    const int32_t copies = topic->partitions_count > 0 ? topic->partitions[0].replica_nodes_count : 0;
+    struct json_writer *json = &cli->writer;
+    char id[UUID_TEXT_SIZE + 1];
+    char health[64];
+
+    if (cli->json) {
+        json_begin_object(json);
+        json_member_string(json, "name", topic->name);
+        json_member_text(json, "topic_id", uuid_format(topic->topic_id, id));
+        json_member_bool(json, "internal", topic->is_internal);
+        json_member_number(json, "partitions", totals->partitions);
+        json_member_number(json, "replicas", copies);
+        json_member_number(json, "without_leader", totals->leaderless);
+        json_member_number(json, "under_replicated", totals->under_replicated);
+        json_end_object(json);
+    }
+    health_text(totals, health);
+    table_string(table, topic->name);
+    table_cell(table, "%" PRId64, totals->partitions);
+    table_cell(table, "%d", copies);
+    table_cell(table, "%s", health);
+}
+
+static int compare_topics(const void *a, const void *b)
+{
+    const struct metadata_response_topics *const *first = a;
+    const struct metadata_response_topics *const *second = b;
+
+    return string_compare((*first)->name, (*second)->name);
+}
+
+int topic_ls_command(struct cli *cli)
+{
+    struct server *server;
+    struct reply reply;
+    struct table table;
+    const struct metadata_response *body = ask_topics(cli, &reply, &server);
+
+    if (body == NULL) {
+        reply_deinit(&reply);
+        return EXIT_FAILED;
+    }
+    const struct metadata_response_topics **sorted =
+        memory_alloc_zero((size_t)body->topics_count + 1, sizeof(*sorted));
+
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        sorted[i] = &body->topics[i];
+    }
+    qsort(sorted, (size_t)body->topics_count, sizeof(*sorted), compare_topics);
+    cli_rows_begin(cli, "topics", "NAME PARTITIONS> COPIES> HEALTH", &table);
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        struct partition_totals totals = {0};
+
+        partition_totals_add(&totals, sorted[i]);
+        if (topic_wanted(cli, sorted[i], &totals)) {
+            topic_row(cli, &table, sorted[i], &totals);
+        }
+    }
+    cli_rows_end(cli, &table, true);
+    memory_free(sorted);
+    reply_deinit(&reply);
+    return EXIT_DONE;
+}
+
+/* First and next offset of each partition, OFFSETS_UNKNOWN where nobody can be asked; NULL if they were not asked for
+ * or are not to be had. */
+struct offset_range {
+    int64_t *start;
+    int64_t *end;
+};
+
+static struct offset_range ask_range(struct cli *cli, const struct metadata_response_topics *topic)
+{
+    struct offset_range range = {NULL, NULL};
+    const size_t count = (size_t)topic->partitions_count;
+    struct session *session = cli->session;
+    struct routes routes;
+    int32_t *indexes;
+
+    if (!arguments_has(&cli->arguments, "offsets") || session_node(session) == NULL) {
+        return range;
+    }
+    routes_init(&routes, topic->name);
+    indexes = memory_alloc_zero(count + 1, sizeof(*indexes));
+    range.start = memory_alloc_zero(count + 1, sizeof(int64_t));
+    range.end = memory_alloc_zero(count + 1, sizeof(int64_t));
+    for (size_t i = 0; i < count; i++) {
+        indexes[i] = topic->partitions[i].partition_index;
+    }
+    if (routes_learn(session, &routes, cli->timeout_ms)) {
+        offsets_list_now(session, &routes, indexes, count, OFFSETS_BEGINNING, range.start);
+        offsets_list_now(session, &routes, indexes, count, OFFSETS_END, range.end);
+    } else {
+        memory_free(range.start);
+        memory_free(range.end);
+        range = (struct offset_range){NULL, NULL};
+    }
+    memory_free(indexes);
+    routes_deinit(&routes);
+    return range;
+}
+
+static void offset_cell(struct table *table, int64_t offset)
+{
+    if (offset == OFFSETS_UNKNOWN) {
+        table_string(table, STRING("-"));
+    } else {
+        table_cell(table, "%" PRId64, offset);
+    }
+}
+
+/* `range` may have no offsets; else those of the partition are its `at`-th. */
+static void partition_row(struct cli *cli, struct table *table,
+                          const struct metadata_response_topics_partitions *partition,
+                          const struct topic_health *health, const struct offset_range *range, int32_t at)
+{
+    const struct eligible_ids *eligible = topic_health_eligible(health, partition->partition_index);
+    struct json_writer *json = &cli->writer;
+
+    if (cli->json) {
+        json_begin_object(json);
+        json_member_number(json, "partition", partition->partition_index);
+        json_member_number(json, "leader", partition->leader_id);
+        json_member_number(json, "leader_epoch", partition->leader_epoch);
+        id_list_json(json, "replicas", partition->replica_nodes, partition->replica_nodes_count);
+        id_list_json(json, "isr", partition->isr_nodes, partition->isr_nodes_count);
+        id_list_json(json, "eligible", eligible->ids, eligible->count);
+        id_list_json(json, "offline", partition->offline_replicas, partition->offline_replicas_count);
+        if (range->start != NULL && range->start[at] != OFFSETS_UNKNOWN && range->end[at] != OFFSETS_UNKNOWN) {
+            json_member_number(json, "start_offset", range->start[at]);
+            json_member_number(json, "end_offset", range->end[at]);
+        }
+        json_end_object(json);
+    }
+    table_cell(table, "%d", partition->partition_index);
+    if (partition->leader_id >= 0) {
+        table_cell(table, "%d", partition->leader_id);
+    } else {
+        table_string(table, STRING("none"));
+    }
+    table_cell(table, "%d", partition->leader_epoch);
+    id_list_cell(table, partition->replica_nodes, partition->replica_nodes_count);
+    id_list_cell(table, partition->isr_nodes, partition->isr_nodes_count);
+    if (health->any_eligible) {
+        id_list_cell(table, eligible->ids, eligible->count);
+    }
+    id_list_cell(table, partition->offline_replicas, partition->offline_replicas_count);
+    if (range->start != NULL) {
+        offset_cell(table, range->start[at]);
+        offset_cell(table, range->end[at]);
+    }
+}
+
+/* Who writes with acks=all is refused there. */
+static void tell_under_minimum(const struct metadata_response_topics *topic, const struct topic_health *health)
+{
+    int32_t under = 0;
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        under += topic_health_is_under(health, &topic->partitions[i]);
+    }
+    if (under > 0) {
+        cli_note("%d partition%s of %.*s ha%s fewer in-sync replicas than min.insync.replicas (%d): writes with "
+                 "acks=all are rejected",
+                 under, under == 1 ? "" : "s", STRING_ARGS(topic->name), under == 1 ? "s" : "ve", health->minimum);
+    }
+}
+
+static void describe_topic(struct cli *cli, const struct metadata_response_topics *topic)
+{
+    const struct offset_range range = ask_range(cli, topic);
+    struct topic_health health;
+    char headings[100];
+    char id[UUID_TEXT_SIZE + 1];
+    struct table table;
+
+    topic_health_ask(cli, topic, &health);
+    snprintf(headings, sizeof(headings), "PARTITION> LEADER> EPOCH> REPLICAS IN-SYNC %sOFFLINE%s",
+             health.any_eligible ? "ELIGIBLE " : "", range.start != NULL ? " START> END>" : "");
+    table_init(&table, headings);
+    uuid_format(topic->topic_id, id);
+    if (cli->json) {
+        json_begin_object(&cli->writer);
+        json_member_string(&cli->writer, "name", topic->name);
+        json_member_text(&cli->writer, "topic_id", id);
+        json_member_bool(&cli->writer, "internal", topic->is_internal);
+        json_name(&cli->writer, "partitions");
+        json_begin_array(&cli->writer);
+    } else {
+        buffer_clear(&cli->text);
+        text_append_shown(&cli->text, topic->name);
+        buffer_append_format(&cli->text, "  id %s%s\n", id, topic->is_internal ? "  internal" : "");
+        (void)cli_print(buffer_bytes(&cli->text));
+    }
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        partition_row(cli, &table, &topic->partitions[i], &health, &range, i);
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        json_end_object(&cli->writer);
+        table_deinit(&table);
+    } else {
+        cli_table_end(cli, &table);
+        tell_under_minimum(topic, &health);
+    }
+    topic_health_deinit(&health);
+    memory_free(range.start);
+    memory_free(range.end);
+}
+
+int topic_describe_command(struct cli *cli)
+{
+    struct server *server;
+    struct reply reply;
+    int code = EXIT_DONE;
+    const struct metadata_response *body = ask_topics(cli, &reply, &server);
+
+    if (body == NULL) {
+        reply_deinit(&reply);
+        return EXIT_FAILED;
+    }
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "topics");
+        json_begin_array(&cli->writer);
+    }
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        const struct metadata_response_topics *topic = &body->topics[i];
+        char what[300];
+
+        if (topic->error_code != ERROR_NONE && topic->partitions_count == 0) {
+            snprintf(what, sizeof(what), "cannot describe topic %.*s", STRING_ARGS(topic->name));
+            cli_server_error(what, server->name, topic->error_code, STRING_NULL);
+            code = EXIT_FAILED;
+            continue;
+        }
+        describe_topic(cli, topic);
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+    }
+    reply_deinit(&reply);
+    return code;
+}

@@ -1,0 +1,121 @@
+/* More about a topic's replicas. */
+#include "cli/topic/topic_health.h"
+
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "wire/describe_configs.h"
+#include "wire/describe_topic_partitions.h"
+
+#include <stdlib.h>
+
+/* Of the protocol: a topic's configs. */
+#define RESOURCE_TOPIC 2
+
+static void ask_minimum(struct server *server, struct string name, struct topic_health *health)
+{
+    struct string key = STRING("min.insync.replicas");
+    struct describe_configs_request_resources resource;
+    struct describe_configs_request request;
+    struct reply reply;
+
+    describe_configs_request_init(&request);
+    describe_configs_request_resources_init(&resource);
+    resource.resource_type = RESOURCE_TOPIC;
+    resource.resource_name = name;
+    resource.configuration_keys_count = 1;
+    resource.configuration_keys = &key;
+    request.resources_count = 1;
+    request.resources = &resource;
+    if (server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        const struct describe_configs_response *body = reply_body(&reply);
+
+        if (body->results_count == 1 && body->results[0].configs_count == 1 &&
+            body->results[0].configs[0].value.data != NULL) {
+            char text[16] = {0};
+            const struct string value = body->results[0].configs[0].value;
+
+            memcpy(text, value.data, value.size < sizeof(text) ? value.size : sizeof(text) - 1);
+            health->minimum = (int32_t)strtol(text, NULL, 10);
+        }
+    }
+    reply_deinit(&reply);
+}
+
+static void take_partition(const struct describe_topic_partitions_response_topics_partitions *row,
+                           struct topic_health *health)
+{
+    struct eligible_ids *eligible;
+
+    if (row->partition_index < 0 || row->partition_index >= health->count) {
+        return;
+    }
+    eligible = &health->eligible[row->partition_index];
+    for (int32_t i = 0; i < row->eligible_leader_replicas_count && i < TOPIC_HEALTH_IDS_MAX; i++) {
+        eligible->ids[eligible->count++] = row->eligible_leader_replicas[i];
+        health->any_eligible = true;
+    }
+}
+
+/* One page from partition `first` on; where the next begins, -1: that was the last. */
+static int32_t ask_page(struct server *server, struct string name, int32_t first, struct topic_health *health)
+{
+    struct describe_topic_partitions_request_cursor cursor = {.topic_name = name, .partition_index = first};
+    struct describe_topic_partitions_request_topics topic = {.name = name};
+    struct describe_topic_partitions_request request;
+    struct reply reply;
+    int32_t next = -1;
+
+    describe_topic_partitions_request_init(&request);
+    request.topics_count = 1;
+    request.topics = &topic;
+    request.cursor = first > 0 ? &cursor : NULL;
+    if (server_call(server, API_DESCRIBE_TOPIC_PARTITIONS, VERSION_ANY, &request, &reply) == STATUS_OK) {
+        const struct describe_topic_partitions_response *body = reply_body(&reply);
+
+        for (int32_t i = 0; body->topics_count == 1 && i < body->topics[0].partitions_count; i++) {
+            take_partition(&body->topics[0].partitions[i], health);
+        }
+        if (body->next_cursor != NULL && body->next_cursor->partition_index > first) {
+            next = body->next_cursor->partition_index;
+        }
+    }
+    reply_deinit(&reply);
+    return next;
+}
+
+void topic_health_ask(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health)
+{
+    struct server *server = session_find_node(cli->session);
+    int32_t first = 0;
+
+    *health = (struct topic_health){.count = topic->partitions_count};
+    health->eligible = memory_alloc_zero((size_t)topic->partitions_count + 1, sizeof(*health->eligible));
+    if (server == NULL) {
+        return;
+    }
+    ask_minimum(server, topic->name, health);
+    while (first >= 0 && server_version(server, API_DESCRIBE_TOPIC_PARTITIONS) >= 0) {
+        first = ask_page(server, topic->name, first, health);
+    }
+}
+
+void topic_health_deinit(struct topic_health *health)
+{
+    memory_free(health->eligible);
+    *health = (struct topic_health){0};
+}
+
+const struct eligible_ids *topic_health_eligible(const struct topic_health *health, int32_t partition)
+{
+    static const struct eligible_ids none;
+
+    return partition >= 0 && partition < health->count ? &health->eligible[partition] : &none;
+}
+
+bool topic_health_is_under(const struct topic_health *health,
+                           const struct metadata_response_topics_partitions *partition)
+{
+    const int32_t possible = partition->replica_nodes_count;
+
+    return partition->isr_nodes_count < (health->minimum < possible ? health->minimum : possible);
+}

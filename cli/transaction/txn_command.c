@@ -1,0 +1,276 @@
+/* millrace txn ls and abort: which transactions go on, and an end for those that hold readers up. */
+#include "cli/client/cluster.h"
+#include "cli/client/confirm.h"
+#include "cli/client/groups.h"
+#include "cli/text/text.h"
+#include "cli/transaction/hanging_transactions.h"
+#include "cli/transaction/transaction_commands.h"
+#include "common/wire/error.h"
+#include "wire/describe_transactions.h"
+#include "wire/init_producer_id.h"
+#include "wire/list_transactions.h"
+
+#include <stdio.h>
+
+#define AGAIN_MS 50
+#define DESCRIBED_AT_ONCE 1000
+/* For the producer that takes the transaction's place, and never begins one. */
+#define TIMEOUT_MS 60000
+
+struct listing {
+    struct cli *cli;
+    struct table table;
+    int64_t now_ms;
+};
+
+static void show_partitions(const struct describe_transactions_response_transaction_states *row, struct buffer *out)
+{
+    for (int32_t i = 0; i < row->topics_count; i++) {
+        buffer_append_format(out, "%s%.*s/", i > 0 ? " " : "", STRING_ARGS(row->topics[i].topic));
+        for (int32_t k = 0; k < row->topics[i].partitions_count; k++) {
+            buffer_append_format(out, "%s%d", k > 0 ? "," : "", row->topics[i].partitions[k]);
+        }
+    }
+}
+
+static void list_one(struct listing *listing, const struct describe_transactions_response_transaction_states *row,
+                     int32_t node_id)
+{
+    struct json_writer *json = &listing->cli->writer;
+    const int64_t began_ms = row->transaction_start_time_ms;
+    const int64_t age_ms = began_ms > 0 && began_ms < listing->now_ms ? listing->now_ms - began_ms : 0;
+    struct buffer partitions;
+
+    buffer_init(&partitions);
+    show_partitions(row, &partitions);
+    const struct string shown = {partitions.size > 0 ? (const char *)partitions.data : "-",
+                                 partitions.size > 0 ? partitions.size : 1};
+
+    if (listing->cli->json) {
+        json_begin_object(json);
+        json_member_string(json, "id", row->transactional_id);
+        json_member_string(json, "state", row->transaction_state);
+        json_member_number(json, "age_ms", age_ms);
+        json_member_number(json, "timeout_ms", row->transaction_timeout_ms);
+        json_member_number(json, "producer_id", row->producer_id);
+        json_member_number(json, "producer_epoch", row->producer_epoch);
+        json_member_number(json, "coordinator", node_id);
+        json_member_string(json, "client", row->client);
+        json_member_string(json, "partitions", shown);
+        json_end_object(json);
+    }
+    table_string(&listing->table, row->transactional_id);
+    table_string(&listing->table, row->transaction_state);
+    table_cell(&listing->table, "%.1f s", (double)age_ms / 1000);
+    table_cell(&listing->table, "%lld", (long long)row->producer_id);
+    table_cell(&listing->table, "%d", node_id);
+    table_string(&listing->table, row->client.size > 0 ? row->client : STRING("-"));
+    table_string(&listing->table, shown);
+    buffer_deinit(&partitions);
+}
+
+/* Of transactions that the node coordinates. One that has ended since is not worth a word. */
+static bool list_some(struct listing *listing, struct server *node, int32_t node_id, struct string *ids, int32_t count)
+{
+    const struct describe_transactions_request request = {.transactional_ids = ids, .transactional_ids_count = count};
+    const struct describe_transactions_response *body;
+    struct reply reply;
+    const bool done = server_call_or_complain(node, "describe transactions", API_DESCRIBE_TRANSACTIONS, &request,
+                                              &reply) == STATUS_OK;
+
+    body = done ? reply_body(&reply) : NULL;
+    for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
+        if (body->transaction_states[i].error_code == ERROR_NONE) {
+            list_one(listing, &body->transaction_states[i], node_id);
+        }
+    }
+    reply_deinit(&reply);
+    return done;
+}
+
+/* What one node coordinates. */
+static bool list_node(struct listing *listing, struct server *node, int32_t node_id)
+{
+    struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
+    const struct list_transactions_request request = {
+        .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
+    const struct list_transactions_response *body;
+    struct string ids[DESCRIBED_AT_ONCE];
+    int32_t count = 0;
+    struct reply reply;
+    bool done =
+        server_call_or_complain(node, "list transactions", API_LIST_TRANSACTIONS, &request, &reply) == STATUS_OK;
+
+    body = done ? reply_body(&reply) : NULL;
+    if (done && body->error_code != ERROR_NONE) {
+        cli_server_error("cannot list transactions", node->name, body->error_code, STRING_NULL);
+        done = false;
+    }
+    for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
+        ids[count++] = body->transaction_states[i].transactional_id;
+        if (count == DESCRIBED_AT_ONCE || i + 1 == body->transaction_states_count) {
+            done = list_some(listing, node, node_id, ids, count);
+            count = 0;
+        }
+    }
+    reply_deinit(&reply);
+    return done;
+}
+
+static bool list_all(struct listing *listing, struct session *session)
+{
+    struct server *server = session_node(session);
+    const struct describe_cluster_response *cluster;
+    struct reply nodes;
+    bool done = true;
+
+    if (server == NULL) {
+        return false;
+    }
+    cluster = cluster_nodes_or_complain(server, "list transactions", &nodes);
+    for (int32_t i = 0; cluster != NULL && i < cluster->brokers_count && done; i++) {
+        const struct describe_cluster_response_brokers *broker = &cluster->brokers[i];
+        struct server *node;
+
+        if (broker->is_fenced) {
+            continue; /* its transactions have moved */
+        }
+        node = server_at_host(session, broker->host, broker->port);
+        if (node == NULL || !server_wait(node, listing->cli->timeout_ms)) {
+            cli_error("cannot list the transactions of node %d: it does not respond", broker->broker_id);
+            done = false;
+        } else {
+            done = list_node(listing, node, broker->broker_id);
+        }
+    }
+    done = done && cluster != NULL;
+    reply_deinit(&nodes);
+    return done;
+}
+
+int txn_ls_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    struct listing listing = {.cli = cli};
+    bool done;
+
+    if (session == NULL) {
+        return EXIT_FAILED;
+    }
+    listing.now_ms = env_wall_ms(session->env);
+    cli_rows_begin(cli, "transactions", "ID STATE AGE> PRODUCER> NODE> CLIENT PARTITIONS", &listing.table);
+    done = list_all(&listing, session);
+    cli_rows_end(cli, &listing.table, done);
+    return done ? EXIT_DONE : EXIT_FAILED;
+}
+
+/* --- abort --- */
+
+static int16_t described_error(const void *response)
+{
+    const struct describe_transactions_response *body = response;
+
+    return body->transaction_states_count == 1 ? body->transaction_states[0].error_code
+                                               : (int16_t)ERROR_UNKNOWN_SERVER_ERROR;
+}
+
+static int16_t begun_error(const void *response)
+{
+    const int16_t error = ((const struct init_producer_id_response *)response)->error_code;
+
+    return error == ERROR_CONCURRENT_TRANSACTIONS ? (int16_t)ERROR_NONE : error;
+}
+
+/* A new producer takes the id, which ends what the old one has begun and fences him. */
+static bool abort_one(struct session *session, struct string id)
+{
+    const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
+    struct init_producer_id_request request;
+    int16_t error = ERROR_CONCURRENT_TRANSACTIONS;
+    struct reply reply;
+
+    init_producer_id_request_init(&request);
+    request.transactional_id = id;
+    request.transaction_timeout_ms = TIMEOUT_MS;
+    while (error == ERROR_CONCURRENT_TRANSACTIONS) {
+        if (!transaction_call(session, id, "abort the transaction", API_INIT_PRODUCER_ID, VERSION_ANY, &request,
+                              begun_error, &reply)) {
+            reply_deinit(&reply);
+            return false;
+        }
+        error = ((const struct init_producer_id_response *)reply_body(&reply))->error_code;
+        reply_deinit(&reply);
+        if (error == ERROR_CONCURRENT_TRANSACTIONS) {
+            if (env_now_ns(session->env) >= deadline) {
+                cli_error("%.*s is being aborted, but some of its partitions have no abort marker yet",
+                          STRING_ARGS(id));
+                return false;
+            }
+            session_sleep(session, AGAIN_MS);
+        }
+    }
+    return true;
+}
+
+/* An id that nobody knows is not to be made by this, and a producer that has nothing open is left alone. */
+static bool abort_if_open(struct session *session, struct string id)
+{
+    const struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
+    struct open_partitions hanging = {0};
+    struct reply reply;
+    bool open = transaction_call(session, id, "find the transaction", API_DESCRIBE_TRANSACTIONS, VERSION_ANY, &request,
+                                 described_error, &reply);
+
+    if (open) {
+        const struct describe_transactions_response *body = reply_body(&reply);
+        const struct string state = body->transaction_states[0].transaction_state;
+
+        open = string_is(state, "Ongoing") || string_is(state, "PrepareAbort");
+        if (!open && !string_is(state, "PrepareCommit")) {
+            open_partitions_find(session, body->transaction_states[0].producer_id, &hanging);
+            open = hanging.count > 0;
+        }
+        if (!open) {
+            cli_error("%.*s has no open transaction: its state is %.*s", STRING_ARGS(id), STRING_ARGS(state));
+        }
+    }
+    reply_deinit(&reply);
+    open = open && abort_one(session, id) && open_partitions_abort(&hanging) && !hanging.incomplete;
+    open_partitions_free(&hanging);
+    return open;
+}
+
+int txn_abort_command(struct cli *cli)
+{
+    struct session *session = cli_session(cli);
+    int code = EXIT_DONE;
+
+    if (session == NULL || !confirm(cli, "abort %d transaction%s and fence the producer%s",
+                                    cli->arguments.value_count, cli->arguments.value_count == 1 ? "" : "s",
+                                    cli->arguments.value_count == 1 ? "" : "s")) {
+        return EXIT_FAILED;
+    }
+    if (cli->json) {
+        json_name(cli_json_begin(cli), "transactions");
+        json_begin_array(&cli->writer);
+    }
+    for (int i = 0; i < cli->arguments.value_count; i++) {
+        const struct string id = string_of(cli->arguments.values[i]);
+        const bool aborted = abort_if_open(session, id);
+
+        if (cli->json) {
+            json_begin_object(&cli->writer);
+            json_member_string(&cli->writer, "id", id);
+            json_member_bool(&cli->writer, "aborted", aborted);
+            json_end_object(&cli->writer);
+        } else if (aborted) {
+            cli_note("%s aborted", cli->arguments.values[i]);
+        }
+        code = aborted ? code : EXIT_FAILED;
+    }
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+    }
+    return code;
+}
