@@ -3,11 +3,11 @@
 #include "controller/controller_monitor.h"
 
 #include "common/base/memory.h"
-#include "common/http/certificate_facts.h"
-#include "common/http/handout.h"
+#include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
+#include "common/http/snapshot_handoff.h"
 #include "controller/controller.h"
-#include "controller/controller_facts.h"
+#include "controller/controller_metrics.h"
 
 /* Who has no time now is taken by his last word. */
 #define PATIENCE_NS (100 * NS_PER_MS)

@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 #include "common/base/version.h"
 #include "common/http/http.h"
-#include "common/http/process_facts.h"
+#include "common/http/process_metrics.h"
 #include "common/trace/trace.h"
 
 #include <stdarg.h>

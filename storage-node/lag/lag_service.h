@@ -6,9 +6,9 @@
 #ifndef LAG_LAG_SERVICE_H
 #define LAG_LAG_SERVICE_H
 
-#include "common/http/handout.h"
-#include "storage-node/lag/lag_ask.h"
-#include "storage-node/lag/lag_share.h"
+#include "common/http/snapshot_handoff.h"
+#include "storage-node/lag/end_offset_client.h"
+#include "storage-node/lag/shard_commits.h"
 
 struct lag_service {
     struct handout handout; /* gives `shown` */

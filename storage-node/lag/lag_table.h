@@ -1,7 +1,7 @@
 /* The positions of groups in what they read, and how far they are behind: made anew each second, then never changed, so
  * that it can be handed from thread to thread by counting who has it.
  *
- * Pure: who asks the leaders is lag_ask.c. */
+ * Pure: who asks the leaders is end_offset_client.c. */
 #ifndef LAG_LAG_TABLE_H
 #define LAG_LAG_TABLE_H
 

@@ -4,11 +4,11 @@ millrace_library(partition_log
     SOURCES log_append.c log_copy.c log_make.c log_purge.c log_read.c log_read_records.c log_shutdown.c log_snapshot.c
         log_sync.c log_truncate.c log_writer.c partition_log.c recycle.c retention.c room.c transactions.c
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
-        compaction/transaction_fates.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
+        compaction/transaction_outcomes.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
         directory/join_file.c directory/log_directory.c directory/log_journal.c directory/offset_file.c
         directory/partition_directory.c directory/partition_metadata.c producers/producer_snapshot.c
         producers/producer_state.c recovery/offset_list.c recovery/recovery.c recovery/recovery_identity.c
         recovery/recovery_join.c recovery/recovery_kept.c recovery/recovery_producers.c segment/batch_cursor.c
-        segment/cold_read.c segment/file_cache.c segment/index_errand.c segment/index_file.c segment/offset_index.c
+        segment/cold_read.c segment/file_cache.c segment/index_file.c segment/index_flush.c segment/offset_index.c
         segment/segment.c segment/segment_name.c segment/time_index.c segment/txn_index.c
     LINK metadata env batch base)

@@ -1,8 +1,8 @@
 /* What /metrics says of a node: see node_pages.h. */
 #include "storage-node/monitor/node_pages.h"
 
-#include "storage-node/monitor/group_lines.h"
-#include "storage-node/monitor/topic_lines.h"
+#include "storage-node/monitor/group_metrics.h"
+#include "storage-node/monitor/topic_metrics.h"
 
 #include <stdio.h>
 

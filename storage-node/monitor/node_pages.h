@@ -6,7 +6,7 @@
 
 #include "common/metrics/exposition.h"
 #include "storage-node/lag/lag_table.h"
-#include "storage-node/monitor/shard_facts.h"
+#include "storage-node/monitor/shard_metrics.h"
 
 /* A log directory. */
 struct directory_fact {

@@ -3,7 +3,7 @@
 #include "storage-node/monitor/node_pages.h"
 
 #include "common/base/arena.h"
-#include "storage-node/monitor/group_lines.h"
+#include "storage-node/monitor/group_metrics.h"
 
 #include <stdio.h>
 

@@ -3,11 +3,11 @@
 
 #include "common/base/memory.h"
 #include "common/env/disk.h"
-#include "common/http/certificate_facts.h"
+#include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
 #include "storage-node/lag/lag_service.h"
 #include "storage-node/monitor/node_pages.h"
-#include "storage-node/monitor/topic_lines.h"
+#include "storage-node/monitor/topic_metrics.h"
 #include "storage-node/node/node_private.h"
 
 #include <time.h>

@@ -12,7 +12,7 @@
 #include "storage-node/log/producers/producer_state.h"
 #include "storage-node/log/segment/file_cache.h"
 #include "storage-node/replica/partition.h"
-#include "storage-node/replica/refusals.h"
+#include "storage-node/replica/refused_writes.h"
 #include "storage-node/replica/replica_walk.h"
 #include "storage-node/replica/throttle.h"
 

@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 #include "storage-node/lag/lag_service.h"
 #include "storage-node/monitor/node_pages.h"
-#include "storage-node/monitor/topic_lines.h"
+#include "storage-node/monitor/topic_metrics.h"
 #include "storage-node/node/node_private.h"
 
 /* Every loop of a calm node has had its turns after this time. */

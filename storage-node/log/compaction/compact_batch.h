@@ -11,7 +11,7 @@
 
 #include "common/batch/batch_builder.h"
 #include "storage-node/log/compaction/key_map.h"
-#include "storage-node/log/compaction/transaction_fates.h"
+#include "storage-node/log/compaction/transaction_outcomes.h"
 
 /* The batches of a producer that may be sent again stay, if need be without records: a log that is opened without a
  * snapshot, and a new replica, know from them what is a duplicate and which sequence comes next. */

@@ -61,7 +61,7 @@ void segment_destroy(struct log_files *files, struct segment *segment);
 MUST_USE enum status segment_open(struct log_files *files, struct segment *segment, unsigned flags, struct file **file);
 
 /* Takes note of a batch that is in the file at the end: sizes, largest timestamp, index entries. The caller wrote
- * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_errand.h. */
+ * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_flush.h. */
 MUST_USE enum status segment_note(struct log_files *files, struct segment *segment, const struct batch_place *place,
                                   uint32_t index_interval, uint16_t waiting_max);
 /* Whether so many entries of one of its indexes are not in their file. */

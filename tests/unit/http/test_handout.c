@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "common/http/handout.h"
+#include "common/http/snapshot_handoff.h"
 #include "common/runtime/runtime.h"
 
 #include <unistd.h>

@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
-#include "storage-node/monitor/group_lines.h"
-#include "storage-node/monitor/topic_lines.h"
+#include "storage-node/monitor/group_metrics.h"
+#include "storage-node/monitor/topic_metrics.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -5,7 +5,7 @@
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "storage-node/log/compaction/compaction.h"
-#include "storage-node/log/compaction/transaction_fates.h"
+#include "storage-node/log/compaction/transaction_outcomes.h"
 #include "storage-node/log/log_state.h"
 
 #define RETENTION_MS 1000

@@ -1,5 +1,5 @@
-/* A loop's committed offsets: see lag_share.h. */
-#include "storage-node/lag/lag_share.h"
+/* A loop's committed offsets: see shard_commits.h. */
+#include "storage-node/lag/shard_commits.h"
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"

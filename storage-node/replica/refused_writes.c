@@ -1,5 +1,5 @@
-/* See refusals.h. */
-#include "storage-node/replica/refusals.h"
+/* See refused_writes.h. */
+#include "storage-node/replica/refused_writes.h"
 
 #include "common/trace/trace.h"
 

@@ -1,5 +1,5 @@
 /* Both indexes of a segment, from the loop to a worker and back. */
-#include "storage-node/log/segment/index_errand.h"
+#include "storage-node/log/segment/index_flush.h"
 
 void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment, uint16_t due)
 {

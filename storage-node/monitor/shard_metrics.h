@@ -1,10 +1,11 @@
 /* What one loop of a node tells those who watch: gathered on the loop when somebody asks, a part in each turn, for the
- * asker's thread (common/http/handout.h). There are two reports: the loop writes one while the other, its last, can be
- * read, so a loop that has no time leaves nobody without an answer. Their memory is kept from one time to the next. */
-#ifndef MONITOR_SHARD_FACTS_H
-#define MONITOR_SHARD_FACTS_H
+ * asker's thread (common/http/snapshot_handoff.h). There are two reports: the loop writes one while the other, its
+ * last, can be read, so a loop that has no time leaves nobody without an answer. Their memory is kept from one time to
+ * the next. */
+#ifndef MONITOR_SHARD_METRICS_H
+#define MONITOR_SHARD_METRICS_H
 
-#include "common/http/handout.h"
+#include "common/http/snapshot_handoff.h"
 #include "storage-node/server/shard/shard.h"
 
 /* A replica that this node has. */

@@ -3,8 +3,8 @@
  * Records of an aborted transaction go as if they had never been written, those of a committed one are like any other.
  * A marker may go when no record of its transaction is left in front of it. Readers who learn of an aborted transaction
  * from the index wait for its marker: the index forgets it first, and the marker goes in a later compaction. */
-#ifndef LOG_TRANSACTION_FATES_H
-#define LOG_TRANSACTION_FATES_H
+#ifndef LOG_TRANSACTION_OUTCOMES_H
+#define LOG_TRANSACTION_OUTCOMES_H
 
 #include "common/base/map.h"
 #include "common/base/threshold.h"

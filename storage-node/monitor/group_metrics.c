@@ -1,5 +1,5 @@
-/* Lag as metrics: see group_lines.h. */
-#include "storage-node/monitor/group_lines.h"
+/* Lag as metrics: see group_metrics.h. */
+#include "storage-node/monitor/group_metrics.h"
 
 #include <stdio.h>
 #include <stdlib.h>

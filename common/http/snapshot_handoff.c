@@ -1,5 +1,5 @@
-/* Facts from loops to another thread: see handout.h. */
-#include "common/http/handout.h"
+/* Facts from loops to another thread: see snapshot_handoff.h. */
+#include "common/http/snapshot_handoff.h"
 
 #include "common/base/assert.h"
 

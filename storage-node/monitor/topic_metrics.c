@@ -1,5 +1,5 @@
-/* The lines of topics on /metrics: see topic_lines.h. */
-#include "storage-node/monitor/topic_lines.h"
+/* The lines of topics on /metrics: see topic_metrics.h. */
+#include "storage-node/monitor/topic_metrics.h"
 
 #include "common/base/memory.h"
 

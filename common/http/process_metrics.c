@@ -1,5 +1,5 @@
-/* The process as /proc shows it: see process_facts.h. What cannot be read is left out. */
-#include "common/http/process_facts.h"
+/* The process as /proc shows it: see process_metrics.h. What cannot be read is left out. */
+#include "common/http/process_metrics.h"
 
 #include <dirent.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* What the groups of one loop have committed, gathered there for the loop of the lag service: a part in each turn. */
-#ifndef LAG_LAG_SHARE_H
-#define LAG_LAG_SHARE_H
+#ifndef LAG_SHARD_COMMITS_H
+#define LAG_SHARD_COMMITS_H
 
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/server/shard/shard.h"

@@ -1,5 +1,5 @@
-/* Certificates as metrics: see certificate_facts.h. */
-#include "common/http/certificate_facts.h"
+/* Certificates as metrics: see certificate_metrics.h. */
+#include "common/http/certificate_metrics.h"
 
 #include "common/config/server_config.h"
 #include "common/security/keystore.h"

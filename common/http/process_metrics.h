@@ -1,6 +1,6 @@
 /* What the system says of this process, under the names that all Prometheus libraries give it. */
-#ifndef HTTP_PROCESS_FACTS_H
-#define HTTP_PROCESS_FACTS_H
+#ifndef HTTP_PROCESS_METRICS_H
+#define HTTP_PROCESS_METRICS_H
 
 #include "common/metrics/exposition.h"
 

@@ -1,5 +1,5 @@
-/* Gathering what a loop knows of itself: see shard_facts.h. */
-#include "storage-node/monitor/shard_facts.h"
+/* Gathering what a loop knows of itself: see shard_metrics.h. */
+#include "storage-node/monitor/shard_metrics.h"
 
 #include "common/base/memory.h"
 

@@ -1,8 +1,8 @@
 /* Index entries that a worker writes. The system may put whoever makes a file longer to sleep, however few the bytes:
  * where a disk is so busy that workers write the batches, they take along the entries that are due. These stay in
  * memory meanwhile, so look-ups notice nothing, and the loop may write them too: the same bytes at the same place. */
-#ifndef LOG_INDEX_ERRAND_H
-#define LOG_INDEX_ERRAND_H
+#ifndef LOG_INDEX_FLUSH_H
+#define LOG_INDEX_FLUSH_H
 
 #include "storage-node/log/segment/segment.h"
 

@@ -5,8 +5,8 @@
  *     asker: handouts_ask --message--> loop: gather ... handout_give --semaphore--> asker: handout_take
  *
  * A loop that does not answer in time still has the question; it is not asked again before it has given. */
-#ifndef HTTP_HANDOUT_H
-#define HTTP_HANDOUT_H
+#ifndef HTTP_SNAPSHOT_HANDOFF_H
+#define HTTP_SNAPSHOT_HANDOFF_H
 
 #include "common/env/env.h"
 

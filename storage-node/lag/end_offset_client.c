@@ -1,5 +1,5 @@
-/* Questions to leaders: see lag_ask.h. A node that leads something itself is asked like the others. */
-#include "storage-node/lag/lag_ask.h"
+/* Questions to leaders: see end_offset_client.h. A node that leads something itself is asked like the others. */
+#include "storage-node/lag/end_offset_client.h"
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"

@@ -1,5 +1,5 @@
 /* A sorted list of aborted transactions, and a set of producers. */
-#include "storage-node/log/compaction/transaction_fates.h"
+#include "storage-node/log/compaction/transaction_outcomes.h"
 
 #include "common/base/memory.h"
 

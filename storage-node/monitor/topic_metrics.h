@@ -1,8 +1,8 @@
 /* Which topics have lines of their own on a page that must stay small, however many there are. Who once has some keeps
  * them as long as the topic lives, since counters must not come and go; the others share one, named "(others)", which
  * is no topic's name. */
-#ifndef MONITOR_TOPIC_LINES_H
-#define MONITOR_TOPIC_LINES_H
+#ifndef MONITOR_TOPIC_METRICS_H
+#define MONITOR_TOPIC_METRICS_H
 
 #include "storage-node/monitor/sums.h"
 

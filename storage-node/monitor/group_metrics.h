@@ -1,7 +1,7 @@
 /* The lines of consumer groups: how far they are behind. Names are those of kafka-lag-exporter for whole groups and of
  * kafka_exporter for partitions. What is not known has no line. */
-#ifndef MONITOR_GROUP_LINES_H
-#define MONITOR_GROUP_LINES_H
+#ifndef MONITOR_GROUP_METRICS_H
+#define MONITOR_GROUP_METRICS_H
 
 #include "common/metrics/exposition.h"
 #include "storage-node/lag/lag_table.h"

@@ -1,6 +1,6 @@
 /* When the certificates of a server's listeners end. */
-#ifndef HTTP_CERTIFICATE_FACTS_H
-#define HTTP_CERTIFICATE_FACTS_H
+#ifndef HTTP_CERTIFICATE_METRICS_H
+#define HTTP_CERTIFICATE_METRICS_H
 
 #include "common/config/config.h"
 #include "common/metrics/exposition.h"

@@ -1,5 +1,5 @@
-/* Writing a controller's metrics: see controller_facts.h. */
-#include "controller/controller_facts.h"
+/* Writing a controller's metrics: see controller_metrics.h. */
+#include "controller/controller_metrics.h"
 
 #include <stdio.h>
 

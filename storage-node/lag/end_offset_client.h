@@ -1,7 +1,7 @@
 /* Asks the nodes that lead partitions where these end, all partitions of a node together, by ListOffsets. What a node
  * does not answer in time is not known then: nobody waits for it, and it is not asked again before it has answered. */
-#ifndef LAG_LAG_ASK_H
-#define LAG_LAG_ASK_H
+#ifndef LAG_END_OFFSET_CLIENT_H
+#define LAG_END_OFFSET_CLIENT_H
 
 #include "common/base/list.h"
 #include "common/env/env.h"

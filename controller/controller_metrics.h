@@ -1,6 +1,6 @@
 /* The metrics of a controller: what its loop has told, and how that is written. */
-#ifndef CONTROLLER_CONTROLLER_FACTS_H
-#define CONTROLLER_CONTROLLER_FACTS_H
+#ifndef CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
+#define CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
 
 #include "common/metadata/image.h"
 #include "common/metrics/exposition.h"

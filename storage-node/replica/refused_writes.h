@@ -1,8 +1,8 @@
 /* Writes that a full disk or the limit of open files has refused. Clients try again and are told nothing of the cause,
  * so the node says it in its log, at once and then rarely. The directory is not offline: DescribeLogDirs has no error,
  * which tools would take for a dead disk, but says how much room there is. */
-#ifndef REPLICA_REFUSALS_H
-#define REPLICA_REFUSALS_H
+#ifndef REPLICA_REFUSED_WRITES_H
+#define REPLICA_REFUSED_WRITES_H
 
 #include "common/env/env.h"
 
