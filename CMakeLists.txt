@@ -157,9 +157,7 @@ foreach(folder
     endif()
 endforeach()
 if(MILLRACE_TESTS)
-    foreach(folder tests/unit/base tests/unit/sasl tests/unit/wire tests/unit/batch tests/unit/metadata tests/unit/runtime tests/unit/config
-            tests/unit/trace tests/unit/tls tests/unit/rpc tests/unit/metrics tests/unit/http tests/unit/monitor tests/unit/quorum tests/unit/controller tests/unit/state tests/unit/storage-log tests/unit/coordinator tests/unit/server
-            tests/unit/cli tests/sim tests/lint)
+    foreach(folder tests/unit tests/sim tests/lint)
         if(EXISTS ${CMAKE_SOURCE_DIR}/${folder}/CMakeLists.txt)
             add_subdirectory(${folder})
         endif()

@@ -6,7 +6,7 @@
 #include "storage-node/coordinator/group/group_table.h"
 #include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/unit/server/images.h"
+#include "tests/unit/fixtures/images.h"
 
 static const struct classic_limits LIMITS = {
     .size_max = 10, .session_timeout_min_ms = 1, .session_timeout_max_ms = INT32_MAX};

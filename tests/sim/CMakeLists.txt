@@ -19,7 +19,7 @@ millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 target_sources(sim_cluster PRIVATE admin.c admin_plans.c admin_queries.c)
 millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim LABEL sim)
-millrace_test(test_sim_trouble SOURCES test_sim_trouble.c ../unit/server/images.c LINK sim_cluster sim LABEL sim)
+millrace_test(test_sim_trouble SOURCES test_sim_trouble.c ../unit/fixtures/images.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_leaderless SOURCES test_sim_leaderless.c LINK sim_cluster sim LABEL sim)
 

@@ -6,7 +6,7 @@
 #include "tests/sim/narration.h"
 #include "tests/sim/process.h"
 #include "tests/sim/test_world.h"
-#include "tests/unit/server/images.h"
+#include "tests/unit/fixtures/images.h"
 
 #include "wire/describe_cluster.h"
 

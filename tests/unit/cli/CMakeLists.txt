@@ -1,8 +1,8 @@
 millrace_test(test_cli
     SOURCES main.c test_address.c test_advice.c test_assignor.c test_command.c test_consumer.c test_dev_cluster.c
-        test_dev_files.c test_dev_process.c test_format.c test_given.c test_json.c test_position.c test_produce_input.c test_producer.c
+        test_dev_files.c test_dev_process.c test_format.c test_property_options.c test_json.c test_position.c test_produce_input.c test_producer.c
         test_properties.c test_run.c test_segment_file.c test_servers.c test_strange_server.c test_table.c
-        test_move_plan.c
+        test_reassignment_plan.c
     LINK cli)
 millrace_test(test_status_problems SOURCES test_status_problems.c LINK cli)
 millrace_test(test_cli_credentials SOURCES test_credentials.c LINK cli)

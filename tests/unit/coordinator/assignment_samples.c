@@ -11,7 +11,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
-#include "tests/unit/server/images.h"
+#include "tests/unit/fixtures/images.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "tests/unit/coordinator/tests.h"
-#include "tests/unit/server/images.h"
+#include "tests/unit/fixtures/images.h"
 
 #include <stdio.h>
 

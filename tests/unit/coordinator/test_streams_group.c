@@ -6,7 +6,7 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/streams/streams_records.h"
 #include "tests/unit/coordinator/tests.h"
-#include "tests/unit/server/images.h"
+#include "tests/unit/fixtures/images.h"
 
 #include <stdio.h>
 

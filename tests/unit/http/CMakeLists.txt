@@ -1,2 +1,2 @@
 millrace_test(test_http SOURCES test_http.c LINK http runtime)
-millrace_test(test_handout SOURCES test_handout.c LINK http runtime)
+millrace_test(test_handout SOURCES test_snapshot_handoff.c LINK http runtime)

@@ -1,11 +1,11 @@
 # Loops and streams of the tests' own making.
 set(world frames.c world.c)
 millrace_test(test_rpc_client SOURCES ${world} test_client.c LINK rpc)
-millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c test_server_aside.c test_server_flow.c
+millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c test_server_offload.c test_server_flow.c
                                       test_server_share.c test_server_storm.c
               LINK rpc)
-millrace_test(test_rpc_login SOURCES ${world} test_login.c LINK rpc)
+millrace_test(test_rpc_login SOURCES ${world} test_authenticator.c LINK rpc)
 millrace_test(test_rpc_access SOURCES ${world} test_access.c LINK rpc)
-millrace_test(test_rpc_block SOURCES test_block.c LINK rpc)
+millrace_test(test_rpc_block SOURCES test_receive_block.c LINK rpc)
 # Real ones.
 millrace_test(test_rpc_loopback SOURCES test_loopback.c LINK rpc runtime)

@@ -6,8 +6,8 @@
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/server/shard/service.h"
 #include "tests/support/memory_disk.h"
+#include "tests/unit/fixtures/images.h"
 #include "tests/unit/rpc/world.h"
-#include "tests/unit/server/images.h"
 
 #define BOX_NODE 1
 #define BOX_LOOPS WORLD_LOOPS

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "tests/unit/server/batches.h"
+#include "tests/unit/fixtures/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"
 #include "wire/produce.h"

@@ -1,0 +1,143 @@
+/* Wishes for another ISR, and controllers that say what the test has them say. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "storage-node/cluster/alter_partition_sender.h"
+
+#include "common/wire/error.h"
+#include "storage-node/cluster/controller_link.h"
+#include "tests/unit/fixtures/peer.h"
+#include "wire/alter_partition.h"
+
+#define VERSION 3
+
+struct fixture {
+    struct world world;
+    struct peer controller;
+    struct isr_reports *reports;
+    struct isr_report report;
+    int done;
+    int stopped;
+};
+
+/* In place of the link's own: the test is the active controller. */
+const struct controller_link_listener *controller_link_active(const struct controller_link *link)
+{
+    static const struct controller_link_listener ACTIVE = {.host = {"controller", 10}, .port = 9093};
+
+    (void)link;
+    return &ACTIVE;
+}
+
+int64_t controller_link_broker_epoch(const struct controller_link *link)
+{
+    (void)link;
+    return 7;
+}
+
+static void report_done(struct isr_report *report)
+{
+    ((struct fixture *)report->owner)->done++;
+}
+
+static void reports_stopped(void *context)
+{
+    ((struct fixture *)context)->stopped++;
+}
+
+static int setup(void **state)
+{
+    static struct fixture fixture;
+
+    fixture = (struct fixture){.done = 0};
+    world_init(&fixture.world);
+    peer_listen(&fixture.world);
+    fixture.reports = isr_reports_create(world_env(&fixture.world, 0), 1, NULL, 5000);
+    *state = &fixture;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *fixture = *state;
+
+    isr_reports_stop(fixture->reports, reports_stopped, fixture);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->stopped, 1);
+    isr_reports_destroy(fixture->reports);
+    peer_deinit(&fixture->controller);
+    world_deinit(&fixture->world);
+    return 0;
+}
+
+/* What the wish for one more member comes to, if the request as a whole and the partition get these errors. */
+static enum isr_answer wish(struct fixture *fixture, int16_t whole, int16_t own)
+{
+    struct alter_partition_response_topics_partitions partition;
+    struct alter_partition_response_topics topic;
+    struct alter_partition_response response;
+    struct alter_partition_request request;
+
+    fixture->done = 0;
+    fixture->report = (struct isr_report){
+        .owner = fixture, .done = report_done, .partition = 4, .isr_count = 1, .isr = {{.id = 2, .broker_epoch = 5}}};
+    isr_reports_add(fixture->reports, &fixture->report);
+    world_run(&fixture->world);
+    if (fixture->controller.stream == NULL) {
+        peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);
+    }
+    alter_partition_request_init(&request);
+    assert_true(peer_take(&fixture->controller, &request));
+    assert_int_equal(request.topics[0].partitions[0].new_isr_with_epochs_count, 2);
+    alter_partition_response_init(&response);
+    alter_partition_response_topics_init(&topic);
+    alter_partition_response_topics_partitions_init(&partition);
+    partition.partition_index = 4;
+    partition.error_code = own;
+    topic.partitions = &partition;
+    topic.partitions_count = 1;
+    response.error_code = whole;
+    response.topics = &topic;
+    response.topics_count = whole == ERROR_NONE ? 1 : 0;
+    peer_answer(&fixture->controller, &response);
+    assert_int_equal(fixture->done, 1);
+    assert_false(fixture->report.committed);
+    return fixture->report.answer;
+}
+
+static void a_controller_that_decides_may_refuse(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(wish(fixture, ERROR_NONE, ERROR_INELIGIBLE_REPLICA), ISR_REFUSED);
+    assert_int_equal(wish(fixture, ERROR_NONE, ERROR_FENCED_LEADER_EPOCH), ISR_REFUSED);
+}
+
+/* It may have written the wish down before, and its successor carries that out. */
+static void a_deposed_controller_refuses_nothing(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(wish(fixture, ERROR_NONE, ERROR_NOT_CONTROLLER), ISR_UNKNOWN);
+    assert_int_equal(wish(fixture, ERROR_NOT_CONTROLLER, ERROR_NONE), ISR_UNKNOWN);
+}
+
+static void a_completed_reassignment_is_no_refusal(void **state)
+{
+    assert_int_equal(wish(*state, ERROR_NONE, ERROR_NEW_LEADER_ELECTED), ISR_UNKNOWN);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_controller_that_decides_may_refuse, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_deposed_controller_refuses_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_completed_reassignment_is_no_refusal, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,3 @@
+millrace_test(test_leader_feed
+    SOURCES ${world} ../rpc/frames.c ../fixtures/images.c ../fixtures/replicas.c test_replica_fetcher.c
+    LINK fetcher)

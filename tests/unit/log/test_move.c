@@ -1,0 +1,112 @@
+/* The copy of a log in another log directory is durable before it replaces the original. */
+#include "tests/unit/log/world.h"
+
+#include "storage-node/log/log_copy.h"
+#include "storage-node/log/log_state.h"
+
+#define TARGET "/other/events-3"
+#define FIRST_SEGMENT "00000000000000000000.log"
+
+static enum status copy_all(struct world *world, struct log_copy *copy)
+{
+    uint64_t copied = 0;
+
+    assert_true(log_copy_note(copy, world->log));
+    return log_copy_run(copy, UINT64_MAX, &copied);
+}
+
+/* Copies the active segment to its end. Then the log rolls, so that the segment is sealed without having grown. */
+static struct log_copy *copy_and_seal(struct world *world)
+{
+    struct log_copy *copy = log_copy_create(&world->faults.disk, TARGET, (struct uuid){{1}});
+
+    assert_int_equal(disk_make_directories(&world->memory.disk, "/other"), STATUS_OK);
+    world->config.segment_bytes = 800;
+    world_open(world, false);
+    world_fill(world, 4, 120);
+    assert_true(world_sync(world));
+    assert_int_equal(copy_all(world, copy), STATUS_OK);
+    assert_int_equal(log_copy_left(copy), 0);
+    world_fill(world, 1, 120);
+    assert_true(world_sync(world));
+    world_maintain(world, world->wall_ms, 5);
+    world_work(world);
+    assert_int_equal(partition_log_segment_count(world->log), 2);
+    return copy;
+}
+
+/* Completes the move, cuts the power, and compares the first segment with its original. */
+static void assert_move_is_durable(struct world *world, struct log_copy *copy)
+{
+    const struct buffer *original;
+    const struct buffer *moved;
+
+    assert_int_equal(copy_all(world, copy), STATUS_OK);
+    partition_log_detach(world->log);
+    assert_int_equal(log_copy_finish(copy, world->log), STATUS_OK);
+    log_copy_destroy(copy);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    original = memory_disk_contents(&world->memory, world_path(FIRST_SEGMENT));
+    moved = memory_disk_contents(&world->memory, TARGET "/" FIRST_SEGMENT);
+    assert_non_null(moved);
+    assert_true(original->size > 0);
+    assert_int_equal(moved->size, original->size);
+    assert_memory_equal(moved->data, original->data, original->size);
+}
+
+static void a_segment_that_was_copied_before_it_was_sealed_is_synced(void **state)
+{
+    assert_move_is_durable(*state, copy_and_seal(*state));
+}
+
+/* A failed sync may have dropped the written pages, so a second sync would prove nothing. */
+static void a_segment_whose_sync_fails_is_copied_again(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = copy_and_seal(world);
+
+    /* The failure moves from call to call until it hits the sync. */
+    for (uint64_t at = 1; log_copy_size(copy) > 0; at++) {
+        world->faults.fail_at = world->faults.calls + at;
+        assert_int_equal(copy_all(world, copy), STATUS_IO);
+    }
+    world->faults.fail_at = 0;
+    assert_move_is_durable(world, copy);
+}
+
+/* The new log directory has no checkpoint of the log yet. A follower whose head is doubtful may discard its log. */
+static void a_trimmed_log_is_not_doubted_after_a_move(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = copy_and_seal(world);
+    const struct partition_log_options options = {.directory = TARGET,
+                                                  .topic = STRING("events"),
+                                                  .topic_id = world->log->topic_id,
+                                                  .partition = 3,
+                                                  .config = world->config,
+                                                  .now_ms = world->wall_ms};
+    struct partition_log *moved;
+
+    assert_int_equal(partition_log_delete_before(world->log, 4, 5), STATUS_OK);
+    world_work(world);
+    partition_log_detach(world->log);
+    assert_int_equal(log_copy_finish(copy, world->log), STATUS_OK);
+    log_copy_destroy(copy);
+    world_crash(world, MEMORY_CRASH_LOSES);
+    assert_int_equal(partition_log_open(&world->faults.disk, &options, &moved), STATUS_OK);
+    assert_int_equal(partition_log_start_offset(moved), 4);
+    assert_false(partition_log_head_is_doubtful(moved));
+    partition_log_close(moved);
+}
+
+int test_move(void)
+{
+#define MOVE(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
+    const struct CMUnitTest tests[] = {
+        MOVE(a_segment_that_was_copied_before_it_was_sealed_is_synced),
+        MOVE(a_segment_whose_sync_fails_is_copied_again),
+        MOVE(a_trimmed_log_is_not_doubted_after_a_move),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,204 @@
+/* A loop's compactions: whose turn it is, deadlines on idle logs, and what the other replicas allow. */
+#include "tests/unit/fixtures/replicas.h"
+
+#include "storage-node/log/log_state.h"
+#include "storage-node/replica/replica_purge.h"
+
+#include <stdio.h>
+
+static const int32_t REPLICAS[] = {0, 2, 3};
+
+static int setup_compacted(void **state)
+{
+    const int result = setup(state);
+    struct fixture *fixture = *state;
+
+    fixture->log.compact = true;
+    fixture->log.delete_old = false;
+    fixture->log.min_cleanable_ratio = 0.01;
+    fixture->log.max_compaction_lag_ms = INT64_MAX;
+    return result;
+}
+
+/* Two records with one key. */
+static void write_pair(struct fixture *fixture, struct partition *partition)
+{
+    const struct batch_recipe recipe = {.records = 2, .timestamp = env_wall_ms(fixture->set.env)};
+    struct wait wait;
+
+    fixture->wait_count = 0;
+    append(fixture, partition, &wait, 0, false, &recipe);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->wait_count, 1);
+}
+
+static struct partition *open_numbered(struct fixture *fixture, int32_t index)
+{
+    char path[32];
+    const struct replica_options options = {.topic_id = topic_id(1),
+                                            .topic = STRING("events"),
+                                            .config = &fixture->config,
+                                            .log = &fixture->log,
+                                            .partition = index,
+                                            .role = {.leader = true, .leader_epoch = 1},
+                                            .path = path};
+
+    (void)snprintf(path, sizeof(path), "/data/events-%d", (int)index);
+    replica_set_open(&fixture->set, &options);
+    world_run(&fixture->world);
+    return replica_set_find(&fixture->set, topic_id(1), index);
+}
+
+static void every_busy_log_gets_its_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partitions[20];
+
+    fixture->log.segment_ms = 500;
+    for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
+        partitions[i] = open_numbered(fixture, (int32_t)i);
+    }
+    for (int second = 0; second < 5; second++) {
+        for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
+            write_pair(fixture, partitions[i]);
+        }
+        world_sleep(&fixture->world, NS_PER_SECOND);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
+        assert_true(partitions[i]->log->cleaned.compacted_end >= 6);
+    }
+}
+
+static void a_queued_partition_may_be_deleted(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partitions[3];
+
+    for (int32_t i = 0; i < 3; i++) {
+        partitions[i] = open_numbered(fixture, i);
+        write_pair(fixture, partitions[i]);
+        assert_int_equal(log_roll(partitions[i]->log, 0), STATUS_OK);
+    }
+    world_run(&fixture->world);
+    fixture->world.hold_jobs = true;
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_true(fixture->set.compaction.taken);
+    replica_set_close(&fixture->set, partitions[0], true);
+    replica_set_close(&fixture->set, partitions[1], true);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_int_equal(partitions[2]->log->cleaned.compacted_end, 2);
+}
+
+static void assert_compacted_within_the_lag(struct fixture *fixture, bool restart)
+{
+    fixture->log.max_compaction_lag_ms = 10000;
+    write_pair(fixture, open_leader(fixture));
+    if (restart) {
+        stop_set(fixture);
+        start_set(fixture);
+        open_partition(fixture, 1, true, 6);
+    }
+    world_sleep(&fixture->world, 9 * NS_PER_SECOND);
+    assert_int_equal(partition_log_segment_count(partition_of(fixture, 1)->log), 1);
+    world_sleep(&fixture->world, 4 * NS_PER_SECOND);
+    assert_int_equal(partition_of(fixture, 1)->log->cleaned.compacted_end, 2);
+}
+
+static void the_maximum_lag_holds_on_an_idle_log_after_a_restart(void **state)
+{
+    assert_compacted_within_the_lag(*state, true);
+}
+
+static void the_maximum_lag_holds_in_durability_class_memory(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->log.durability = DURABILITY_MEMORY;
+    assert_compacted_within_the_lag(fixture, false);
+}
+
+/* The leader is the only in-sync replica. */
+static void assign(struct partition *partition, int32_t leader_epoch, int16_t replica_count)
+{
+    partition_set_role(partition, &(struct partition_role){.leader = true,
+                                                           .leader_epoch = leader_epoch,
+                                                           .partition_epoch = partition->role.partition_epoch + 1,
+                                                           .replica_count = replica_count,
+                                                           .isr_count = 1,
+                                                           .replicas = REPLICAS,
+                                                           .isr = REPLICAS});
+}
+
+static void fetched(struct partition *partition, int32_t id, int64_t end)
+{
+    assert_true(partition_heard(partition, &(struct follower_state){.id = id, .kept_end = end, .source = REPLICAS}));
+}
+
+static void settle(struct fixture *fixture)
+{
+    world_sleep(&fixture->world, REPLICAS_SETTLE_NS + NS_PER_SECOND);
+}
+
+static void the_replicated_end_follows_the_slowest_assigned_replica(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+
+    assign(partition, 5, 2);
+    write_pair(fixture, partition);
+    write_pair(fixture, partition);
+    assert_int_equal(partition->high_watermark, 4);
+    assert_int_equal(partition->replicated_end, 0);
+    fetched(partition, 2, 4);
+    assert_int_equal(partition->replicated_end, 0);
+    settle(fixture);
+    assert_int_equal(partition->replicated_end, 4);
+    assign(partition, 5, 3);
+    assert_int_equal(partition->replicated_end, 0);
+    fetched(partition, 3, 2);
+    settle(fixture);
+    partition_follower_gone(partition, 3, REPLICAS);
+    (void)replica_set_compact(&fixture->set, partition, env_wall_ms(fixture->set.env));
+    assert_int_equal(partition->log->replicated_end, 2);
+    assign(partition, 6, 2);
+    assert_int_equal(partition->replicated_end, 0);
+    fetched(partition, 2, 4);
+    settle(fixture);
+    assert_int_equal(partition->replicated_end, 4);
+}
+
+static void a_copy_continues_only_from_the_leader_that_it_began_with(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_leader(fixture);
+    struct purge_baseline baseline = {0};
+
+    assert_false(partition_must_recopy(partition, 0, &baseline));
+    assert_true(partition_must_recopy(partition, 10, &baseline));
+    assert_int_equal(partition_log_restart(partition->log, 0), STATUS_OK);
+    assert_int_equal(partition_log_inherit_purge(partition->log, 10, 5), STATUS_OK);
+    assert_false(partition_must_recopy(partition, 10, &baseline));
+    write_pair(fixture, partition);
+    assert_false(partition_must_recopy(partition, 10, &baseline));
+    assert_true(partition_must_recopy(partition, 11, &baseline));
+    assign(partition, 6, 1);
+    assert_true(partition_must_recopy(partition, 3, &baseline));
+    assert_false(partition_must_recopy(partition, 2, &baseline));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup_compacted, teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(every_busy_log_gets_its_turn),
+        TEST(a_queued_partition_may_be_deleted),
+        TEST(the_maximum_lag_holds_on_an_idle_log_after_a_restart),
+        TEST(the_maximum_lag_holds_in_durability_class_memory),
+        TEST(the_replicated_end_follows_the_slowest_assigned_replica),
+        TEST(a_copy_continues_only_from_the_leader_that_it_began_with),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,236 @@
+/* Logs that lack what they had: the controllers know before anybody reads there. */
+#include "tests/unit/fixtures/replicas.h"
+
+static const int32_t NODES[] = {0, 1, 2};
+
+static struct partition_role role_of(bool leader, int32_t epoch, bool lost)
+{
+    return (struct partition_role){.leader = leader,
+                                   .lost = lost,
+                                   .leader_id = leader ? 0 : 1,
+                                   .leader_epoch = epoch,
+                                   .partition_epoch = epoch,
+                                   .replica_count = 3,
+                                   .isr_count = 1,
+                                   .replicas = NODES,
+                                   .isr = leader ? NODES : NODES + 1};
+}
+
+static struct replica_options options_of(struct fixture *fixture, int64_t known_end)
+{
+    return (struct replica_options){
+        .topic_id = topic_id(1),
+        .topic = STRING("events"),
+        .config = &fixture->config,
+        .log = &fixture->log,
+        .partition = 3,
+        .role = role_of(true, 1, false),
+        .path = "/data/events-3",
+        .known_end = known_end,
+        .kept = true,
+    };
+}
+
+static struct partition *open_as(struct fixture *fixture, const struct replica_options *options)
+{
+    replica_set_open(&fixture->set, options);
+    world_run(&fixture->world);
+    return partition_of(fixture, 1);
+}
+
+/* The log had records up to `known_end`; `replicas`: of the partition. */
+static struct partition *open_known(struct fixture *fixture, int64_t known_end, int16_t replicas)
+{
+    struct replica_options options = options_of(fixture, known_end);
+
+    options.role.replica_count = replicas;
+    return open_as(fixture, &options);
+}
+
+/* Leaves a log of two records. */
+static void write_log(struct fixture *fixture)
+{
+    struct wait wait;
+
+    append(fixture, open_leader(fixture), &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    stop_set(fixture);
+    start_set(fixture);
+    fixture->opened = 0;
+}
+
+static void a_log_that_has_all_is_online_at_once(void **state)
+{
+    struct fixture *fixture = *state;
+
+    write_log(fixture);
+    assert_int_equal(open_known(fixture, 2, 3)->state, PARTITION_ONLINE);
+    assert_int_equal(fixture->records_lost, 0);
+}
+
+static void who_has_lost_records_waits_until_others_lead(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_role role = role_of(true, 2, false);
+    struct partition *partition;
+
+    write_log(fixture);
+    partition = open_known(fixture, 3, 3);
+    assert_int_equal(fixture->records_lost, 1);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    assert_int_equal(fixture->opened, 0);
+    /* Elected by somebody who does not know yet. */
+    partition_set_role(partition, &role);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    replica_set_loss_told(&fixture->set, partition, true);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    role = role_of(false, 3, true);
+    partition_set_role(partition, &role);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+    assert_int_equal(fixture->opened, 1);
+    assert_int_equal(partition_log_end_offset(partition->log), 2);
+}
+
+/* What the metadata told of an earlier loss is no answer to this one. */
+static void a_role_alone_is_no_answer(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct partition_role role = role_of(false, 2, true);
+    struct partition *partition = open_known(fixture, 1, 3);
+
+    partition_set_role(partition, &role);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    replica_set_loss_told(&fixture->set, partition, true);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+}
+
+static void who_is_the_last_one_goes_on(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = open_known(fixture, 1, 3);
+
+    replica_set_loss_told(&fixture->set, partition, false);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+    assert_true(partition->role.leader);
+    assert_false(partition->lacks);
+}
+
+static void an_only_replica_asks_nobody(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_int_equal(open_known(fixture, 1, 1)->state, PARTITION_ONLINE);
+    assert_int_equal(fixture->records_lost, 0);
+}
+
+/* A directory with records that does not say whose it is was set aside: it may have been ours. */
+static void who_begins_beside_a_directory_of_nobody_has_lost_records(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition;
+
+    write_log(fixture);
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/partition.metadata"), STATUS_OK);
+    partition = open_known(fixture, 0, 3);
+    assert_int_equal(fixture->records_lost, 0);
+    replica_set_keep_directory(&fixture->set, "/data/events-3");
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->records_lost, 1);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+}
+
+/* Of a directory that never said whose it is nothing was synced. */
+static void what_a_power_cut_has_left_of_nobody_is_no_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_options options = options_of(fixture, 0);
+    struct partition *partition;
+
+    write_log(fixture);
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/data/events-3/partition.metadata"), STATUS_OK);
+    options.kept = false;
+    partition = open_as(fixture, &options);
+    replica_set_keep_directory(&fixture->set, "/data/events-3");
+    world_sleep(&fixture->world, 100 * NS_PER_MS);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->records_lost, 0);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+}
+
+/* It was kept, and cut because another leader had something else there: checkpoints may be older than that. */
+static void what_was_not_committed_is_no_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_options options = options_of(fixture, 9);
+
+    write_log(fixture);
+    options.recovery_point = 9;
+    assert_int_equal(open_as(fixture, &options)->state, PARTITION_ONLINE);
+    assert_int_equal(fixture->records_lost, 0);
+}
+
+static void what_was_committed_is_a_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_options options = options_of(fixture, 9);
+
+    write_log(fixture);
+    options.recovery_point = 9;
+    options.high_watermark = 9;
+    assert_int_equal(open_as(fixture, &options)->state, PARTITION_LOADING);
+    assert_int_equal(fixture->records_lost, 1);
+}
+
+/* A stop does not wait for the controllers, and the next start has to find out again. */
+static void a_stop_does_not_forget_a_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition;
+
+    write_log(fixture);
+    partition = open_known(fixture, 9, 3);
+    replica_set_stop(&fixture->set);
+    assert_int_equal(partition->state, PARTITION_OFFLINE);
+    assert_int_equal(partition->high_watermark, 9);
+    assert_true(partition->lacks);
+    world_run(&fixture->world);
+    assert_true(replica_set_settled(&fixture->set));
+    assert_false(replica_set_left_clean(&fixture->set, 0));
+    replica_set_detach(&fixture->set);
+    replica_set_shutdown(&fixture->set);
+    replica_set_deinit(&fixture->set);
+    fixture->set_gone = true;
+}
+
+static void a_deleted_partition_takes_its_loss_along(void **state)
+{
+    struct fixture *fixture = *state;
+
+    write_log(fixture);
+    replica_set_close(&fixture->set, open_known(fixture, 9, 3), true);
+    world_run(&fixture->world);
+    assert_null(partition_of(fixture, 1));
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, "/data/events-3"), STATUS_OK);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(a_log_that_has_all_is_online_at_once),
+        TEST(who_has_lost_records_waits_until_others_lead),
+        TEST(a_role_alone_is_no_answer),
+        TEST(who_is_the_last_one_goes_on),
+        TEST(an_only_replica_asks_nobody),
+        TEST(who_begins_beside_a_directory_of_nobody_has_lost_records),
+        TEST(what_a_power_cut_has_left_of_nobody_is_no_loss),
+        TEST(what_was_not_committed_is_no_loss),
+        TEST(what_was_committed_is_a_loss),
+        TEST(a_stop_does_not_forget_a_loss),
+        TEST(a_deleted_partition_takes_its_loss_along),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,7 @@
+millrace_test(test_server_session SOURCES test_fetch_session.c LINK server)
+millrace_test(test_server_fetch SOURCES ${box} ../talk.c test_fetch.c LINK server)
+millrace_test(test_server_fetch_many SOURCES ${box} ../../fixtures/batches.c test_fetch_many.c LINK server)
+millrace_test(test_server_fetch_news SOURCES ${box} test_subscribed_fetch.c LINK server)
+millrace_test(test_server_replica_fetch SOURCES ${box} ../../fixtures/peer.c test_replica_fetch.c LINK server)
+millrace_test(test_server_offsets SOURCES ${box} test_offsets.c LINK server)
+millrace_test(test_server_wakes SOURCES ${box} test_wakeups.c LINK server)

@@ -1,0 +1,397 @@
+/* A session that follows many partitions is told what has changed, whatever version its client speaks. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+#include "tests/unit/fixtures/batches.h"
+#include "tests/unit/server/box.h"
+#include "wire/fetch.h"
+#include "wire/produce.h"
+
+#define PARTITIONS 64
+
+struct fixture {
+    struct box box;
+    struct fake_stream *consumer;
+    struct fake_stream *producer;
+    struct arena arena;
+    struct fetch_request request;
+    struct fetch_request_topics topic;
+    struct fetch_request_topics_partitions rows[PARTITIONS];
+    struct fetch_response answer;
+    int16_t version;
+};
+
+static int setup(void **state)
+{
+    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+
+    box_init(&fixture->box);
+    arena_init(&fixture->arena, SIZE_MAX / 2);
+    maker_add_broker(&fixture->box.maker, 1, "one", false);
+    maker_add_broker(&fixture->box.maker, 2, "two", false);
+    maker_add_topic(&fixture->box.maker, "events", 1, PARTITIONS, 1);
+    box_apply(&fixture->box);
+    fixture->consumer = box_connect(&fixture->box, 0);
+    fixture->producer = box_connect(&fixture->box, 0);
+    *state = fixture;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *fixture = *state;
+
+    box_deinit(&fixture->box);
+    arena_deinit(&fixture->arena);
+    memory_free(fixture);
+    return 0;
+}
+
+static void produce(struct fixture *fixture, int32_t partition)
+{
+    const struct space batch = batch_make(&(struct batch_recipe){.records = 1, .timestamp = 1});
+    struct produce_request_topic_data_partition_data row;
+    struct produce_request_topic_data topic;
+    struct produce_request request;
+    struct produce_response response;
+
+    produce_request_init(&request);
+    produce_request_topic_data_init(&topic);
+    produce_request_topic_data_partition_data_init(&row);
+    request.acks = -1;
+    request.timeout_ms = 5000;
+    request.topic_data = &topic;
+    request.topic_data_count = 1;
+    topic.name = STRING("events");
+    topic.partition_data = &row;
+    topic.partition_data_count = 1;
+    row.index = partition;
+    row.records.data = batch.data;
+    row.records.size = batch.size;
+    box_ask(&fixture->box, fixture->producer, API_PRODUCE, 9, &request, &fixture->arena, &response);
+    assert_int_equal(response.responses[0].partition_responses[0].error_code, ERROR_NONE);
+    memory_free(batch.data);
+}
+
+/* --- the consumer --- */
+
+static void name(struct fixture *fixture, int32_t partition, int64_t offset)
+{
+    struct fetch_request_topics_partitions *row = &fixture->rows[fixture->topic.partitions_count++];
+
+    fetch_request_topics_partitions_init(row);
+    row->partition = partition;
+    row->fetch_offset = offset;
+    row->partition_max_bytes = 1 << 20;
+    fixture->request.topics_count = 1;
+}
+
+static bool answered(struct fixture *fixture)
+{
+    return box_take(fixture->consumer, API_FETCH, fixture->version, &fixture->arena, &fixture->answer);
+}
+
+static void send_fetch(struct fixture *fixture)
+{
+    box_send(&fixture->box, fixture->consumer, API_FETCH, fixture->version, &fixture->request);
+    fixture->topic.partitions_count = 0;
+    fixture->request.topics_count = 0;
+    fixture->request.forgotten_topics_data_count = 0;
+    fixture->request.session_epoch++;
+    world_run(&fixture->box.world);
+}
+
+/* A session of all partitions from their beginnings, which the first incremental fetch waits in. */
+static void open_session(struct fixture *fixture, int16_t version)
+{
+    fixture->version = version;
+    fetch_request_init(&fixture->request);
+    fetch_request_topics_init(&fixture->topic);
+    fixture->request.max_wait_ms = 500;
+    fixture->request.min_bytes = 1;
+    fixture->request.max_bytes = 10 << 20;
+    fixture->request.session_epoch = 0;
+    fixture->request.topics = &fixture->topic;
+    fixture->topic.partitions = fixture->rows;
+    if (version >= 13) {
+        fixture->topic.topic_id = maker_topic_id(1);
+    } else {
+        fixture->topic.topic = STRING("events");
+    }
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        name(fixture, i, 0);
+    }
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.session_id = fixture->answer.session_id;
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+}
+
+/* The only partition in the answer. */
+static const struct fetch_response_responses_partitions *only(const struct fixture *fixture, int32_t partition)
+{
+    assert_int_equal(fixture->answer.error_code, ERROR_NONE);
+    assert_int_equal(fixture->answer.responses_count, 1);
+    assert_int_equal(fixture->answer.responses[0].partitions_count, 1);
+    assert_int_equal(fixture->answer.responses[0].partitions[0].partition_index, partition);
+    return &fixture->answer.responses[0].partitions[0];
+}
+
+static void an_answer_names_what_has_records(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 12);
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        produce(fixture, i);
+        assert_true(answered(fixture));
+        assert_int_not_equal(only(fixture, i)->records.size, 0);
+        assert_int_equal(only(fixture, i)->high_watermark, 1);
+        name(fixture, i, 1);
+        send_fetch(fixture);
+        assert_false(answered(fixture));
+    }
+}
+
+/* A transaction that stays open has offsets 0 to 2. */
+static void an_open_transaction_holds_the_last_stable_offset(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, 1, 5);
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct append_result result;
+
+    options.producer_id = 7;
+    options.producer_epoch = 0;
+    options.base_sequence = 0;
+    options.transactional = true;
+    batch_builder_init(&builder, &options);
+    for (int i = 0; i < 3; i++) {
+        assert_int_equal(batch_builder_append(&builder, &(struct record_draft){.timestamp = 1}), STATUS_OK);
+    }
+    open_session(fixture, 13);
+    assert_int_equal(partition_append(partition, batch_builder_finish(&builder), NULL, &result), APPEND_OK);
+    world_run(&fixture->box.world);
+    batch_builder_deinit(&builder);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->high_watermark, 3);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 0);
+    assert_int_equal(partition_log_delete_before(partition->log, 2, partition->high_watermark), STATUS_OK);
+    name(fixture, 5, 2);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->log_start_offset, 2);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 2);
+}
+
+static void by_topic_id_too(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 18);
+    produce(fixture, 9);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 9)->records.size, 0);
+    assert_true(uuid_equal(fixture->answer.responses[0].topic_id, maker_topic_id(1)));
+}
+
+/* Kafka's broker goes on from the offset that it knows. */
+static void what_is_not_named_again_comes_again(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    produce(fixture, 5);
+    assert_true(answered(fixture));
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 5)->records.size, 0);
+    name(fixture, 5, 1);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    assert_int_equal(fixture->answer.responses_count, 0);
+}
+
+static void forgotten_partitions_are_not_told(void **state)
+{
+    struct fixture *fixture = *state;
+    struct fetch_request_forgotten_topics_data forgotten;
+    int32_t five = 5;
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fetch_request_forgotten_topics_data_init(&forgotten);
+    forgotten.topic_id = maker_topic_id(1);
+    forgotten.partitions = &five;
+    forgotten.partitions_count = 1;
+    fixture->request.forgotten_topics_data = &forgotten;
+    fixture->request.forgotten_topics_data_count = 1;
+    send_fetch(fixture);
+    produce(fixture, 5);
+    assert_false(answered(fixture));
+    produce(fixture, 6);
+    assert_true(answered(fixture));
+    (void)only(fixture, 6);
+}
+
+/* What the owning loops have reported meanwhile is about another offset. */
+static void a_seek_makes_reports_void(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    produce(fixture, 5);
+    assert_true(answered(fixture));
+    name(fixture, 5, 1);
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    produce(fixture, 5);
+    produce(fixture, 6);
+    name(fixture, 5, 2);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    (void)only(fixture, 6);
+}
+
+static void an_error_is_told_once(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    maker_lead(&fixture->box.maker, 1, 7, -1);
+    box_apply(&fixture->box);
+    partition_set_role(box_partition(&fixture->box, 1, 7),
+                       &(struct partition_role){.leader_id = -1, .leader_epoch = 1});
+    world_run(&fixture->box.world);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 7)->error_code, ERROR_NOT_LEADER_OR_FOLLOWER);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+    produce(fixture, 8);
+    assert_true(answered(fixture));
+    (void)only(fixture, 8);
+    /* Whoever asks for another offset there is told again. */
+    name(fixture, 7, 3);
+    name(fixture, 8, 1);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 7)->error_code, ERROR_NOT_LEADER_OR_FOLLOWER);
+}
+
+static void an_error_is_repeated_after_max_wait(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    name(fixture, 3, 100);
+    for (int i = 0; i < 2; i++) {
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_equal(only(fixture, 3)->error_code, ERROR_OFFSET_OUT_OF_RANGE);
+        send_fetch(fixture);
+        assert_false(answered(fixture));
+        world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+        assert_true(answered(fixture));
+    }
+}
+
+static void an_added_partition_without_records_is_reported_once(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t five = 5;
+    struct fetch_request_forgotten_topics_data forgotten = {
+        .topic_id = maker_topic_id(1), .partitions = &five, .partitions_count = 1};
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.forgotten_topics_data = &forgotten;
+    fixture->request.forgotten_topics_data_count = 1;
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.forgotten_topics_data_count = 0;
+    name(fixture, 5, 0);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->high_watermark, 0);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+}
+
+static void an_offset_that_is_not_there_is_told(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    name(fixture, 3, 100);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 3)->error_code, ERROR_OFFSET_OUT_OF_RANGE);
+    name(fixture, 3, 0);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+    produce(fixture, 3);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 3)->records.size, 0);
+}
+
+/* A client that waits for much at once is served as ever, and changes its mind. */
+static void a_session_may_ask_in_both_ways(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    fixture->request.min_bytes = 10000;
+    send_fetch(fixture);
+    produce(fixture, 3);
+    assert_false(answered(fixture));
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 3)->records.size, 0);
+    fixture->request.min_bytes = 1;
+    name(fixture, 3, 1);
+    send_fetch(fixture);
+    assert_false(answered(fixture));
+    produce(fixture, 4);
+    assert_true(answered(fixture));
+    (void)only(fixture, 4);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_answer_names_what_has_records, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_open_transaction_holds_the_last_stable_offset, setup, teardown),
+        cmocka_unit_test_setup_teardown(by_topic_id_too, setup, teardown),
+        cmocka_unit_test_setup_teardown(what_is_not_named_again_comes_again, setup, teardown),
+        cmocka_unit_test_setup_teardown(forgotten_partitions_are_not_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_seek_makes_reports_void, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_error_is_told_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_error_is_repeated_after_max_wait, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_added_partition_without_records_is_reported_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_offset_that_is_not_there_is_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_session_may_ask_in_both_ways, setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
