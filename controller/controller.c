@@ -40,8 +40,8 @@ struct controller {
     struct env *env;
     struct controller_options options;
     struct file *lock;
-    struct security *security;
-    struct logins *logins;
+    struct keystore *security;
+    struct credentials *logins;
     struct machine *machine;
     struct rpc_server *server;
     struct rpc_gate gate;
@@ -190,9 +190,9 @@ static void make_server(struct controller *controller)
         .is_shared = api_is_shared,
         .service = controller->machine,
         .protocols = options->protocols,
-        .members = logins_members(controller->logins),
+        .members = credentials_members(controller->logins),
         .is_server_certificate = api_is_server_certificate,
-        .logins = logins_rules(controller->logins),
+        .logins = credentials_rules(controller->logins),
         .image = machine_image,
         .protocol_count = options->listener_count,
         .frame_size_max = options->frame_size_max,
@@ -257,24 +257,24 @@ enum status controller_create(struct env *env, const struct controller_options *
     snprintf(controller->quorum_directory, sizeof(controller->quorum_directory), "%.4000s/quorum", options->directory);
     status = open_directory(controller, problem);
     if (status == STATUS_OK) {
-        status = security_create(env, options->config, &controller->security, problem);
+        status = keystore_create(env, options->config, &controller->security, problem);
     }
-    controller->logins = logins_create(options->config, options->secret);
+    controller->logins = credentials_create(options->config, options->secret);
     if (status == STATUS_OK) {
         status = identity_settle(env, options->directory, options->id, options->voter_count == 1, &cluster_id, problem);
     }
     if (status == STATUS_OK) {
         controller->options.cluster_id = cluster_id;
         for (int i = 0; i < options->voter_count; i++) {
-            controller->options.voters[i].tls = security_of_controllers(controller->security);
-            controller->options.voters[i].identity = logins_to_controllers(controller->logins);
+            controller->options.voters[i].tls = keystore_of_controllers(controller->security);
+            controller->options.voters[i].identity = credentials_to_controllers(controller->logins);
         }
         fill_machine_options(controller, cluster_id, &machine);
         status = machine_create(env, &machine, &MACHINE_HANDLER, controller, &controller->machine);
     }
     if (status != STATUS_OK) {
-        logins_destroy(controller->logins);
-        security_destroy(controller->security);
+        credentials_destroy(controller->logins);
+        keystore_destroy(controller->security);
         file_unref(controller->lock);
         memory_free(controller);
         return status;
@@ -336,7 +336,7 @@ enum status controller_start(struct controller *controller, struct config_proble
             close_listeners(controller);
             return status;
         }
-        sockets.tls = security_of_listener(controller->security, wanted->name);
+        sockets.tls = keystore_of_listener(controller->security, wanted->name);
         listener_tune(door->listener, &sockets);
     }
     trace_info("controller_started", T_INT("node", options->id), T_UUID("cluster", options->cluster_id),
@@ -385,7 +385,7 @@ void controller_stop(struct controller *controller, void (*done)(void *context),
 {
     ASSERT(!controller->stopping);
     controller->stopping = true;
-    security_stop(controller->security);
+    keystore_stop(controller->security);
     controller->stopped = done;
     controller->stopped_context = context;
     if (controller->machine->active && controller->options.voter_count > 1) {
@@ -405,15 +405,15 @@ void controller_destroy(struct controller *controller)
     rpc_server_destroy(controller->server);
     rpc_gate_deinit(&controller->gate);
     machine_destroy(controller->machine);
-    logins_destroy(controller->logins);
-    security_destroy(controller->security);
+    credentials_destroy(controller->logins);
+    keystore_destroy(controller->security);
     file_unref(controller->lock);
     memory_free(controller);
 }
 
 void controller_reload(struct controller *controller)
 {
-    security_reload(controller->security);
+    keystore_reload(controller->security);
 }
 
 /* Queries. */
@@ -459,7 +459,7 @@ const struct rpc_server *controller_server(const struct controller *controller)
     return controller->server;
 }
 
-const struct security *controller_security(const struct controller *controller)
+const struct keystore *controller_security(const struct controller *controller)
 {
     return controller->security;
 }

@@ -20,7 +20,7 @@
 struct controller;
 struct machine;
 struct rpc_server;
-struct security;
+struct keystore;
 
 #define CONTROLLER_LISTENERS_MAX 8
 
@@ -93,6 +93,6 @@ const struct quorum *controller_quorum(const struct controller *controller);
 struct machine *controller_machine(struct controller *controller);
 /* What its clients are connected to. */
 const struct rpc_server *controller_server(const struct controller *controller);
-const struct security *controller_security(const struct controller *controller);
+const struct keystore *controller_security(const struct controller *controller);
 
 #endif

@@ -168,5 +168,5 @@ void controller_facts_write(const struct controller_facts *facts, struct exposit
         write_topics(facts->image, out);
     }
     rpc_stats_write(out, &facts->server);
-    rpc_tallies_write(out, facts->routes, facts->route_count, facts->tallies);
+    rpc_counters_write(out, facts->routes, facts->route_count, facts->tallies);
 }

@@ -17,7 +17,7 @@ struct controller_facts {
     double commit_seconds;   /* of a batch, on average of late */
     double entries_a_second; /* of the log, likewise */
     struct rpc_server_stats server;
-    struct rpc_tally *tallies; /* one for each route */
+    struct rpc_counters *tallies; /* one for each route */
     const struct rpc_route *routes;
     size_t route_count;
 };

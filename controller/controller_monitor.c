@@ -31,17 +31,17 @@ struct controller_monitor {
     struct pace pace;
     struct controller *controller;
     struct monitor *pages;
-    struct handouts handouts;
-    struct handout handout;
+    struct handoffs handoffs;
+    struct handoff handoff;
     struct controller_facts facts[2];
     struct controller_facts *last;  /* the asker's */
     struct controller_facts *draft; /* the loop's while it is asked */
 };
 
 /* On the loop. */
-static void monitor_gather(struct handout *handout)
+static void monitor_gather(struct handoff *handoff)
 {
-    const struct controller_monitor *monitor = CONTAINER_OF(handout, struct controller_monitor, handout);
+    const struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, handoff);
     const struct rpc_server *server = controller_server(monitor->controller);
     struct controller_facts *facts = monitor->draft;
 
@@ -54,12 +54,12 @@ static void monitor_gather(struct handout *handout)
     facts->tally = controller_machine(monitor->controller)->tally;
     rpc_server_stats_get(server, &facts->server);
     memcpy(facts->tallies, rpc_server_tallies(server), facts->route_count * sizeof(*facts->tallies));
-    handout_give(handout);
+    handoff_give(handoff);
 }
 
 static void monitor_take(struct controller_monitor *monitor)
 {
-    if (handout_take(&monitor->handout)) {
+    if (handoff_take(&monitor->handoff)) {
         struct controller_facts *given = monitor->draft;
 
         monitor->draft = monitor->last;
@@ -70,7 +70,7 @@ static void monitor_take(struct controller_monitor *monitor)
 static void monitor_ask(struct controller_monitor *monitor)
 {
     monitor_take(monitor);
-    handouts_ask(&monitor->handouts, PATIENCE_NS);
+    handoffs_request(&monitor->handoffs, PATIENCE_NS);
     monitor_take(monitor);
 }
 
@@ -80,7 +80,7 @@ static void controller_health(void *context, enum health_question question, stru
     uint64_t silent_ns;
 
     monitor_ask(monitor);
-    silent_ns = handout_owes_ns(&monitor->handout);
+    silent_ns = handoff_pending_ns(&monitor->handoff);
     health_add(health, "loop", silent_ns < HANGS_NS, "%s",
                silent_ns < HANGS_NS ? "the event loop is responsive" : "the event loop is not responding");
     if (question == HEALTH_LIVE) {
@@ -129,7 +129,7 @@ static void controller_metrics(void *context, struct exposition *out)
     monitor_ask(monitor);
     monitor_compare(monitor);
     controller_facts_write(monitor->last, out);
-    certificate_facts_write(monitor->config, controller_security(monitor->controller), out);
+    certificate_metrics_write(monitor->config, controller_security(monitor->controller), out);
 }
 
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
@@ -141,7 +141,7 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->env = env;
     monitor->config = config;
     monitor->controller = controller;
-    monitor->handout = (struct handout){.env = env, .gather = monitor_gather};
+    monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {
         struct controller_facts *facts = &monitor->facts[i];
 
@@ -150,8 +150,8 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     }
     monitor->last = &monitor->facts[0];
     monitor->draft = &monitor->facts[1];
-    handouts_init(&monitor->handouts);
-    handouts_add(&monitor->handouts, &monitor->handout);
+    handoffs_init(&monitor->handoffs);
+    handoffs_add(&monitor->handoffs, &monitor->handoff);
     monitor->pages = monitor_start(config, &pages, monitor);
     return monitor;
 }
@@ -167,6 +167,6 @@ void controller_monitor_destroy(struct controller_monitor *monitor)
         image_unref(monitor->facts[i].image);
         memory_free(monitor->facts[i].tallies);
     }
-    handouts_deinit(&monitor->handouts);
+    handoffs_deinit(&monitor->handoffs);
     memory_free(monitor);
 }

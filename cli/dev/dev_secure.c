@@ -34,7 +34,7 @@ static bool write_file(const struct dev_cluster *cluster, const char *name, cons
 
 /* A certificate by the cluster's authority, and its key, in one file. */
 static bool issue(const struct dev_cluster *cluster, const struct authority_pair *authority,
-                  const struct authority_wish *wish, const char *name)
+                  const struct certificate_request *wish, const char *name)
 {
     struct authority_pair pair;
     bool ok;
@@ -53,7 +53,7 @@ bool dev_secure_make(const struct dev_cluster *cluster)
 {
     static const char *const hosts[] = {DEV_HOST, "::1", "localhost", NULL};
     const int64_t now_s = (int64_t)time(NULL);
-    struct authority_wish wish = {
+    struct certificate_request wish = {
         .name = "Millrace local cluster", .from_s = now_s - 86400, .until_s = now_s + 10 * YEAR_S};
     struct authority_pair authority;
     char path[FILE_PATH_MAX];

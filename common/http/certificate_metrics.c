@@ -5,7 +5,7 @@
 #include "common/security/keystore.h"
 #include "common/tls/tls.h"
 
-void certificate_facts_write(const struct config *config, const struct security *security, struct exposition *out)
+void certificate_metrics_write(const struct config *config, const struct keystore *security, struct exposition *out)
 {
     const struct config_listener *listeners;
     struct arena arena;
@@ -16,7 +16,7 @@ void certificate_facts_write(const struct config *config, const struct security 
     listeners = server_config_listeners(config, &arena, &count);
     for (size_t i = 0; i < count; i++) {
         const struct metric_label listener = {"listener", listeners[i].name};
-        struct tls *tls = security_of_listener(security, listeners[i].name);
+        struct tls *tls = keystore_of_listener(security, listeners[i].name);
         const int64_t expires_ms = tls != NULL ? tls_expires_ms(tls) : INT64_MAX;
 
         if (expires_ms == INT64_MAX) {

@@ -5,9 +5,9 @@
 #include "common/config/config.h"
 #include "common/metrics/exposition.h"
 
-struct security;
+struct keystore;
 
 /* On any thread. Nothing if no listener has TLS. */
-void certificate_facts_write(const struct config *config, const struct security *security, struct exposition *out);
+void certificate_metrics_write(const struct config *config, const struct keystore *security, struct exposition *out);
 
 #endif

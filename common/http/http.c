@@ -20,7 +20,7 @@ struct http_server {
     uint16_t port;
 };
 
-static enum MHD_Result answer_send(struct MHD_Connection *connection, const struct http_answer *answer,
+static enum MHD_Result answer_send(struct MHD_Connection *connection, const struct http_response *answer,
                                    struct buffer *body)
 {
     struct MHD_Response *response;
@@ -53,7 +53,7 @@ static enum MHD_Result http_handle(void *context, struct MHD_Connection *connect
     const struct http_request request = {
         .path = url, .accept = accept != NULL ? accept : "", .connection = connection};
     struct buffer body;
-    struct http_answer answer = {.code = MHD_HTTP_OK, .type = "text/plain; charset=utf-8", .body = &body};
+    struct http_response answer = {.code = MHD_HTTP_OK, .type = "text/plain; charset=utf-8", .body = &body};
 
     (void)version;
     (void)upload;

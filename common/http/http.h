@@ -15,7 +15,7 @@ struct http_request {
     void *connection;   /* private */
 };
 
-struct http_answer {
+struct http_response {
     unsigned code;       /* 200, 404, ... */
     const char *type;    /* a constant text */
     struct buffer *body; /* empty at first */
@@ -27,7 +27,7 @@ struct http_options {
     uint32_t connections_max;
     uint32_t idle_seconds_max;
     /* On the server's thread, one request at a time. */
-    void (*handle)(void *context, const struct http_request *request, struct http_answer *answer);
+    void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
     void *context;
 };
 

@@ -52,7 +52,7 @@ static void append_json_text(struct buffer *out, const char *text)
 }
 
 static void answer_health(const struct monitor *monitor, enum health_question question, bool verbose,
-                          struct http_answer *answer)
+                          struct http_response *answer)
 {
     struct health health = {.count = 0};
     const char *wrong = NULL;
@@ -86,7 +86,7 @@ static double seconds_now(void)
 }
 
 static void answer_metrics(const struct monitor *monitor, const struct http_request *request, bool partitions,
-                           struct http_answer *answer)
+                           struct http_response *answer)
 {
     const bool open = strstr(request->accept, "application/openmetrics-text") != NULL;
     const struct metric_label version = {"version", STRING(MILLRACE_VERSION)};
@@ -99,7 +99,7 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
     } else {
         exposition_family(&out, METRIC_GAUGE, "millrace_build_info", "Always 1; the label is the release.");
         exposition_count(&out, &version, 1, 1);
-        process_facts_write(&out);
+        process_metrics_write(&out);
         monitor->pages->metrics(monitor->context, &out);
         exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "Time taken to generate this page.");
         exposition_number(&out, NULL, 0, seconds_now() - begun);
@@ -111,7 +111,7 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
                         : "text/plain; version=0.0.4; charset=utf-8";
 }
 
-static void monitor_handle(void *context, const struct http_request *request, struct http_answer *answer)
+static void monitor_handle(void *context, const struct http_request *request, struct http_response *answer)
 {
     static const struct {
         const char *path;

@@ -104,7 +104,7 @@ static void write_disk_bytes(struct exposition *out)
     }
 }
 
-void process_facts_write(struct exposition *out)
+void process_metrics_write(struct exposition *out)
 {
     const double up = now_of(CLOCK_BOOTTIME);
     unsigned long long fields[STAT_FIELDS];

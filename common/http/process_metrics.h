@@ -4,6 +4,6 @@
 
 #include "common/metrics/exposition.h"
 
-void process_facts_write(struct exposition *out);
+void process_metrics_write(struct exposition *out);
 
 #endif

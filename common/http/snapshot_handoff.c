@@ -14,92 +14,92 @@ static uint64_t clock_ns(void)
     return (uint64_t)now.tv_sec * NS_PER_SECOND + (uint64_t)now.tv_nsec;
 }
 
-void handouts_init(struct handouts *handouts)
+void handoffs_init(struct handoffs *handoffs)
 {
-    handouts->count = 0;
-    ASSERT(sem_init(&handouts->given_any, 0, 0) == 0);
+    handoffs->count = 0;
+    ASSERT(sem_init(&handoffs->given_any, 0, 0) == 0);
 }
 
-void handouts_add(struct handouts *handouts, struct handout *handout)
+void handoffs_add(struct handoffs *handoffs, struct handoff *handoff)
 {
-    ASSERT(handouts->count < HANDOUTS_MAX);
-    handout->given_any = &handouts->given_any;
-    handout->taken = true;
-    atomic_init(&handout->away, false);
-    handouts->each[handouts->count++] = handout;
+    ASSERT(handoffs->count < HANDOFFS_MAX);
+    handoff->given_any = &handoffs->given_any;
+    handoff->taken = true;
+    atomic_init(&handoff->away, false);
+    handoffs->each[handoffs->count++] = handoff;
 }
 
-void handouts_deinit(struct handouts *handouts)
+void handoffs_deinit(struct handoffs *handoffs)
 {
-    sem_destroy(&handouts->given_any);
+    sem_destroy(&handoffs->given_any);
 }
 
-static void handout_asked(struct env_message *message)
+static void handoff_asked(struct env_message *message)
 {
-    struct handout *handout = CONTAINER_OF(message, struct handout, message);
+    struct handoff *handoff = CONTAINER_OF(message, struct handoff, message);
 
-    handout->gather(handout);
+    handoff->gather(handoff);
 }
 
-void handout_give(struct handout *handout)
+void handoff_give(struct handoff *handoff)
 {
-    sem_t *given_any = handout->given_any;
+    sem_t *given_any = handoff->given_any;
 
-    atomic_store(&handout->away, false);
+    atomic_store(&handoff->away, false);
     sem_post(given_any);
 }
 
-static bool handout_has(const struct handout *handout)
+static bool handoff_has(const struct handoff *handoff)
 {
-    return !atomic_load(&handout->away);
+    return !atomic_load(&handoff->away);
 }
 
-bool handout_take(struct handout *handout)
+bool handoff_take(struct handoff *handoff)
 {
-    if (handout->taken || !handout_has(handout)) {
+    if (handoff->taken || !handoff_has(handoff)) {
         return false;
     }
-    handout->taken = true;
+    handoff->taken = true;
     return true;
 }
 
-uint64_t handout_owes_ns(const struct handout *handout)
+uint64_t handoff_pending_ns(const struct handoff *handoff)
 {
     const uint64_t now_ns = clock_ns();
 
-    return handout_has(handout) || now_ns <= handout->asked_ns ? 0 : now_ns - handout->asked_ns;
+    return handoff_has(handoff) || now_ns <= handoff->asked_ns ? 0 : now_ns - handoff->asked_ns;
 }
 
-static bool handouts_have_all(const struct handouts *handouts)
+static bool handoffs_have_all(const struct handoffs *handoffs)
 {
-    for (uint32_t i = 0; i < handouts->count; i++) {
-        if (!handout_has(handouts->each[i])) {
+    for (uint32_t i = 0; i < handoffs->count; i++) {
+        if (!handoff_has(handoffs->each[i])) {
             return false;
         }
     }
     return true;
 }
 
-void handouts_ask(struct handouts *handouts, uint64_t patience_ns)
+void handoffs_request(struct handoffs *handoffs, uint64_t patience_ns)
 {
     const uint64_t now_ns = clock_ns();
     const uint64_t end_ns = now_ns + patience_ns;
     const struct timespec end = {.tv_sec = (time_t)(end_ns / NS_PER_SECOND), .tv_nsec = (long)(end_ns % NS_PER_SECOND)};
 
-    for (uint32_t i = 0; i < handouts->count; i++) {
-        struct handout *handout = handouts->each[i];
+    for (uint32_t i = 0; i < handoffs->count; i++) {
+        struct handoff *handoff = handoffs->each[i];
 
-        if (handout_has(handout)) {
-            handout->asked_ns = now_ns;
-            handout->taken = false;
-            handout->message = (struct env_message){.deliver = handout_asked};
-            atomic_store(&handout->away, true);
-            env_post(handout->env, &handout->message);
+        if (handoff_has(handoff)) {
+            handoff->asked_ns = now_ns;
+            handoff->taken = false;
+            handoff->message = (struct env_message){.deliver = handoff_asked};
+            atomic_store(&handoff->away, true);
+            env_post(handoff->env, &handoff->message);
         }
     }
     /* Of those who gave late last time a post may be left: it only costs a look. */
-    while (!handouts_have_all(handouts)) {
-        if (sem_clockwait(&handouts->given_any, CLOCK_MONOTONIC, &end) != 0 && errno == ETIMEDOUT) {
+    while (!handoffs_have_all(handoffs)) {
+        if (sem_clockwait(&handoffs->given_any, CLOCK_MONOTONIC, &end) != 0 && errno == ETIMEDOUT) {
             return;
         }
     }

@@ -2,7 +2,7 @@
  * turns as it needs, and gives. What is asked for belongs to the loop until then and to the asker afterwards, so
  * nothing is locked and nothing is counted for both.
  *
- *     asker: handouts_ask --message--> loop: gather ... handout_give --semaphore--> asker: handout_take
+ *     asker: handoffs_request --message--> loop: gather ... handoff_give --semaphore--> asker: handoff_take
  *
  * A loop that does not answer in time still has the question; it is not asked again before it has given. */
 #ifndef HTTP_SNAPSHOT_HANDOFF_H
@@ -13,10 +13,10 @@
 #include <semaphore.h>
 #include <stdatomic.h>
 
-struct handout {
+struct handoff {
     struct env *env;
-    /* On the loop. Ends with handout_give, at once or later. */
-    void (*gather)(struct handout *handout);
+    /* On the loop. Ends with handoff_give, at once or later. */
+    void (*gather)(struct handoff *handoff);
     /* Private. */
     struct env_message message;
     sem_t *given_any;
@@ -25,29 +25,29 @@ struct handout {
     atomic_bool away;
 };
 
-#define HANDOUTS_MAX 65 /* a node's loops, and one beside them */
+#define HANDOFFS_MAX 65 /* a node's loops, and one beside them */
 
-struct handouts {
-    struct handout *each[HANDOUTS_MAX];
+struct handoffs {
+    struct handoff *each[HANDOFFS_MAX];
     uint32_t count;
     sem_t given_any;
 };
 
-void handouts_init(struct handouts *handouts);
+void handoffs_init(struct handoffs *handoffs);
 /* Borrows it, with `env` and `gather` set. Before the first question. */
-void handouts_add(struct handouts *handouts, struct handout *handout);
+void handoffs_add(struct handoffs *handoffs, struct handoff *handoff);
 /* When the loops have ended and delivered their messages. */
-void handouts_deinit(struct handouts *handouts);
+void handoffs_deinit(struct handoffs *handoffs);
 
 /* For the asker's thread. Asks all that have no question, then waits until every one has given, `patience_ns` at
  * most. */
-void handouts_ask(struct handouts *handouts, uint64_t patience_ns);
+void handoffs_request(struct handoffs *handoffs, uint64_t patience_ns);
 /* Whether something was given since the last call that is the asker's now. */
-bool handout_take(struct handout *handout);
+bool handoff_take(struct handoff *handoff);
 /* For how long it has owed an answer; 0: it does not. */
-uint64_t handout_owes_ns(const struct handout *handout);
+uint64_t handoff_pending_ns(const struct handoff *handoff);
 
 /* For the loop. */
-void handout_give(struct handout *handout);
+void handoff_give(struct handoff *handoff);
 
 #endif

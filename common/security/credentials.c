@@ -9,10 +9,10 @@
 #include "common/env/env.h"
 #include "common/trace/trace.h"
 
-struct logins {
+struct credentials {
     struct arena arena;
     uint8_t secret[SASL_SECRET_SIZE];
-    struct sasl_listener *logins; /* of our listeners, and last of the controllers' */
+    struct sasl_listener *credentials; /* of our listeners, and last of the controllers' */
     size_t count;
     const struct sasl_rules **rules;
     struct membership *members;
@@ -36,17 +36,17 @@ static bool is_offered(const struct config *config, const struct config_listener
     return false;
 }
 
-static void add_login(struct logins *logins, const struct config *config, struct string listener)
+static void add_login(struct credentials *credentials, const struct config *config, struct string listener)
 {
-    struct sasl_listener *login = &logins->logins[logins->count++];
+    struct sasl_listener *login = &credentials->credentials[credentials->count++];
     struct config_problem problem;
-    const enum status status = sasl_config_read(config, listener, &logins->arena, login, &problem);
+    const enum status status = sasl_config_read(config, listener, &credentials->arena, login, &problem);
 
     ASSERT(status == STATUS_OK); /* sasl_config_check has seen it */
-    login->identity.secret = logins->secret;
+    login->identity.secret = credentials->secret;
 }
 
-static void make_rules(const struct logins *logins, const struct config *config,
+static void make_rules(const struct credentials *credentials, const struct config *config,
                        const struct config_listener *listener, struct sasl_listener *login)
 {
     struct sasl_rules *rules = &login->rules;
@@ -55,14 +55,14 @@ static void make_rules(const struct logins *logins, const struct config *config,
         rules->offered[i] = is_offered(config, listener, i);
     }
     rules->plain = &login->plain;
-    rules->secret = logins->secret;
+    rules->secret = credentials->secret;
     rules->message_size_max = (uint32_t)config_int64(config, "sasl.server.max.receive.size");
     rules->session_ns =
         (uint64_t)config_of_listener(config, listener->name, "connections.max.reauth.ms")->value.integer * NS_PER_MS;
     rules->failure_delay_ns = (uint64_t)config_int64(config, "connection.failed.authentication.delay.ms") * NS_PER_MS;
     if (login->identity.name.data != NULL) {
         login->member = (struct sasl_member){.name = login->identity.name, .password = login->identity.password};
-        sasl_member_prepare(&login->member, logins->secret);
+        sasl_member_prepare(&login->member, credentials->secret);
         rules->member = &login->member;
     }
 }
@@ -82,62 +82,63 @@ static struct membership make_members(const struct config *config, const struct 
     return membership;
 }
 
-struct logins *logins_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE])
+struct credentials *credentials_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE])
 {
-    struct logins *logins = memory_alloc_zero(1, sizeof(*logins));
+    struct credentials *credentials = memory_alloc_zero(1, sizeof(*credentials));
     const struct config_listener *listeners;
     size_t count;
 
-    arena_init(&logins->arena, SIZE_MAX / 2);
-    memcpy(logins->secret, secret, SASL_SECRET_SIZE);
-    listeners = server_config_listeners(config, &logins->arena, &count);
-    logins->logins = arena_need(&logins->arena, count + 1, sizeof(*logins->logins));
-    logins->rules = arena_need(&logins->arena, count, sizeof(void *));
-    logins->members = arena_need(&logins->arena, count, sizeof(*logins->members));
+    arena_init(&credentials->arena, SIZE_MAX / 2);
+    memcpy(credentials->secret, secret, SASL_SECRET_SIZE);
+    listeners = server_config_listeners(config, &credentials->arena, &count);
+    credentials->credentials = arena_need(&credentials->arena, count + 1, sizeof(*credentials->credentials));
+    credentials->rules = arena_need(&credentials->arena, count, sizeof(void *));
+    credentials->members = arena_need(&credentials->arena, count, sizeof(*credentials->members));
     for (size_t i = 0; i < count; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
-            add_login(logins, config, listeners[i].name);
-            make_rules(logins, config, &listeners[i], &logins->logins[logins->count - 1]);
-            logins->rules[i] = &logins->logins[logins->count - 1].rules;
+            add_login(credentials, config, listeners[i].name);
+            make_rules(credentials, config, &listeners[i], &credentials->credentials[credentials->count - 1]);
+            credentials->rules[i] = &credentials->credentials[credentials->count - 1].rules;
         }
-        logins->members[i] = make_members(config, &listeners[i], logins->rules[i]);
+        credentials->members[i] = make_members(config, &listeners[i], credentials->rules[i]);
     }
-    logins->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
-    if (logins->to_controllers) {
-        add_login(logins, config, server_config_controller_listener(config));
+    credentials->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
+    if (credentials->to_controllers) {
+        add_login(credentials, config, server_config_controller_listener(config));
     }
-    return logins;
+    return credentials;
 }
 
-void logins_destroy(struct logins *logins)
+void credentials_destroy(struct credentials *credentials)
 {
-    if (logins != NULL) {
-        arena_deinit(&logins->arena);
-        memory_free(logins);
+    if (credentials != NULL) {
+        arena_deinit(&credentials->arena);
+        memory_free(credentials);
     }
 }
 
-const struct sasl_rules *const *logins_rules(const struct logins *logins)
+const struct sasl_rules *const *credentials_rules(const struct credentials *credentials)
 {
-    return logins->rules;
+    return credentials->rules;
 }
 
-const struct membership *logins_members(const struct logins *logins)
+const struct membership *credentials_members(const struct credentials *credentials)
 {
-    return logins->members;
+    return credentials->members;
 }
 
-const struct sasl_identity *logins_identity(const struct logins *logins, struct string listener)
+const struct sasl_identity *credentials_identity(const struct credentials *credentials, struct string listener)
 {
-    for (size_t i = 0; i < logins->count; i++) {
-        if (string_equal(logins->logins[i].name, listener) && logins->logins[i].identity.name.data != NULL) {
-            return &logins->logins[i].identity;
+    for (size_t i = 0; i < credentials->count; i++) {
+        if (string_equal(credentials->credentials[i].name, listener) &&
+            credentials->credentials[i].identity.name.data != NULL) {
+            return &credentials->credentials[i].identity;
         }
     }
     return NULL;
 }
 
-const struct sasl_identity *logins_to_controllers(const struct logins *logins)
+const struct sasl_identity *credentials_to_controllers(const struct credentials *credentials)
 {
-    return logins->to_controllers ? &logins->logins[logins->count - 1].identity : NULL;
+    return credentials->to_controllers ? &credentials->credentials[credentials->count - 1].identity : NULL;
 }

@@ -10,20 +10,20 @@
 #include "common/sasl/membership.h"
 #include "common/sasl/rules.h"
 
-struct logins;
+struct credentials;
 
 /* Takes some milliseconds if there is a listener with SASL. Borrows `config`; never NULL. `secret`: random bytes that
  * nobody else knows. */
-struct logins *logins_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE]);
-void logins_destroy(struct logins *logins); /* NULL is allowed */
+struct credentials *credentials_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE]);
+void credentials_destroy(struct credentials *credentials); /* NULL is allowed */
 
 /* Of each listener in the order of the configuration, NULL for those without SASL; for rpc_server_options. */
-const struct sasl_rules *const *logins_rules(const struct logins *logins);
+const struct sasl_rules *const *credentials_rules(const struct credentials *credentials);
 /* Who is a member, for each listener in the order of the configuration; for rpc_server_options. */
-const struct membership *logins_members(const struct logins *logins);
+const struct membership *credentials_members(const struct credentials *credentials);
 /* As whom to sign in at a listener of this name; NULL if the configuration does not say. */
-const struct sasl_identity *logins_identity(const struct logins *logins, struct string listener);
+const struct sasl_identity *credentials_identity(const struct credentials *credentials, struct string listener);
 /* The same for the controllers; NULL too if they do not want it. */
-const struct sasl_identity *logins_to_controllers(const struct logins *logins);
+const struct sasl_identity *credentials_to_controllers(const struct credentials *credentials);
 
 #endif

@@ -13,7 +13,7 @@
 #define EXPIRES_SOON_MS (INT64_C(7) * 86400000)
 #define REMIND_MS INT64_C(86400000)
 
-struct credentials {
+struct listener_keys {
     struct string name; /* of the listener */
     struct tls *tls;
     /* Of the last look, on a worker: */
@@ -24,11 +24,11 @@ struct credentials {
     int64_t reminded_ms;
 };
 
-struct security {
+struct keystore {
     struct env *env;
     const struct config *config;
     struct arena arena;
-    struct credentials *credentials;
+    struct listener_keys *keys;
     size_t count;
     struct string controllers; /* name of their listener; null: they are spoken to in plain text */
     struct env_job job;
@@ -38,34 +38,34 @@ struct security {
     bool stopped;
 };
 
-static void remind(struct credentials *credentials, int64_t now_ms)
+static void remind(struct listener_keys *keys, int64_t now_ms)
 {
-    const int64_t expires_ms = tls_expires_ms(credentials->tls);
+    const int64_t expires_ms = tls_expires_ms(keys->tls);
 
-    if (expires_ms - now_ms < EXPIRES_SOON_MS && now_ms - credentials->reminded_ms >= REMIND_MS) {
-        credentials->reminded_ms = now_ms;
+    if (expires_ms - now_ms < EXPIRES_SOON_MS && now_ms - keys->reminded_ms >= REMIND_MS) {
+        keys->reminded_ms = now_ms;
         trace_warn(expires_ms > now_ms ? "certificate_ends" : "certificate_ended",
-                   T_STRING("listener", credentials->name),
+                   T_STRING("listener", keys->name),
                    T_INT("hours", (expires_ms - now_ms) / 3600000),
                    T_TEXT("to_do", "renew the certificate; the file is reloaded when it changes"));
     }
 }
 
-static enum status add(struct security *security, const struct tls_listener *secured, struct config_problem *problem)
+static enum status add(struct keystore *keystore, const struct tls_listener *secured, struct config_problem *problem)
 {
-    struct credentials *credentials = &security->credentials[security->count];
+    struct listener_keys *keys = &keystore->keys[keystore->count];
     const struct string name = secured->listener.name;
     char why[TLS_PROBLEM_MAX] = "";
-    const enum status status = tls_config_open(security->config, security->env->disk, secured, &credentials->tls, why);
+    const enum status status = tls_config_open(keystore->config, keystore->env->disk, secured, &keys->tls, why);
 
     if (status != STATUS_OK) {
         config_problem_set(problem, "%s (listener %.*s)", why, STRING_ARGS(name));
         return status;
     }
-    credentials->name = name;
-    security->count++;
-    tls_config_warn(security->config, secured, credentials->tls);
-    remind(credentials, env_wall_ms(security->env));
+    keys->name = name;
+    keystore->count++;
+    tls_config_warn(keystore->config, secured, keys->tls);
+    remind(keys, env_wall_ms(keystore->env));
     return STATUS_OK;
 }
 
@@ -73,149 +73,148 @@ static enum status add(struct security *security, const struct tls_listener *sec
 
 static void look(struct env_job *job)
 {
-    struct security *security = CONTAINER_OF(job, struct security, job);
+    struct keystore *keystore = CONTAINER_OF(job, struct keystore, job);
 
-    for (size_t i = 0; i < security->count; i++) {
-        struct credentials *credentials = &security->credentials[i];
+    for (size_t i = 0; i < keystore->count; i++) {
+        struct listener_keys *keys = &keystore->keys[i];
 
-        credentials->status =
-            tls_reload(credentials->tls, security->env->disk, &credentials->changed, credentials->problem);
+        keys->status = tls_reload(keys->tls, keystore->env->disk, &keys->changed, keys->problem);
     }
 }
 
-static void look_later(struct security *security)
+static void look_later(struct keystore *keystore)
 {
-    env_timer_start(security->env, &security->timer, LOOK_NS);
+    env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
 }
 
-static void tell(struct credentials *credentials, int64_t now_ms)
+static void tell(struct listener_keys *keys, int64_t now_ms)
 {
-    if (credentials->changed) {
-        trace_info("certificate_renewed", T_STRING("listener", credentials->name),
-                   T_INT("hours", (tls_expires_ms(credentials->tls) - now_ms) / 3600000));
+    if (keys->changed) {
+        trace_info("certificate_renewed", T_STRING("listener", keys->name),
+                   T_INT("hours", (tls_expires_ms(keys->tls) - now_ms) / 3600000));
     }
-    if (credentials->status == STATUS_OK) {
-        credentials->told[0] = '\0';
-    } else if (strcmp(credentials->told, credentials->problem) != 0) {
-        memcpy(credentials->told, credentials->problem, sizeof(credentials->told));
-        trace_error("certificate_refused", T_STRING("listener", credentials->name), T_TEXT("why", credentials->problem),
+    if (keys->status == STATUS_OK) {
+        keys->told[0] = '\0';
+    } else if (strcmp(keys->told, keys->problem) != 0) {
+        memcpy(keys->told, keys->problem, sizeof(keys->told));
+        trace_error("certificate_refused", T_STRING("listener", keys->name), T_TEXT("why", keys->problem),
                     T_TEXT("instead", "the previous certificate stays in use"));
     }
-    remind(credentials, now_ms);
+    remind(keys, now_ms);
 }
 
 static void looked(struct env_job *job)
 {
-    struct security *security = CONTAINER_OF(job, struct security, job);
+    struct keystore *keystore = CONTAINER_OF(job, struct keystore, job);
 
-    security->looking = false;
-    for (size_t i = 0; i < security->count; i++) {
-        tell(&security->credentials[i], env_wall_ms(security->env));
+    keystore->looking = false;
+    for (size_t i = 0; i < keystore->count; i++) {
+        tell(&keystore->keys[i], env_wall_ms(keystore->env));
     }
-    if (security->again) {
-        security->again = false;
-        security_reload(security);
-    } else if (!security->stopped) {
-        look_later(security);
+    if (keystore->again) {
+        keystore->again = false;
+        keystore_reload(keystore);
+    } else if (!keystore->stopped) {
+        look_later(keystore);
     }
 }
 
 static void look_now(void *context)
 {
-    struct security *security = context;
+    struct keystore *keystore = context;
 
-    security->looking = true;
-    security->job.work = look;
-    security->job.done = looked;
-    env_submit(security->env, ENV_LANE_BACKGROUND, &security->job);
+    keystore->looking = true;
+    keystore->job.work = look;
+    keystore->job.done = looked;
+    env_submit(keystore->env, ENV_LANE_BACKGROUND, &keystore->job);
 }
 
-void security_reload(struct security *security)
+void keystore_reload(struct keystore *keystore)
 {
-    if (security->count == 0 || security->stopped) {
+    if (keystore->count == 0 || keystore->stopped) {
         return;
     }
-    for (size_t i = 0; i < security->count; i++) {
-        security->credentials[i].told[0] = '\0'; /* who asks is told again */
+    for (size_t i = 0; i < keystore->count; i++) {
+        keystore->keys[i].told[0] = '\0'; /* who asks is told again */
     }
-    if (security->looking) {
-        security->again = true;
+    if (keystore->looking) {
+        keystore->again = true;
         return;
     }
-    env_timer_stop(security->env, &security->timer);
-    look_now(security);
+    env_timer_stop(keystore->env, &keystore->timer);
+    look_now(keystore);
 }
 
 /* --- beginning and end --- */
 
-enum status security_create(struct env *env, const struct config *config, struct security **out,
+enum status keystore_create(struct env *env, const struct config *config, struct keystore **out,
                             struct config_problem *problem)
 {
-    struct security *security = memory_alloc_zero(1, sizeof(*security));
+    struct keystore *keystore = memory_alloc_zero(1, sizeof(*keystore));
     const struct string controllers = server_config_controller_listener(config);
     enum status status = STATUS_OK;
     const struct tls_listener *secured;
     size_t count;
 
     *out = NULL;
-    security->env = env;
-    security->config = config;
-    arena_init(&security->arena, SIZE_MAX / 2);
-    env_timer_init(&security->timer, look_now, security);
-    secured = tls_config_listeners(config, &security->arena, &count);
-    security->credentials = arena_need(&security->arena, count + 1, sizeof(*security->credentials));
-    memset(security->credentials, 0, (count + 1) * sizeof(*security->credentials));
+    keystore->env = env;
+    keystore->config = config;
+    arena_init(&keystore->arena, SIZE_MAX / 2);
+    env_timer_init(&keystore->timer, look_now, keystore);
+    secured = tls_config_listeners(config, &keystore->arena, &count);
+    keystore->keys = arena_need(&keystore->arena, count + 1, sizeof(*keystore->keys));
+    memset(keystore->keys, 0, (count + 1) * sizeof(*keystore->keys));
     if (security_is_encrypted(server_config_controller_protocol(config))) {
-        security->controllers = controllers;
+        keystore->controllers = controllers;
     }
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         status = tls_config_require_certificate(config, &secured[i], problem);
-        status = status == STATUS_OK ? add(security, &secured[i], problem) : status;
+        status = status == STATUS_OK ? add(keystore, &secured[i], problem) : status;
     }
     if (status != STATUS_OK) {
-        security_destroy(security);
+        keystore_destroy(keystore);
         return status;
     }
-    tls_config_warn_replication(config, &security->arena);
-    if (security->count > 0) {
-        look_later(security);
+    tls_config_warn_replication(config, &keystore->arena);
+    if (keystore->count > 0) {
+        look_later(keystore);
     }
-    *out = security;
+    *out = keystore;
     return STATUS_OK;
 }
 
-void security_stop(struct security *security)
+void keystore_stop(struct keystore *keystore)
 {
-    security->stopped = true;
-    security->again = false;
-    env_timer_stop(security->env, &security->timer);
+    keystore->stopped = true;
+    keystore->again = false;
+    env_timer_stop(keystore->env, &keystore->timer);
 }
 
-void security_destroy(struct security *security)
+void keystore_destroy(struct keystore *keystore)
 {
-    if (security == NULL) {
+    if (keystore == NULL) {
         return;
     }
-    ASSERT(!security->looking);
-    env_timer_stop(security->env, &security->timer);
-    for (size_t i = 0; i < security->count; i++) {
-        tls_destroy(security->credentials[i].tls);
+    ASSERT(!keystore->looking);
+    env_timer_stop(keystore->env, &keystore->timer);
+    for (size_t i = 0; i < keystore->count; i++) {
+        tls_destroy(keystore->keys[i].tls);
     }
-    arena_deinit(&security->arena);
-    memory_free(security);
+    arena_deinit(&keystore->arena);
+    memory_free(keystore);
 }
 
-struct tls *security_of_listener(const struct security *security, struct string name)
+struct tls *keystore_of_listener(const struct keystore *keystore, struct string name)
 {
-    for (size_t i = 0; i < security->count; i++) {
-        if (string_equal(security->credentials[i].name, name)) {
-            return security->credentials[i].tls;
+    for (size_t i = 0; i < keystore->count; i++) {
+        if (string_equal(keystore->keys[i].name, name)) {
+            return keystore->keys[i].tls;
         }
     }
     return NULL;
 }
 
-struct tls *security_of_controllers(const struct security *security)
+struct tls *keystore_of_controllers(const struct keystore *keystore)
 {
-    return security->controllers.data != NULL ? security_of_listener(security, security->controllers) : NULL;
+    return keystore->controllers.data != NULL ? keystore_of_listener(keystore, keystore->controllers) : NULL;
 }

@@ -8,22 +8,22 @@
 #include "common/env/env.h"
 #include "common/tls/tls.h"
 
-struct security;
+struct keystore;
 
 /* On the loop of `env`, or before it runs; blocks. Borrows `config`. STATUS_INVALID or what reading a file gave, with
  * `problem` set. */
-MUST_USE enum status security_create(struct env *env, const struct config *config, struct security **security,
+MUST_USE enum status keystore_create(struct env *env, const struct config *config, struct keystore **keystore,
                                      struct config_problem *problem);
 /* From now on nothing is read again. */
-void security_stop(struct security *security);
+void keystore_stop(struct keystore *keystore);
 /* When the loop has been drained and no connection is left. NULL is allowed. */
-void security_destroy(struct security *security);
+void keystore_destroy(struct keystore *keystore);
 /* Reads all files now. On the loop. */
-void security_reload(struct security *security);
+void keystore_reload(struct keystore *keystore);
 
 /* What connections of this listener need, in both directions; NULL: they are plain. Borrowed, on any loop. */
-struct tls *security_of_listener(const struct security *security, struct string name);
+struct tls *keystore_of_listener(const struct keystore *keystore, struct string name);
 /* The same for connections to the controllers. */
-struct tls *security_of_controllers(const struct security *security);
+struct tls *keystore_of_controllers(const struct keystore *keystore);
 
 #endif

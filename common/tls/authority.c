@@ -58,7 +58,7 @@ static bool extend(X509 *certificate, X509 *issuer, int kind, const char *value)
     return done;
 }
 
-static bool describe(X509 *certificate, X509 *issuer, const struct authority_wish *wish, EVP_PKEY *key)
+static bool describe(X509 *certificate, X509 *issuer, const struct certificate_request *wish, EVP_PKEY *key)
 {
     const bool is_authority = issuer == certificate;
     X509_NAME *subject = X509_get_subject_name(certificate);
@@ -125,7 +125,7 @@ static bool read_pair(const struct authority_pair *pair, EVP_PKEY **key, X509 **
     return *key != NULL && *certificate != NULL;
 }
 
-bool authority_issue(const struct authority_pair *authority, const struct authority_wish *wish,
+bool authority_issue(const struct authority_pair *authority, const struct certificate_request *wish,
                      struct authority_pair *pair)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");

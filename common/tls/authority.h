@@ -9,7 +9,7 @@
 #include <stdint.h>
 
 /* What a certificate is to say. */
-struct authority_wish {
+struct certificate_request {
     const char *name;             /* its subject's CN */
     const char *const *hosts;     /* names and addresses that it is for, NULL at the end; NULL: none, as for a client */
     int64_t from_s;               /* since 1970 */
@@ -27,7 +27,7 @@ void authority_pair_deinit(struct authority_pair *pair);
 
 /* A new key, and a certificate for it by `authority`; NULL: it is an authority itself. `pair` is initialised and empty.
  * False: OpenSSL refuses, for want of memory or because `authority` is damaged. */
-MUST_USE bool authority_issue(const struct authority_pair *authority, const struct authority_wish *wish,
+MUST_USE bool authority_issue(const struct authority_pair *authority, const struct certificate_request *wish,
                               struct authority_pair *pair);
 
 #endif

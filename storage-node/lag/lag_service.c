@@ -79,13 +79,13 @@ static void lag_round(void *context)
     }
 }
 
-static void lag_show(struct handout *handout)
+static void lag_show(struct handoff *handoff)
 {
-    struct lag_service *lag = CONTAINER_OF(handout, struct lag_service, handout);
+    struct lag_service *lag = CONTAINER_OF(handoff, struct lag_service, handoff);
 
     lag_table_unref(lag->shown);
     lag->shown = lag->last != NULL ? lag_table_ref(lag->last) : NULL;
-    handout_give(handout);
+    handoff_give(handoff);
 }
 
 static void lag_begin(struct env_message *message)
@@ -105,7 +105,7 @@ static void lag_end(struct env_message *message)
 
 void lag_service_init(struct lag_service *lag, struct env *env, const struct service *service)
 {
-    *lag = (struct lag_service){.handout = {.env = env, .gather = lag_show},
+    *lag = (struct lag_service){.handoff = {.env = env, .gather = lag_show},
                                 .env = env,
                                 .share_count = service->shard_count,
                                 .start.deliver = lag_begin,

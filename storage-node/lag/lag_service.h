@@ -11,7 +11,7 @@
 #include "storage-node/lag/shard_commits.h"
 
 struct lag_service {
-    struct handout handout; /* gives `shown` */
+    struct handoff handoff; /* gives `shown` */
     struct lag_table *shown; /* or NULL; the asker's who has taken the handout */
     /* Private. */
     struct env *env;

@@ -77,7 +77,7 @@ static void facts_end(struct shard_facts *facts)
         facts->look(facts->look_context, &report->node);
     }
     report->known = true;
-    handout_give(&facts->handout);
+    handoff_give(&facts->handoff);
 }
 
 static void report_add_traffic(struct shard_report *report, const struct topic_traffic *traffic)
@@ -113,9 +113,9 @@ static void facts_walked(struct replica_walk *walk)
     facts_copy_traffic(&facts->step);
 }
 
-static void facts_gather(struct handout *handout)
+static void facts_gather(struct handoff *handoff)
 {
-    struct shard_facts *facts = CONTAINER_OF(handout, struct shard_facts, handout);
+    struct shard_facts *facts = CONTAINER_OF(handoff, struct shard_facts, handoff);
 
     report_make_room(facts->draft, facts->shard->replicas.partitions.count);
     replica_walk_start(&facts->walk);
@@ -123,7 +123,7 @@ static void facts_gather(struct handout *handout)
 
 void shard_facts_init(struct shard_facts *facts, struct shard *shard)
 {
-    *facts = (struct shard_facts){.handout = {.env = shard->env, .gather = facts_gather}, .shard = shard};
+    *facts = (struct shard_facts){.handoff = {.env = shard->env, .gather = facts_gather}, .shard = shard};
     facts->last = &facts->reports[0];
     facts->draft = &facts->reports[1];
     facts->routes = rpc_server_routes(shard->server, &facts->route_count);
@@ -147,7 +147,7 @@ void shard_facts_deinit(struct shard_facts *facts)
 
 void shard_facts_take(struct shard_facts *facts)
 {
-    if (handout_take(&facts->handout)) {
+    if (handoff_take(&facts->handoff)) {
         struct shard_report *given = facts->draft;
 
         facts->draft = facts->last;

@@ -42,7 +42,7 @@ struct shard_report {
     uint64_t now_ns;  /* env time, of this loop */
     uint64_t idle_ns;
     struct rpc_server_stats server;
-    struct rpc_tally *tallies; /* one for each route */
+    struct rpc_counters *tallies; /* one for each route */
     size_t producers;
     struct partition_fact *partitions;
     size_t partition_count;
@@ -56,7 +56,7 @@ struct shard_report {
 };
 
 struct shard_facts {
-    struct handout handout;
+    struct handoff handoff;
     struct shard *shard;
     /* On the first loop, else NULL: fills what is zero. */
     void (*look)(void *context, struct node_facts *node);

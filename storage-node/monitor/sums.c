@@ -114,7 +114,7 @@ void node_sums_make(const struct node_view *view, struct arena *arena, struct no
         const struct shard_report *shard = view->shards[i];
 
         for (size_t j = 0; j < sums->route_count; j++) {
-            rpc_tally_merge(&sums->tallies[j], &shard->tallies[j]);
+            rpc_counters_merge(&sums->tallies[j], &shard->tallies[j]);
         }
         rpc_stats_merge(&sums->server, &shard->server);
         for (size_t j = 0; j < shard->partition_count; j++) {

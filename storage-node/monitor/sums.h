@@ -29,9 +29,9 @@ struct node_sums {
     struct partition_sums partitions;
     struct replica_tally replicas;
     uint64_t copied_out;
-    struct topic_sums *topics; /* those that the image knows, by name */
+    struct topic_sums *topics;    /* those that the image knows, by name */
     size_t topic_count;
-    struct rpc_tally *tallies; /* as the routes */
+    struct rpc_counters *tallies; /* as the routes */
     const struct rpc_route *routes;
     size_t route_count;
     struct rpc_server_stats server;

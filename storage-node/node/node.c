@@ -431,9 +431,9 @@ static void node_create_shard(struct node *node, uint32_t index)
     struct marker_way markers;
 
     server_options.routes = node_routes(&server_options.route_count);
-    server_options.members = logins_members(node->logins);
+    server_options.members = credentials_members(node->logins);
     server_options.is_server_certificate = node_is_server_certificate;
-    server_options.logins = logins_rules(node->logins);
+    server_options.logins = credentials_rules(node->logins);
     server_options.image = shard_image;
     server_options.protocols = server_config_protocols(config, &node->arena, &server_options.protocol_count);
     *shard = (struct shard){.service = &node->service,
@@ -511,7 +511,7 @@ void node_tune_gate(struct node *node, int64_t connections, int64_t connections_
 static enum status node_read_credentials(struct node *node, char problem[NODE_PROBLEM_MAX])
 {
     struct config_problem reason;
-    const enum status status = security_create(node->env, node->options.config, &node->security, &reason);
+    const enum status status = keystore_create(node->env, node->options.config, &node->security, &reason);
 
     if (status != STATUS_OK) {
         snprintf(problem, NODE_PROBLEM_MAX, "%s", reason.text);
@@ -523,7 +523,7 @@ static enum status node_read_credentials(struct node *node, char problem[NODE_PR
 
 void node_reload(struct node *node)
 {
-    security_reload(node->security);
+    keystore_reload(node->security);
 }
 
 enum status node_create(const struct node_options *options, struct node **out, char problem[NODE_PROBLEM_MAX])
@@ -557,14 +557,14 @@ enum status node_create(const struct node_options *options, struct node **out, c
     rpc_gate_init(&node->gate, node->env, 0, 0);
     node_tune_gate(node, config_int32(options->config, "max.connections"),
                    config_int32(options->config, "max.connections.per.ip"));
-    node->logins = logins_create(options->config, options->secret);
+    node->logins = credentials_create(options->config, options->secret);
     status = node_read_credentials(node, problem);
     if (status == STATUS_OK) {
         status = node_open_directories(node, problem);
     }
     if (status != STATUS_OK) {
-        logins_destroy(node->logins);
-        security_destroy(node->security);
+        credentials_destroy(node->logins);
+        keystore_destroy(node->security);
         image_unref(node->image);
         rpc_gate_deinit(&node->gate);
         arena_deinit(&node->arena);
@@ -608,7 +608,7 @@ static enum status node_listen(struct node *node, char problem[NODE_PROBLEM_MAX]
                                                      : "check `listeners`");
             return status;
         }
-        sockets.tls = security_of_listener(node->security, wanted[i].name);
+        sockets.tls = keystore_of_listener(node->security, wanted[i].name);
         listener_tune(listener->listener, &sockets);
     }
     return STATUS_OK;
@@ -659,8 +659,8 @@ static void node_describe_controllers(struct node *node)
     for (size_t i = 0; i < count; i++) {
         controllers[i].host = addresses[i].host;
         controllers[i].port = addresses[i].port;
-        controllers[i].tls = security_of_controllers(node->security);
-        controllers[i].identity = logins_to_controllers(node->logins);
+        controllers[i].tls = keystore_of_controllers(node->security);
+        controllers[i].identity = credentials_to_controllers(node->logins);
     }
     node->link_options.controllers = controllers;
     node->link_options.controller_count = count;
@@ -914,7 +914,7 @@ void node_stop(struct node *node, void (*done)(void *context), void *context)
     ASSERT(node->state == NODE_STARTING || node->state == NODE_RUNNING);
     trace_info("node_stopping", T_INT("node", node->id));
     node->state = NODE_STOPPING;
-    security_stop(node->security);
+    keystore_stop(node->security);
     node->stopped = done;
     node->stopped_context = context;
     env_timer_stop(node->env, &node->registration_timer);
@@ -963,8 +963,8 @@ void node_destroy(struct node *node)
     }
     node_drop_strays(node);
     directories_close(node->service.directories);
-    logins_destroy(node->logins);
-    security_destroy(node->security);
+    credentials_destroy(node->logins);
+    keystore_destroy(node->security);
     image_unref(node->image);
     topic_wishes_free(&node->service);
     rpc_gate_deinit(&node->gate);

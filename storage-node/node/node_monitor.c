@@ -30,7 +30,7 @@ struct loop_idle {
 struct node_monitor {
     struct node *node;
     struct monitor *pages;
-    struct handouts handouts;
+    struct handoffs handoffs;
     struct shard_facts *shards;
     uint32_t shard_count;
     struct loop_idle idles[NODE_LOOPS_MAX];
@@ -61,7 +61,7 @@ static void monitor_take(struct node_monitor *monitor)
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
         shard_facts_take(&monitor->shards[i]);
     }
-    if (handout_take(&monitor->lag.handout)) {
+    if (handoff_take(&monitor->lag.handoff)) {
         lag_table_unref(monitor->lag_table);
         monitor->lag_table = monitor->lag.shown != NULL ? lag_table_ref(monitor->lag.shown) : NULL;
     }
@@ -70,7 +70,7 @@ static void monitor_take(struct node_monitor *monitor)
 static void monitor_ask(struct node_monitor *monitor)
 {
     monitor_take(monitor);
-    handouts_ask(&monitor->handouts, PATIENCE_NS);
+    handoffs_request(&monitor->handoffs, PATIENCE_NS);
     monitor_take(monitor);
 }
 
@@ -81,7 +81,7 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     uint64_t silent_ns = 0;
 
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        const uint64_t owes_ns = handout_owes_ns(&monitor->shards[i].handout);
+        const uint64_t owes_ns = handoff_pending_ns(&monitor->shards[i].handoff);
 
         silent_ns = owes_ns > silent_ns ? owes_ns : silent_ns;
     }
@@ -205,7 +205,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
 
     monitor_ask(monitor);
     if (!monitor_knows(monitor)) {
-        handouts_ask(&monitor->handouts, FIRST_PATIENCE_NS);
+        handoffs_request(&monitor->handoffs, FIRST_PATIENCE_NS);
         monitor_take(monitor);
     }
     if (!monitor_knows(monitor)) {
@@ -223,7 +223,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         node_pages_partitions(&view, out);
     } else {
         node_pages_metrics(&view, &monitor->topics, out);
-        certificate_facts_write(monitor->node->options.config, monitor->node->security, out);
+        certificate_metrics_write(monitor->node->options.config, monitor->node->security, out);
     }
 }
 
@@ -246,18 +246,18 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     monitor->node = node;
     monitor->shard_count = node->service.shard_count;
     monitor->shards = memory_alloc_zero(monitor->shard_count, sizeof(*monitor->shards));
-    handouts_init(&monitor->handouts);
+    handoffs_init(&monitor->handoffs);
     topic_lines_init(&monitor->topics);
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
         shard_facts_init(&monitor->shards[i], &node->service.shards[i]);
-        handouts_add(&monitor->handouts, &monitor->shards[i].handout);
+        handoffs_add(&monitor->handoffs, &monitor->shards[i].handoff);
         monitor->idles[i].now_ns = env_now_ns(node->service.shards[i].env);
     }
     monitor->shards[0].look = node_look;
     monitor->shards[0].look_context = node;
     monitor->lag_env = env;
     lag_service_init(&monitor->lag, env, &node->service);
-    handouts_add(&monitor->handouts, &monitor->lag.handout);
+    handoffs_add(&monitor->handoffs, &monitor->lag.handoff);
     monitor->pages = monitor_start(node->options.config, &pages, monitor);
     return monitor;
 }
@@ -282,7 +282,7 @@ void node_monitor_destroy(struct node_monitor *monitor)
     }
     lag_table_unref(monitor->lag_table);
     lag_service_deinit(&monitor->lag);
-    handouts_deinit(&monitor->handouts);
+    handoffs_deinit(&monitor->handoffs);
     topic_lines_deinit(&monitor->topics);
     memory_free(monitor->shards);
     memory_free(monitor);

@@ -26,8 +26,8 @@ struct node {
     struct node_options options;
     struct env *env; /* of the first loop */
     struct arena arena; /* what lives as long as the node */
-    struct logins *logins;
-    struct security *security; /* keys and certificates */
+    struct credentials *logins;
+    struct keystore *security; /* keys and certificates */
     int32_t id;
     struct incarnation incarnation;
     enum node_state state;

@@ -42,14 +42,14 @@ const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_
         return "the peer's host name is too long";
     }
     if (security_is_encrypted(protocol)) {
-        client->tls = way->security != NULL ? security_of_listener(way->security, endpoint->name) : NULL;
+        client->tls = way->security != NULL ? keystore_of_listener(way->security, endpoint->name) : NULL;
         if (client->tls == NULL) {
             return "the peer's listener uses TLS, but this node has no listener of that name with a certificate: check "
                    "listeners and inter.broker.listener.name";
         }
     }
     if (security_needs_sasl(protocol)) {
-        client->identity = way->logins != NULL ? logins_identity(way->logins, endpoint->name) : NULL;
+        client->identity = way->logins != NULL ? credentials_identity(way->logins, endpoint->name) : NULL;
         if (client->identity == NULL) {
             return "the peer's listener requires SASL, but this node has no credentials in sasl.jaas.config";
         }

@@ -5,16 +5,16 @@
 #include "common/metadata/image.h"
 #include "common/rpc/client/client.h"
 
-struct logins;
-struct security;
+struct credentials;
+struct keystore;
 
 #define PEER_HOST_MAX 255
 
 /* What all connections between nodes have in common. Borrowed for the life of whoever gets it. */
 struct peer_way {
-    struct string listener;          /* inter.broker.listener.name; null: see peer_endpoint_of */
-    const struct security *security; /* certificates; NULL: none */
-    const struct logins *logins;     /* as whom to sign in; NULL: not at all */
+    struct string listener;           /* inter.broker.listener.name; null: see peer_endpoint_of */
+    const struct keystore *security;  /* certificates; NULL: none */
+    const struct credentials *logins; /* as whom to sign in; NULL: not at all */
 };
 
 /* The endpoint of `broker` that nodes use among themselves: by the listener's name, or, if that is null, PLAINTEXT if

@@ -14,7 +14,7 @@
 struct scrape {
     struct node *node;
     struct env *env;
-    struct handouts handouts;
+    struct handoffs handoffs;
     struct shard_facts shards[SIM_LOOPS_MAX];
     struct lag_service lag;
     struct topic_lines topics;
@@ -34,16 +34,16 @@ static void scrape_begin(void *context)
     struct scrape *scrape = context;
     struct service *service = &scrape->node->service;
 
-    handouts_init(&scrape->handouts);
+    handoffs_init(&scrape->handoffs);
     topic_lines_init(&scrape->topics);
     for (uint32_t i = 0; i < service->shard_count; i++) {
         shard_facts_init(&scrape->shards[i], &service->shards[i]);
-        handouts_add(&scrape->handouts, &scrape->shards[i].handout);
+        handoffs_add(&scrape->handoffs, &scrape->shards[i].handoff);
     }
     scrape->shards[0].look = scrape_look;
     scrape->shards[0].look_context = scrape;
     lag_service_init(&scrape->lag, scrape->env, service);
-    handouts_add(&scrape->handouts, &scrape->lag.handout);
+    handoffs_add(&scrape->handoffs, &scrape->lag.handoff);
 }
 
 /* Without patience it only posts the questions. */
@@ -51,7 +51,7 @@ static void scrape_ask(void *context)
 {
     struct scrape *scrape = context;
 
-    handouts_ask(&scrape->handouts, 0);
+    handoffs_request(&scrape->handoffs, 0);
 }
 
 static void scrape_write(struct scrape *scrape, const struct shard_report *const *reports, struct exposition *out)
@@ -66,7 +66,7 @@ static void scrape_write(struct scrape *scrape, const struct shard_report *const
                                    .idle = idle,
                                    .routes = scrape->shards[0].routes,
                                    .route_count = scrape->shards[0].route_count,
-                                   .lag = handout_take(&scrape->lag.handout) ? scrape->lag.shown : NULL,
+                                   .lag = handoff_take(&scrape->lag.handoff) ? scrape->lag.shown : NULL,
                                    .now_ms = env_wall_ms(scrape->env),
                                    .listener_names = service->listener_names,
                                    .listener_count = service->listener_count,
@@ -121,7 +121,7 @@ static void scrape_end(void *context)
         shard_facts_deinit(&scrape->shards[i]);
     }
     lag_service_deinit(&scrape->lag);
-    handouts_deinit(&scrape->handouts);
+    handoffs_deinit(&scrape->handoffs);
     topic_lines_deinit(&scrape->topics);
 }
 

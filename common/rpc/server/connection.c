@@ -67,7 +67,7 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
     connection->protocol =
         listener < server->options.protocol_count ? server->options.protocols[listener] : SECURITY_PLAINTEXT;
     connection->login = security_needs_sasl(connection->protocol)
-                            ? rpc_login_create(server->options.logins[listener])
+                            ? rpc_authenticator_create(server->options.logins[listener])
                             : NULL;
     connection->role =
         connection->login != NULL ? CALLER_UNAUTHENTICATED : rpc_access_role(connection, RPC_ANONYMOUS, false);
@@ -87,7 +87,7 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
     connection->stream = net_adopt(server->env->net, accepted, &RPC_CONNECTION_HANDLER, connection);
     if (connection->stream == NULL) {
         rpc_place_leave(place, server->env);
-        rpc_login_destroy(connection->login);
+        rpc_authenticator_destroy(connection->login);
         memory_free(connection);
         return;
     }
@@ -434,7 +434,7 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
         return false;
     }
     refusal = connection->login != NULL
-                  ? rpc_login_refuses(connection->login, header.key, env_now_ns(request->env))
+                  ? rpc_authenticator_refuses(connection->login, header.key, env_now_ns(request->env))
                   : NULL;
     if (refusal != NULL) {
         rpc_connection_reject(connection, refusal, &header);
@@ -568,7 +568,7 @@ static bool rpc_connection_upgrades(struct rpc_connection *connection)
     struct rpc_block *block = connection->block;
     const size_t have = block->used - block->parsed;
 
-    if (upgrade == NULL || !rpc_login_is_done(connection->login) ||
+    if (upgrade == NULL || !rpc_authenticator_is_done(connection->login) ||
         memcmp(block->data + block->parsed, upgrade->preface.data, have < RPC_PREFACE_SIZE ? have : RPC_PREFACE_SIZE) !=
             0) {
         return false;
@@ -630,13 +630,15 @@ static bool rpc_connection_must_wait(const struct rpc_connection *connection, si
 /* NULL, or what is wrong with the size that a frame announces. */
 static const char *rpc_connection_size_problem(const struct rpc_connection *connection, int32_t size)
 {
-    const uint32_t size_max = rpc_login_frame_max(connection->login, connection->server->options.frame_size_max);
+    const uint32_t size_max =
+        rpc_authenticator_frame_max(connection->login, connection->server->options.frame_size_max);
 
     /* The first bytes of a TLS handshake (RFC 8446, 5.1), taken for a frame's size. */
     if (connection->frame_last == 0 && (uint32_t)size >> 16 == 0x1603) {
         return "the client uses TLS but the listener does not: check security.protocol";
     }
-    if (size < (rpc_login_takes_tokens(connection->login) ? 0 : RPC_FRAME_SIZE_MIN) || (uint32_t)size > size_max) {
+    if (size < (rpc_authenticator_takes_tokens(connection->login) ? 0 : RPC_FRAME_SIZE_MIN) ||
+        (uint32_t)size > size_max) {
         return "frame size out of range";
     }
     return NULL;
@@ -650,7 +652,7 @@ static void rpc_connection_parse(struct rpc_connection *connection)
     while (!connection->closing && !rpc_connection_is_full(connection)) {
         struct rpc_block *block = connection->block;
         const size_t have = block != NULL ? block->used - block->parsed : 0;
-        const bool tokens = rpc_login_takes_tokens(connection->login);
+        const bool tokens = rpc_authenticator_takes_tokens(connection->login);
         const char *problem;
         int32_t size;
 

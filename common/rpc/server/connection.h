@@ -72,7 +72,7 @@ struct rpc_server {
     struct list postponed;   /* connections that go on in a later turn, in the order of their last one */
     struct list requests_free;
     size_t requests_free_count;
-    struct rpc_tally *tallies; /* one for each route */
+    struct rpc_counters *tallies; /* one for each route */
     uint32_t connection_count;
     uint32_t by_listener[RPC_LISTENERS]; /* of them */
     uint64_t connections_total;
@@ -117,7 +117,7 @@ struct rpc_connection {
     uint64_t serial;          /* rpc_request_connection_serial */
     uint32_t listener;
     enum security_protocol protocol;
-    struct rpc_login *login;  /* NULL: nobody has to sign in */
+    struct rpc_authenticator *login; /* NULL: nobody has to sign in */
     struct string principal;  /* who it is; null: nobody that is known. Stays what it is, in memory of its own */
     enum caller_role role;    /* of `principal` */
     uint32_t in_flight;

@@ -207,7 +207,7 @@ void rpc_request_release(struct rpc_request *request)
 
 static void rpc_request_tally(const struct rpc_request *request)
 {
-    struct rpc_tally *tally = request->tally;
+    struct rpc_counters *tally = request->tally;
     const uint64_t now_ns = env_clock_ns(request->env);
     const int error = request->encoded ? request->writer.error : 0;
 

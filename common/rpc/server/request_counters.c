@@ -5,7 +5,7 @@
 #include "common/rpc/server/server.h"
 #include "common/wire/error.h"
 
-void rpc_tally_merge(struct rpc_tally *into, const struct rpc_tally *from)
+void rpc_counters_merge(struct rpc_counters *into, const struct rpc_counters *from)
 {
     histogram_merge(&into->latency, &from->latency);
     into->bytes_in += from->bytes_in;
@@ -31,13 +31,13 @@ struct tallies {
     struct exposition *out;
     const struct rpc_route *routes;
     size_t count;
-    const struct rpc_tally *each;
+    const struct rpc_counters *each;
 };
 
 /* A family with a sample for each API that was asked for. */
 static void write_family(const struct tallies *tallies, enum metric_kind kind, const char *name, const char *help,
                          void (*write)(struct exposition *out, const struct metric_label *api,
-                                       const struct rpc_tally *tally))
+                                       const struct rpc_counters *tally))
 {
     exposition_family(tallies->out, kind, name, help);
     for (size_t i = 0; i < tallies->count; i++) {
@@ -49,27 +49,27 @@ static void write_family(const struct tallies *tallies, enum metric_kind kind, c
     }
 }
 
-static void write_count(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
+static void write_count(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
 {
     exposition_count(out, api, 1, histogram_count(&tally->latency));
 }
 
-static void write_latency(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
+static void write_latency(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
 {
     exposition_histogram(out, api, 1, &tally->latency);
 }
 
-static void write_bytes_in(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
+static void write_bytes_in(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
 {
     exposition_count(out, api, 1, tally->bytes_in);
 }
 
-static void write_bytes_out(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
+static void write_bytes_out(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
 {
     exposition_count(out, api, 1, tally->bytes_out);
 }
 
-static void write_errors(struct exposition *out, const struct metric_label *api, const struct rpc_tally *tally)
+static void write_errors(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
 {
     /* Codes without a name, which a newer controller may return, have one label and so one series. */
     const char *const nameless = kafka_error_name(INT16_MAX);
@@ -90,8 +90,8 @@ static void write_errors(struct exposition *out, const struct metric_label *api,
     }
 }
 
-void rpc_tallies_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
-                       const struct rpc_tally *each)
+void rpc_counters_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
+                        const struct rpc_counters *each)
 {
     const struct tallies tallies = {out, routes, route_count, each};
 

@@ -10,7 +10,7 @@ struct rpc_route;
 /* Codes of the errors that are counted by themselves; those behind them count as the last. */
 #define RPC_ERRORS 144
 
-struct rpc_tally {
+struct rpc_counters {
     struct histogram latency; /* from the request's coming to its answer's leaving */
     uint64_t bytes_in;
     uint64_t bytes_out;
@@ -29,11 +29,11 @@ struct rpc_server_stats {
     size_t receive_bytes;
 };
 
-void rpc_tally_merge(struct rpc_tally *into, const struct rpc_tally *from);
+void rpc_counters_merge(struct rpc_counters *into, const struct rpc_counters *from);
 void rpc_stats_merge(struct rpc_server_stats *into, const struct rpc_server_stats *from);
 /* As metrics: one tally for each route. */
-void rpc_tallies_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
-                       const struct rpc_tally *tallies);
+void rpc_counters_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
+                        const struct rpc_counters *tallies);
 void rpc_stats_write(struct exposition *out, const struct rpc_server_stats *stats);
 
 #endif

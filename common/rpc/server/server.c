@@ -553,7 +553,7 @@ void rpc_connection_reap(struct rpc_connection *connection)
     env_hook_cancel(&connection->resume_hook);
     rpc_place_leave(connection->place, server->env);
     memory_free((void *)(uintptr_t)connection->principal.data);
-    rpc_login_destroy(connection->login);
+    rpc_authenticator_destroy(connection->login);
     server->by_listener[rpc_listener_place(connection->listener)]--;
     memory_free(connection);
     server->connection_count--;
@@ -572,7 +572,7 @@ void rpc_server_stats_get(const struct rpc_server *server, struct rpc_server_sta
     memcpy(stats->by_listener, server->by_listener, sizeof(stats->by_listener));
 }
 
-const struct rpc_tally *rpc_server_tallies(const struct rpc_server *server)
+const struct rpc_counters *rpc_server_tallies(const struct rpc_server *server)
 {
     return server->tallies;
 }

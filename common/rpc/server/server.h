@@ -34,7 +34,7 @@ struct image;
 struct sasl_rules;
 
 /* Logins are not to wait behind large requests, nor for each other's hashes where they need none. */
-enum rpc_login_work { RPC_LOGIN_NONE, RPC_LOGIN_PROVES, RPC_LOGIN_HASHES };
+enum rpc_authenticator_work { RPC_LOGIN_NONE, RPC_LOGIN_PROVES, RPC_LOGIN_HASHES };
 
 /* One request in flight. Owned by its connection's pipeline; valid for the handler until it completes it. */
 struct rpc_request {
@@ -69,7 +69,7 @@ struct rpc_request {
     void *cancel_context;
 
     /* Private to rpc. */
-    struct rpc_tally *tally;
+    struct rpc_counters *tally;
     int32_t envelope_correlation_id;
     struct env_message message;
     struct env_step step;
@@ -97,7 +97,7 @@ struct rpc_request {
     bool encoded;
     bool silent;
     bool close_after;
-    enum rpc_login_work login; /* what a worker has to do with it */
+    enum rpc_authenticator_work login; /* what a worker has to do with it */
     bool bare; /* neither it nor its answer has a header: a message of SASL as such */
 };
 
@@ -176,7 +176,7 @@ void rpc_server_make_room(struct rpc_server *server);
 
 void rpc_server_stats_get(const struct rpc_server *server, struct rpc_server_stats *stats);
 /* One for each route, in their order. Borrowed for the turn. */
-const struct rpc_tally *rpc_server_tallies(const struct rpc_server *server);
+const struct rpc_counters *rpc_server_tallies(const struct rpc_server *server);
 const struct rpc_route *rpc_server_routes(const struct rpc_server *server, size_t *count);
 
 /* Continues the request on another loop: `run` is called there with it, and may complete it there; answer and release

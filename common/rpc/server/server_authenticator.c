@@ -16,7 +16,7 @@
 
 enum login_state { LOGIN_HANDSHAKE, LOGIN_EXCHANGE, LOGIN_DONE, LOGIN_FAILED };
 
-struct rpc_login {
+struct rpc_authenticator {
     const struct sasl_rules *rules;
     enum login_state state;
     bool tokens; /* messages come without a header */
@@ -34,16 +34,16 @@ struct rpc_login {
 
 static void answer_late(void *context);
 
-struct rpc_login *rpc_login_create(const struct sasl_rules *rules)
+struct rpc_authenticator *rpc_authenticator_create(const struct sasl_rules *rules)
 {
-    struct rpc_login *login = memory_alloc_zero(1, sizeof(*login));
+    struct rpc_authenticator *login = memory_alloc_zero(1, sizeof(*login));
 
     login->rules = rules;
     env_timer_init(&login->delay, answer_late, login);
     return login;
 }
 
-static void end_exchange(struct rpc_login *login)
+static void end_exchange(struct rpc_authenticator *login)
 {
     if (login->state == LOGIN_EXCHANGE) {
         sasl_server_deinit(&login->exchange);
@@ -52,7 +52,7 @@ static void end_exchange(struct rpc_login *login)
     login->image = NULL;
 }
 
-void rpc_login_destroy(struct rpc_login *login)
+void rpc_authenticator_destroy(struct rpc_authenticator *login)
 {
     if (login != NULL) {
         ASSERT(login->late == NULL);
@@ -61,7 +61,7 @@ void rpc_login_destroy(struct rpc_login *login)
     }
 }
 
-const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64_t now_ns)
+const char *rpc_authenticator_refuses(const struct rpc_authenticator *login, int16_t key, uint64_t now_ns)
 {
     if (key == API_SASL_HANDSHAKE) {
         return NULL;
@@ -72,24 +72,24 @@ const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64
     return login->expires_ns != 0 && now_ns > login->expires_ns ? "the session has expired" : NULL;
 }
 
-bool rpc_login_takes_tokens(const struct rpc_login *login)
+bool rpc_authenticator_takes_tokens(const struct rpc_authenticator *login)
 {
     return login != NULL && login->state == LOGIN_EXCHANGE && login->tokens;
 }
 
-bool rpc_login_is_done(const struct rpc_login *login)
+bool rpc_authenticator_is_done(const struct rpc_authenticator *login)
 {
     return login != NULL && login->state == LOGIN_DONE;
 }
 
-uint32_t rpc_login_frame_max(const struct rpc_login *login, uint32_t otherwise)
+uint32_t rpc_authenticator_frame_max(const struct rpc_authenticator *login, uint32_t otherwise)
 {
     return login == NULL || login->state == LOGIN_DONE || login->rules->message_size_max > otherwise
                ? otherwise
                : login->rules->message_size_max;
 }
 
-static struct rpc_login *login_of(const struct rpc_request *request)
+static struct rpc_authenticator *login_of(const struct rpc_request *request)
 {
     return request->connection->login;
 }
@@ -98,7 +98,7 @@ static struct rpc_login *login_of(const struct rpc_request *request)
 
 static void answer_late(void *context)
 {
-    struct rpc_login *login = context;
+    struct rpc_authenticator *login = context;
     struct rpc_request *request = login->late;
 
     login->late = NULL;
@@ -112,7 +112,7 @@ static void answer_late(void *context)
 /* The client has gone, or memory is short. */
 static void answer_now(struct rpc_request *request)
 {
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
 
     env_timer_stop(request->env, &login->delay);
     answer_late(login);
@@ -121,7 +121,7 @@ static void answer_now(struct rpc_request *request)
 /* The response is filled; it and the end of the connection follow after a while, so that guessing takes time. */
 static void fail(struct rpc_request *request)
 {
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
 
     end_exchange(login);
     login->state = LOGIN_FAILED;
@@ -150,7 +150,7 @@ static void list_mechanisms(struct rpc_request *request, const struct sasl_rules
 }
 
 /* Signed in already: again only where that is wanted, and not all the time. */
-static bool may_begin(const struct rpc_login *login, uint64_t now_ns)
+static bool may_begin(const struct rpc_authenticator *login, uint64_t now_ns)
 {
     return login != NULL && (login->state == LOGIN_HANDSHAKE ||
                              (login->state == LOGIN_DONE && login->expires_ns != 0 &&
@@ -161,7 +161,7 @@ void rpc_handle_sasl_handshake(struct rpc_request *request)
 {
     const struct sasl_handshake_request *body = request->body;
     struct sasl_handshake_response *response = request->response;
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
     const uint64_t now_ns = env_now_ns(request->env);
     enum sasl_mechanism mechanism;
 
@@ -229,7 +229,7 @@ static void tell_failure(struct rpc_request *request, struct string why)
 /* The right password. */
 static void succeed(struct rpc_request *request)
 {
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
     struct sasl_authenticate_response *response = request->response;
     const struct sasl_rules *rules = login->rules;
     const struct string user = login->exchange.user;
@@ -252,7 +252,7 @@ static void succeed(struct rpc_request *request)
 
 static void stepped(struct rpc_request *request)
 {
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
     struct sasl_authenticate_response *response = request->response;
 
     if (login->result == SASL_REFUSED) {
@@ -279,7 +279,7 @@ static void stepped(struct rpc_request *request)
 /* On a worker: nobody else looks at the exchange meanwhile. */
 static void step(struct rpc_request *request)
 {
-    struct rpc_login *login = request->aside;
+    struct rpc_authenticator *login = request->aside;
     const struct sasl_authenticate_request *body = request->body;
     const struct sasl_users users = {.find = find_credential,
                                      .context = login->image,
@@ -293,7 +293,7 @@ static void step(struct rpc_request *request)
 
 void rpc_handle_sasl_authenticate(struct rpc_request *request)
 {
-    struct rpc_login *login = login_of(request);
+    struct rpc_authenticator *login = login_of(request);
 
     if (login == NULL || login->state == LOGIN_DONE) {
         refuse(request, ERROR_ILLEGAL_SASL_STATE,

@@ -10,21 +10,21 @@
 #include "common/rpc/server/server.h"
 #include "common/sasl/rules.h"
 
-struct rpc_login;
+struct rpc_authenticator;
 
 /* One for each connection of a listener with rules. */
-struct rpc_login *rpc_login_create(const struct sasl_rules *rules);
-void rpc_login_destroy(struct rpc_login *login); /* NULL is allowed */
+struct rpc_authenticator *rpc_authenticator_create(const struct sasl_rules *rules);
+void rpc_authenticator_destroy(struct rpc_authenticator *login); /* NULL is allowed */
 /* NULL, or why a request for the API may not be read. */
-const char *rpc_login_refuses(const struct rpc_login *login, int16_t key, uint64_t now_ns);
+const char *rpc_authenticator_refuses(const struct rpc_authenticator *login, int16_t key, uint64_t now_ns);
 /* `login` NULL in those below: nobody has to sign in.
  *
  * The next frame is a message of the mechanism without a header, as clients of Kafka 0.10 send it. */
-bool rpc_login_takes_tokens(const struct rpc_login *login);
+bool rpc_authenticator_takes_tokens(const struct rpc_authenticator *login);
 /* Whether the caller has authenticated, and is not authenticating again. */
-bool rpc_login_is_done(const struct rpc_login *login);
+bool rpc_authenticator_is_done(const struct rpc_authenticator *login);
 /* The largest frame that is read now; `otherwise` once somebody has signed in. */
-uint32_t rpc_login_frame_max(const struct rpc_login *login, uint32_t otherwise);
+uint32_t rpc_authenticator_frame_max(const struct rpc_authenticator *login, uint32_t otherwise);
 
 /* SaslHandshake and SaslAuthenticate, for the routes of every server. */
 void rpc_handle_sasl_handshake(struct rpc_request *request);

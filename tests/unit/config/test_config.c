@@ -293,12 +293,12 @@ static void the_way_between_nodes_is_one_listener(void **state)
 #define SCRAM_MODULE "org.apache.kafka.common.security.scram.ScramLoginModule required "
 #define PLAIN_MODULE "org.apache.kafka.common.security.plain.PlainLoginModule required "
 
-static void logins_come_from_jaas_texts(void **state)
+static void credentials_come_from_jaas_texts(void **state)
 {
     static const uint8_t secret[SASL_SECRET_SIZE] = "s";
     struct fixture *fixture = *state;
     const struct sasl_rules *const *rules;
-    struct logins *logins;
+    struct credentials *logins;
 
     assert_node(fixture, SASL_FILE "sasl.jaas.config=" SCRAM_MODULE "username=node password=all;\n"
                                    "listener.name.b.plain.sasl.jaas.config=" PLAIN_MODULE "user_paula=\"p\";\n"
@@ -306,30 +306,30 @@ static void logins_come_from_jaas_texts(void **state)
                                    "username=n2 password=two;\n"
                                    "listener.name.b.connections.max.reauth.ms=5000\n"
                                    "super.users=User:root; User:CN=c1,O=x\n");
-    logins = logins_create(fixture->config, secret);
-    rules = logins_rules(logins);
+    logins = credentials_create(fixture->config, secret);
+    rules = credentials_rules(logins);
     assert_true(rules[0]->offered[SASL_SCRAM_SHA_512]);
     assert_false(rules[0]->offered[SASL_PLAIN]); /* the password would go in plain text */
     assert_true(rules[1]->offered[SASL_PLAIN]);
     assert_null(rules[2]);
     assert_true(string_is(rules[0]->member->name, "node"));
     assert_true(string_is(jaas_find(rules[1]->plain, STRING("paula"))->password, "p"));
-    assert_true(membership_names(&logins_members(logins)[0], STRING("node")));
-    assert_true(membership_names(&logins_members(logins)[0], STRING("root")));
-    assert_true(membership_names(&logins_members(logins)[1], STRING("CN=c1,O=x")));
-    assert_false(membership_names(&logins_members(logins)[0], STRING("paula")));
+    assert_true(membership_names(&credentials_members(logins)[0], STRING("node")));
+    assert_true(membership_names(&credentials_members(logins)[0], STRING("root")));
+    assert_true(membership_names(&credentials_members(logins)[1], STRING("CN=c1,O=x")));
+    assert_false(membership_names(&credentials_members(logins)[0], STRING("paula")));
     assert_int_equal(rules[0]->session_ns, 0);
     assert_int_equal(rules[1]->session_ns, 5 * NS_PER_SECOND);
-    assert_true(string_is(logins_identity(logins, STRING("A"))->password, "all"));
-    assert_null(logins_identity(logins, STRING("C")));
-    assert_true(string_is(logins_to_controllers(logins)->name, "n2"));
-    assert_int_equal(logins_to_controllers(logins)->mechanism, SASL_SCRAM_SHA_512);
-    logins_destroy(logins);
+    assert_true(string_is(credentials_identity(logins, STRING("A"))->password, "all"));
+    assert_null(credentials_identity(logins, STRING("C")));
+    assert_true(string_is(credentials_to_controllers(logins)->name, "n2"));
+    assert_int_equal(credentials_to_controllers(logins)->mechanism, SASL_SCRAM_SHA_512);
+    credentials_destroy(logins);
     assert_node(fixture, NODE_FILE);
-    logins = logins_create(fixture->config, secret);
-    assert_null(logins_rules(logins)[0]);
-    assert_null(logins_to_controllers(logins));
-    logins_destroy(logins);
+    logins = credentials_create(fixture->config, secret);
+    assert_null(credentials_rules(logins)[0]);
+    assert_null(credentials_to_controllers(logins));
+    credentials_destroy(logins);
 }
 
 static void broken_logins_are_refused(void **state)
@@ -561,7 +561,7 @@ int main(void)
         TEST(required_keys_are_missed),
         TEST(listeners_need_a_protocol_and_a_role),
         TEST(the_way_between_nodes_is_one_listener),
-        TEST(logins_come_from_jaas_texts),
+        TEST(credentials_come_from_jaas_texts),
         TEST(broken_logins_are_refused),
         TEST(advertised_listeners_belong_to_listeners),
         TEST(what_is_not_advertised_advertises_itself),

@@ -52,11 +52,11 @@ static void check_rows(const struct config_schema *schema, const struct row *row
 {
     for (size_t i = 0; i < count; i++) {
         struct config *config = config_of(schema, rows[i].file);
-        struct logins *logins = logins_create(config, secret);
-        const enum caller_role role = membership_decide(&logins_members(logins)[rows[i].listener],
+        struct credentials *logins = credentials_create(config, secret);
+        const enum caller_role role = membership_decide(&credentials_members(logins)[rows[i].listener],
                                                         string_of(rows[i].principal), rows[i].server_certificate);
 
-        logins_destroy(logins);
+        credentials_destroy(logins);
         config_destroy(config);
         if (role != rows[i].role) {
             fail_msg("row %zu: role %d, expected %d", i, (int)role, (int)rows[i].role);

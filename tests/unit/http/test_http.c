@@ -14,7 +14,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-static void handle(void *context, const struct http_request *request, struct http_answer *answer)
+static void handle(void *context, const struct http_request *request, struct http_response *answer)
 {
     const char *name = http_request_argument(request, "name");
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 struct teller {
-    struct handout handout;
+    struct handoff handoff;
     struct env_timer timer;
     struct env_message stop;
     uint64_t delay_ns;
@@ -24,26 +24,26 @@ static void tell(void *context)
     struct teller *teller = context;
 
     teller->told++;
-    handout_give(&teller->handout);
+    handoff_give(&teller->handoff);
 }
 
-static void gather(struct handout *handout)
+static void gather(struct handoff *handoff)
 {
-    struct teller *teller = CONTAINER_OF(handout, struct teller, handout);
+    struct teller *teller = CONTAINER_OF(handoff, struct teller, handoff);
 
     env_timer_init(&teller->timer, tell, teller);
-    env_timer_start(handout->env, &teller->timer, teller->delay_ns);
+    env_timer_start(handoff->env, &teller->timer, teller->delay_ns);
 }
 
 static void stop(struct env_message *message)
 {
-    env_stop(CONTAINER_OF(message, struct teller, stop)->handout.env);
+    env_stop(CONTAINER_OF(message, struct teller, stop)->handoff.env);
 }
 
 struct fixture {
     struct runtime_workers *workers;
     struct runtime_loop *loop;
-    struct handouts handouts;
+    struct handoffs handoffs;
     struct teller teller;
 };
 
@@ -51,18 +51,18 @@ static void begin(struct fixture *fixture, uint64_t delay_ns)
 {
     fixture->workers = runtime_workers_create(NULL);
     fixture->loop = runtime_loop_create(&(struct runtime_options){.workers = fixture->workers});
-    fixture->teller = (struct teller){.handout = {.env = runtime_loop_env(fixture->loop), .gather = gather},
+    fixture->teller = (struct teller){.handoff = {.env = runtime_loop_env(fixture->loop), .gather = gather},
                                       .stop.deliver = stop,
                                       .delay_ns = delay_ns};
-    handouts_init(&fixture->handouts);
-    handouts_add(&fixture->handouts, &fixture->teller.handout);
+    handoffs_init(&fixture->handoffs);
+    handoffs_add(&fixture->handoffs, &fixture->teller.handoff);
 }
 
 static void end(struct fixture *fixture)
 {
     runtime_loop_destroy(fixture->loop);
     runtime_workers_destroy(fixture->workers);
-    handouts_deinit(&fixture->handouts);
+    handoffs_deinit(&fixture->handoffs);
 }
 
 static void what_is_asked_for_is_given_each_time(void **state)
@@ -73,12 +73,12 @@ static void what_is_asked_for_is_given_each_time(void **state)
     begin(&fixture, 0);
     assert_int_equal(runtime_thread_start(fixture.loop), STATUS_OK);
     for (uint32_t i = 1; i <= 200; i++) {
-        handouts_ask(&fixture.handouts, 60 * NS_PER_SECOND);
-        assert_true(handout_take(&fixture.teller.handout));
-        assert_false(handout_take(&fixture.teller.handout));
+        handoffs_request(&fixture.handoffs, 60 * NS_PER_SECOND);
+        assert_true(handoff_take(&fixture.teller.handoff));
+        assert_false(handoff_take(&fixture.teller.handoff));
         assert_int_equal(fixture.teller.told, i);
     }
-    env_post(fixture.teller.handout.env, &fixture.teller.stop);
+    env_post(fixture.teller.handoff.env, &fixture.teller.stop);
     runtime_thread_join(fixture.loop);
     end(&fixture);
 }
@@ -91,16 +91,16 @@ static void who_is_late_is_not_asked_twice(void **state)
     (void)state;
     begin(&fixture, 0);
     for (int i = 0; i < 2; i++) {
-        handouts_ask(&fixture.handouts, NS_PER_MS);
-        assert_false(handout_take(&fixture.teller.handout));
-        assert_true(handout_owes_ns(&fixture.teller.handout) > 0);
+        handoffs_request(&fixture.handoffs, NS_PER_MS);
+        assert_false(handoff_take(&fixture.teller.handoff));
+        assert_true(handoff_pending_ns(&fixture.teller.handoff) > 0);
     }
     assert_int_equal(runtime_thread_start(fixture.loop), STATUS_OK);
-    while (!handout_take(&fixture.teller.handout)) {
+    while (!handoff_take(&fixture.teller.handoff)) {
         usleep(1000);
     }
-    assert_int_equal(handout_owes_ns(&fixture.teller.handout), 0);
-    env_post(fixture.teller.handout.env, &fixture.teller.stop);
+    assert_int_equal(handoff_pending_ns(&fixture.teller.handoff), 0);
+    env_post(fixture.teller.handoff.env, &fixture.teller.stop);
     runtime_thread_join(fixture.loop);
     assert_int_equal(fixture.teller.told, 1);
     end(&fixture);

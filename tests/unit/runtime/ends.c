@@ -192,8 +192,8 @@ int raw_connect(uint16_t port)
 int world_open_secured(void **state)
 {
     static const char *const hosts[] = {"127.0.0.1", "localhost", NULL};
-    const struct authority_wish root = {.name = "root", .until_s = UINT32_MAX};
-    const struct authority_wish wish = {.name = "server", .hosts = hosts, .until_s = UINT32_MAX};
+    const struct certificate_request root = {.name = "root", .until_s = UINT32_MAX};
+    const struct certificate_request wish = {.name = "server", .hosts = hosts, .until_s = UINT32_MAX};
     struct tls_settings settings = {.accepts = true, .old_version = true, .new_version = true};
     char problem[TLS_PROBLEM_MAX];
     struct authority_pair authority;

@@ -26,7 +26,7 @@ static struct string text_of(const struct buffer *buffer)
 
 static int room_open(void **state)
 {
-    const struct authority_wish wish = {.name = "root", .until_s = UINT32_MAX};
+    const struct certificate_request wish = {.name = "root", .until_s = UINT32_MAX};
     struct world *world;
     struct room *room = memory_alloc_zero(1, sizeof(*room));
 
@@ -70,10 +70,10 @@ struct side {
 static struct tls *side_create(struct room *room, const struct side *side)
 {
     const char *hosts[] = {side->host != NULL ? side->host : "127.0.0.1", NULL};
-    const struct authority_wish wish = {.name = side->name,
-                                        .hosts = hosts,
-                                        .from_s = room->now_s - 30 * DAY_S,
-                                        .until_s = side->until_s != 0 ? side->until_s : room->now_s + DAY_S};
+    const struct certificate_request wish = {.name = side->name,
+                                             .hosts = hosts,
+                                             .from_s = room->now_s - 30 * DAY_S,
+                                             .until_s = side->until_s != 0 ? side->until_s : room->now_s + DAY_S};
     struct tls_settings settings = {.client_auth = side->client_auth,
                                     .accepts = side->name != NULL,
                                     .any_host = side->any_host,

@@ -46,7 +46,7 @@ static void put_text(struct fixture *fixture, const char *path, const char *text
 static void issue(const struct authority_pair *authority, const char *name, int64_t until_s,
                   struct authority_pair *pair)
 {
-    const struct authority_wish wish = {.name = name, .until_s = until_s};
+    const struct certificate_request wish = {.name = name, .until_s = until_s};
 
     authority_pair_init(pair);
     assert_true(authority_issue(authority, &wish, pair));
