@@ -30,7 +30,7 @@ static void sum_cluster(const struct image *image, struct cluster_sums *sums)
     }
 }
 
-static void write_cluster(const struct controller_facts *facts, struct exposition *out)
+static void write_cluster(const struct controller_metrics *facts, struct exposition *out)
 {
     const bool tells = facts->active && facts->image != NULL;
     struct cluster_sums sums = {0};
@@ -109,7 +109,7 @@ static void write_topics(const struct image *image, struct exposition *out)
     }
 }
 
-static void write_raft(const struct controller_facts *facts, struct exposition *out)
+static void write_raft(const struct controller_metrics *facts, struct exposition *out)
 {
     const struct quorum_status *quorum = &facts->quorum;
     const char *state = quorum->is_leader ? "leader" : quorum->leader_id >= 0 ? "follower" : "candidate";
@@ -155,7 +155,7 @@ static void write_raft(const struct controller_facts *facts, struct exposition *
     exposition_number(out, NULL, 0, quorum->is_leader ? 0 : facts->entries_a_second);
 }
 
-void controller_facts_write(const struct controller_facts *facts, struct exposition *out)
+void controller_metrics_write(const struct controller_metrics *facts, struct exposition *out)
 {
     if (!facts->known) {
         return;

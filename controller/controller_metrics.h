@@ -7,7 +7,7 @@
 #include "common/rpc/server/server.h"
 #include "controller/machine/machine.h"
 
-struct controller_facts {
+struct controller_metrics {
     bool known;          /* false: it has never told */
     bool active;         /* it decides */
     uint64_t now_ns;
@@ -24,6 +24,6 @@ struct controller_facts {
 
 /* On the thread of the HTTP listener. What concerns the whole cluster only the active controller says, so that sums
  * over all are right. */
-void controller_facts_write(const struct controller_facts *facts, struct exposition *out);
+void controller_metrics_write(const struct controller_metrics *facts, struct exposition *out);
 
 #endif

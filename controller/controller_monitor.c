@@ -33,9 +33,9 @@ struct controller_monitor {
     struct monitor *pages;
     struct handoffs handoffs;
     struct handoff handoff;
-    struct controller_facts facts[2];
-    struct controller_facts *last;  /* the asker's */
-    struct controller_facts *draft; /* the loop's while it is asked */
+    struct controller_metrics facts[2];
+    struct controller_metrics *last;  /* the asker's */
+    struct controller_metrics *draft; /* the loop's while it is asked */
 };
 
 /* On the loop. */
@@ -43,7 +43,7 @@ static void monitor_gather(struct handoff *handoff)
 {
     const struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, handoff);
     const struct rpc_server *server = controller_server(monitor->controller);
-    struct controller_facts *facts = monitor->draft;
+    struct controller_metrics *facts = monitor->draft;
 
     image_unref(facts->image);
     facts->known = true;
@@ -60,7 +60,7 @@ static void monitor_gather(struct handoff *handoff)
 static void monitor_take(struct controller_monitor *monitor)
 {
     if (handoff_take(&monitor->handoff)) {
-        struct controller_facts *given = monitor->draft;
+        struct controller_metrics *given = monitor->draft;
 
         monitor->draft = monitor->last;
         monitor->last = given;
@@ -103,7 +103,7 @@ static void controller_health(void *context, enum health_question question, stru
 /* What Kafka tells as rates and averages: over the time since the last page, if that is long enough. */
 static void monitor_compare(struct controller_monitor *monitor)
 {
-    struct controller_facts *facts = monitor->last;
+    struct controller_metrics *facts = monitor->last;
     struct pace *pace = &monitor->pace;
 
     if (facts->known && facts->now_ns - pace->now_ns >= PACE_NS) {
@@ -128,7 +128,7 @@ static void controller_metrics(void *context, struct exposition *out)
 
     monitor_ask(monitor);
     monitor_compare(monitor);
-    controller_facts_write(monitor->last, out);
+    controller_metrics_write(monitor->last, out);
     certificate_metrics_write(monitor->config, controller_security(monitor->controller), out);
 }
 
@@ -143,7 +143,7 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {
-        struct controller_facts *facts = &monitor->facts[i];
+        struct controller_metrics *facts = &monitor->facts[i];
 
         facts->routes = rpc_server_routes(controller_server(controller), &facts->route_count);
         facts->tallies = memory_alloc_zero(facts->route_count, sizeof(*facts->tallies));

@@ -7,7 +7,7 @@
 static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
 {
     (void)machine;
-    partition_table_move(decision, request->body, request->response);
+    partition_table_reassign(decision, request->body, request->response);
 }
 
 static void fail(struct rpc_request *request, int16_t error)

@@ -6,7 +6,7 @@
 static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
 {
     (void)machine;
-    partition_table_place(decision, request->body, request->response);
+    partition_table_assign_dirs(decision, request->body, request->response);
 }
 
 static void fail(struct rpc_request *request, int16_t error)

@@ -96,7 +96,7 @@ static const struct config_definition *find_definition(struct alteration *altera
 
     if (alteration->type == CONFIG_BROKER) {
         if (alteration->name.size > 0 && string_is(key, MIN_INSYNC_REPLICAS) &&
-            eligible_leaders_kept(alteration->decision->image)) {
+            eligible_leaders_enabled(alteration->decision->image)) {
             fail(alteration, ERROR_INVALID_CONFIG,
                  STRING(MIN_INSYNC_REPLICAS " is the same for all nodes: set it for a topic or for the whole cluster"));
             return NULL;

@@ -7,7 +7,7 @@
 #include "controller/state/feature_table.h"
 
 
-bool eligible_leaders_kept(const struct image *image)
+bool eligible_leaders_enabled(const struct image *image)
 {
     return image_feature(image, STRING(FEATURE_ELIGIBLE_LEADERS)) > 0;
 }
@@ -59,7 +59,7 @@ void eligible_leaders_settle(const struct decision *decision, const struct topic
 {
     const struct image *image = decision->image;
 
-    if (!eligible_leaders_kept(image)) {
+    if (!eligible_leaders_enabled(image)) {
         return;
     }
     if (topic != NULL) {

@@ -13,7 +13,7 @@
 
 #define MIN_INSYNC_REPLICAS "min.insync.replicas"
 
-bool eligible_leaders_kept(const struct image *image);
+bool eligible_leaders_enabled(const struct image *image);
 /* The topic's minimum; NULL: of topics without configs of their own. */
 int32_t eligible_leaders_minimum(const struct decision *decision, const struct topic_image *topic);
 /* The cluster's minimum if its dynamic setting is `dynamic`, or is not set if that is null. Borrowed; never null. */

@@ -139,8 +139,8 @@ static const enum repeat *place_topic(const struct decision *decision, const str
     return repeats;
 }
 
-void partition_table_place(const struct decision *decision, const struct assign_replicas_to_dirs_request *request,
-                           struct assign_replicas_to_dirs_response *response)
+void partition_table_assign_dirs(const struct decision *decision, const struct assign_replicas_to_dirs_request *request,
+                                 struct assign_replicas_to_dirs_response *response)
 {
     const struct broker_image *broker = image_broker(decision->image, request->broker_id);
     const enum repeat *repeats;

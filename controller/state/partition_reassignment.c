@@ -227,8 +227,9 @@ static void move_topic(struct moving *moving, const struct alter_partition_reass
     }
 }
 
-void partition_table_move(const struct decision *decision, const struct alter_partition_reassignments_request *request,
-                          struct alter_partition_reassignments_response *response)
+void partition_table_reassign(const struct decision *decision,
+                              const struct alter_partition_reassignments_request *request,
+                              struct alter_partition_reassignments_response *response)
 {
     struct moving moving = {.decision = decision, .any_count = request->allow_replication_factor_change};
     const enum repeat *repeats;

@@ -35,11 +35,12 @@ size_t partition_table_balance(const struct decision *decision);
 
 /* Moves (KIP-455): gives partitions other replicas, or ends what is under way. A partition has its old and new replicas
  * until the new ones are in sync; the AlterPartition that says so ends the move. */
-void partition_table_move(const struct decision *decision, const struct alter_partition_reassignments_request *request,
-                          struct alter_partition_reassignments_response *response);
+void partition_table_reassign(const struct decision *decision,
+                              const struct alter_partition_reassignments_request *request,
+                              struct alter_partition_reassignments_response *response);
 
 /* A node's replicas lie where it says (KIP-858). */
-void partition_table_place(const struct decision *decision, const struct assign_replicas_to_dirs_request *request,
-                           struct assign_replicas_to_dirs_response *response);
+void partition_table_assign_dirs(const struct decision *decision, const struct assign_replicas_to_dirs_request *request,
+                                 struct assign_replicas_to_dirs_response *response);
 
 #endif

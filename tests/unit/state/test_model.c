@@ -139,7 +139,7 @@ static void step_move(struct model *model)
     for (int32_t i = 0; i < partition.replicas_count; i++) {
         replicas[i] = 1 + (int32_t)prng_below(&model->prng, NODES);
     }
-    partition_table_move(decide(fixture), &request, &response);
+    partition_table_reassign(decide(fixture), &request, &response);
 }
 
 static void step_register(struct model *model)

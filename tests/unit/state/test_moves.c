@@ -19,7 +19,7 @@ static int16_t move(struct fixture *fixture, int32_t *replicas, int32_t count, b
     struct alter_partition_reassignments_response response;
     int16_t error;
 
-    partition_table_move(decide(fixture), &request, &response);
+    partition_table_reassign(decide(fixture), &request, &response);
     assert_int_equal(response.error_code, ERROR_NONE);
     assert_int_equal(response.responses_count, 1);
     assert_int_equal(response.responses[0].partitions_count, 1);
@@ -260,7 +260,7 @@ static void impossible_moves_are_refused(void **state)
     /* Nodes of an earlier release could not replay it. */
     image_unref(fixture->image);
     fixture->image = image_create();
-    partition_table_move(decide(fixture), &request, &response);
+    partition_table_reassign(decide(fixture), &request, &response);
     assert_int_equal(response.error_code, ERROR_UNSUPPORTED_VERSION);
 }
 

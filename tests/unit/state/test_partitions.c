@@ -416,7 +416,7 @@ static int16_t place(struct fixture *fixture, const char *topic, struct uuid whe
     struct assign_replicas_to_dirs_response response;
 
     topic_row.topic_id = topic_image_id(image_topic_by_name(fixture->image, string_of(topic)));
-    partition_table_place(decide(fixture), &request, &response);
+    partition_table_assign_dirs(decide(fixture), &request, &response);
     assert_int_equal(response.error_code, ERROR_NONE);
     commit(fixture);
     return response.directories[0].topics[0].partitions[0].error_code;
