@@ -22,7 +22,7 @@ struct producer_window {
 
 struct compact_rules {
     struct key_map *keys;
-    struct transaction_fates *fates;
+    struct transaction_outcomes *outcomes;
     const struct producer_window *producers; /* ascending by id */
     size_t producer_count;
     int64_t keys_end; /* the map knows all keys of what lies between its base and here; behind it nothing goes */

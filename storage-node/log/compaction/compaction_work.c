@@ -81,8 +81,8 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
         }
     }
     job_copy_producers(job, &log->producers);
-    transaction_fates_init(&job->fates);
-    job->rules.fates = &job->fates;
+    transaction_outcomes_init(&job->outcomes);
+    job->rules.outcomes = &job->outcomes;
     buffer_init(&job->window);
     buffer_init(&job->unwritten);
     job->job.work = compaction_work;
@@ -129,7 +129,7 @@ void compaction_job_destroy(struct compaction_job *job)
     }
     buffer_deinit(&job->window);
     buffer_deinit(&job->unwritten);
-    transaction_fates_deinit(&job->fates);
+    transaction_outcomes_deinit(&job->outcomes);
     memory_free(job->producers);
     memory_free(job->indexes);
     memory_free(job->sources);
@@ -374,7 +374,7 @@ static enum status job_learn(struct compaction_job *job, struct bytes batch, con
     if (batch_last_offset(header) < job->rules.compacted_end) {
         return STATUS_OK;
     }
-    if (header->base_offset >= job->fates.known_end) {
+    if (header->base_offset >= job->outcomes.known_end) {
         return STATUS_END;
     }
     job->rules.keys_end = compact_batch_learn(&job->compactor, batch, header, &job->rules);
@@ -400,7 +400,7 @@ static enum status source_shrink_aborted(struct compaction_job *job)
     enum status status = txn_index_read(&job->files, base_offset, &entries, &count);
 
     for (size_t i = 0; i < count; i++) {
-        if (!transaction_fates_forgotten(&job->fates, entries[i].producer_id, entries[i].last_offset)) {
+        if (!transaction_outcomes_forgotten(&job->outcomes, entries[i].producer_id, entries[i].last_offset)) {
             entries[kept++] = entries[i];
         }
     }
@@ -464,9 +464,9 @@ static enum status job_read_fates(struct compaction_job *job, uint64_t *spent)
         return status;
     }
     job_note_index(job, job->indexes[job->index_at], count > 0);
-    job->index_at = transaction_fates_add(&job->fates, entries, count) ? job->index_at + 1 : job->index_count;
+    job->index_at = transaction_outcomes_add(&job->outcomes, entries, count) ? job->index_at + 1 : job->index_count;
     if (job->index_at == job->index_count) {
-        transaction_fates_sort(&job->fates);
+        transaction_outcomes_sort(&job->outcomes);
     }
     memory_free(entries);
     *spent += 4096 + count * TXN_INDEX_ENTRY_SIZE;

@@ -25,7 +25,7 @@ struct compaction_job {
     bool cancelled;            /* atomic */
     struct log_files files;    /* a cache and a directory name of its own */
     struct compact_rules rules;
-    struct transaction_fates fates;
+    struct transaction_outcomes outcomes;
     struct producer_window *producers;
     int64_t *indexes; /* base offsets of segments that may have an index of aborted transactions */
     size_t index_count;

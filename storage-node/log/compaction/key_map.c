@@ -33,7 +33,7 @@ void key_map_destroy(struct key_map *map)
     memory_free(map);
 }
 
-bool key_map_has_room(const struct key_map *map, size_t keys, int64_t offset)
+bool key_map_has_capacity(const struct key_map *map, size_t keys, int64_t offset)
 {
     /* A quarter stays free: behind that searches get long. */
     const size_t most = map->places - (map->places + 3) / 4;

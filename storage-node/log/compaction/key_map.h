@@ -12,7 +12,7 @@ struct key_map;
 struct key_map *key_map_create(size_t size, int64_t base_offset);
 void key_map_destroy(struct key_map *map); /* NULL is allowed */
 /* Whether so many keys more, and this offset, may still be put. */
-bool key_map_has_room(const struct key_map *map, size_t keys, int64_t offset);
+bool key_map_has_capacity(const struct key_map *map, size_t keys, int64_t offset);
 /* There must be room. Offsets ascend. */
 void key_map_put(struct key_map *map, struct bytes key, int64_t offset);
 /* -1: the key was not put. */

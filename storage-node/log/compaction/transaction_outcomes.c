@@ -5,43 +5,44 @@
 
 #include <stdlib.h>
 
-void transaction_fates_init(struct transaction_fates *fates)
+void transaction_outcomes_init(struct transaction_outcomes *outcomes)
 {
-    *fates = (struct transaction_fates){.known_end = INT64_MAX};
-    map_init(&fates->left);
+    *outcomes = (struct transaction_outcomes){.known_end = INT64_MAX};
+    map_init(&outcomes->left);
 }
 
-void transaction_fates_deinit(struct transaction_fates *fates)
+void transaction_outcomes_deinit(struct transaction_outcomes *outcomes)
 {
     size_t at = 0;
     void *producer;
 
-    while ((producer = map_next(&fates->left, &at)) != NULL) {
+    while ((producer = map_next(&outcomes->left, &at)) != NULL) {
         memory_free(producer);
     }
-    map_deinit(&fates->left);
-    memory_free(fates->aborted);
+    map_deinit(&outcomes->left);
+    memory_free(outcomes->aborted);
 }
 
-bool transaction_fates_add(struct transaction_fates *fates, const struct txn_index_entry *entries, size_t count)
+bool transaction_outcomes_add(struct transaction_outcomes *outcomes, const struct txn_index_entry *entries,
+                              size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (fates->count == TRANSACTION_FATES_MAX && fates->known_end == INT64_MAX) {
-            fates->known_end = fates->aborted[fates->count - 1].last_offset + 1;
+        if (outcomes->count == TRANSACTION_OUTCOMES_MAX && outcomes->known_end == INT64_MAX) {
+            outcomes->known_end = outcomes->aborted[outcomes->count - 1].last_offset + 1;
         }
-        if (entries[i].first_offset >= fates->known_end) {
-            if (entries[i].last_stable_offset >= fates->known_end) {
+        if (entries[i].first_offset >= outcomes->known_end) {
+            if (entries[i].last_stable_offset >= outcomes->known_end) {
                 return false; /* every transaction that began below known_end has ended */
             }
             continue;
         }
-        if (fates->count == fates->capacity) {
-            fates->capacity = fates->capacity > 0 ? fates->capacity * 2 : 16;
-            fates->aborted = memory_resize(fates->aborted, fates->capacity, sizeof(*fates->aborted));
+        if (outcomes->count == outcomes->capacity) {
+            outcomes->capacity = outcomes->capacity > 0 ? outcomes->capacity * 2 : 16;
+            outcomes->aborted = memory_resize(outcomes->aborted, outcomes->capacity, sizeof(*outcomes->aborted));
         }
-        fates->aborted[fates->count++] = (struct aborted_records){.producer_id = entries[i].producer_id,
-                                                                  .first_offset = entries[i].first_offset,
-                                                                  .last_offset = entries[i].last_offset};
+        outcomes->aborted[outcomes->count++] = (struct aborted_records){.producer_id = entries[i].producer_id,
+                                                                        .first_offset = entries[i].first_offset,
+                                                                        .last_offset = entries[i].last_offset};
     }
     return true;
 }
@@ -57,58 +58,59 @@ static int aborted_compare(const void *left, const void *right)
     return a->first_offset < b->first_offset ? -1 : a->first_offset > b->first_offset;
 }
 
-void transaction_fates_sort(struct transaction_fates *fates)
+void transaction_outcomes_sort(struct transaction_outcomes *outcomes)
 {
-    if (fates->count > 0) {
-        qsort(fates->aborted, fates->count, sizeof(*fates->aborted), aborted_compare);
+    if (outcomes->count > 0) {
+        qsort(outcomes->aborted, outcomes->count, sizeof(*outcomes->aborted), aborted_compare);
     }
 }
 
 /* The producer's last one that begins at the offset or before; NULL: there is none. */
-static struct aborted_records *aborted_before(const struct transaction_fates *fates, int64_t producer_id,
+static struct aborted_records *aborted_before(const struct transaction_outcomes *outcomes, int64_t producer_id,
                                               int64_t offset)
 {
     const struct aborted_records wanted = {.producer_id = producer_id, .first_offset = offset};
     size_t low = 0;
-    size_t high = fates->count;
+    size_t high = outcomes->count;
 
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
 
-        if (aborted_compare(&fates->aborted[middle], &wanted) <= 0) {
+        if (aborted_compare(&outcomes->aborted[middle], &wanted) <= 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return low > 0 && fates->aborted[low - 1].producer_id == producer_id ? &fates->aborted[low - 1] : NULL;
+    return low > 0 && outcomes->aborted[low - 1].producer_id == producer_id ? &outcomes->aborted[low - 1] : NULL;
 }
 
-enum transaction_fate transaction_fates_find(const struct transaction_fates *fates, int64_t producer_id,
-                                             int64_t offset)
+enum transaction_outcome transaction_outcomes_find(const struct transaction_outcomes *outcomes, int64_t producer_id,
+                                                   int64_t offset)
 {
-    const struct aborted_records *aborted = aborted_before(fates, producer_id, offset);
+    const struct aborted_records *aborted = aborted_before(outcomes, producer_id, offset);
 
-    if (offset >= fates->known_end) {
+    if (offset >= outcomes->known_end) {
         return TRANSACTION_UNKNOWN;
     }
     return aborted != NULL && aborted->last_offset > offset ? TRANSACTION_ABORTED : TRANSACTION_COMMITTED;
 }
 
-bool transaction_fates_forget(struct transaction_fates *fates, int64_t producer_id, int64_t marker_offset)
+bool transaction_outcomes_forget(struct transaction_outcomes *outcomes, int64_t producer_id, int64_t marker_offset)
 {
-    struct aborted_records *aborted = aborted_before(fates, producer_id, marker_offset);
+    struct aborted_records *aborted = aborted_before(outcomes, producer_id, marker_offset);
 
     if (aborted != NULL && aborted->last_offset == marker_offset) {
         aborted->first_offset = marker_offset;
         return true;
     }
-    return marker_offset >= fates->known_end;
+    return marker_offset >= outcomes->known_end;
 }
 
-bool transaction_fates_forgotten(const struct transaction_fates *fates, int64_t producer_id, int64_t marker_offset)
+bool transaction_outcomes_forgotten(const struct transaction_outcomes *outcomes, int64_t producer_id,
+                                    int64_t marker_offset)
 {
-    const struct aborted_records *aborted = aborted_before(fates, producer_id, marker_offset);
+    const struct aborted_records *aborted = aborted_before(outcomes, producer_id, marker_offset);
 
     return aborted != NULL && aborted->first_offset == marker_offset;
 }
@@ -118,27 +120,27 @@ static bool is_producer(const void *value, const void *key)
     return *(const int64_t *)value == *(const int64_t *)key;
 }
 
-void transaction_fates_pass_records(struct transaction_fates *fates, int64_t producer_id)
+void transaction_outcomes_pass_records(struct transaction_outcomes *outcomes, int64_t producer_id)
 {
     const uint64_t hash = hash_u64((uint64_t)producer_id);
 
-    if (map_find(&fates->left, hash, is_producer, &producer_id) == NULL) {
+    if (map_find(&outcomes->left, hash, is_producer, &producer_id) == NULL) {
         int64_t *producer = memory_alloc(sizeof(*producer));
 
         *producer = producer_id;
-        map_insert(&fates->left, hash, producer);
+        map_insert(&outcomes->left, hash, producer);
     }
 }
 
-bool transaction_fates_pass_marker(struct transaction_fates *fates, int64_t producer_id)
+bool transaction_outcomes_pass_marker(struct transaction_outcomes *outcomes, int64_t producer_id)
 {
     const uint64_t hash = hash_u64((uint64_t)producer_id);
-    int64_t *producer = map_find(&fates->left, hash, is_producer, &producer_id);
+    int64_t *producer = map_find(&outcomes->left, hash, is_producer, &producer_id);
 
     if (producer == NULL) {
         return false;
     }
-    (void)map_remove(&fates->left, hash, producer);
+    (void)map_remove(&outcomes->left, hash, producer);
     memory_free(producer);
     return true;
 }

@@ -1,41 +1,41 @@
 /* Both indexes of a segment, from the loop to a worker and back. */
 #include "storage-node/log/segment/index_flush.h"
 
-void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment, uint16_t due)
+void index_flush_begin(struct index_flush *flush, struct log_files *files, struct segment *segment, uint16_t due)
 {
-    *errand = (struct index_errand){0};
+    *flush = (struct index_flush){0};
     if (!segment_entries_wait(segment, due)) {
         return;
     }
-    errand->status = index_file_copy(files, &segment->times.file, &errand->times);
-    if (errand->status == STATUS_OK) {
-        errand->status = index_file_copy(files, &segment->offsets.file, &errand->offsets);
+    flush->status = index_file_copy(files, &segment->times.file, &flush->times);
+    if (flush->status == STATUS_OK) {
+        flush->status = index_file_copy(files, &segment->offsets.file, &flush->offsets);
     }
 }
 
 /* Times first, as ever: segment.c. */
-void index_errand_run(struct index_errand *errand)
+void index_flush_run(struct index_flush *flush)
 {
-    if (errand->status == STATUS_OK) {
-        errand->status = index_copy_write(&errand->times);
+    if (flush->status == STATUS_OK) {
+        flush->status = index_copy_write(&flush->times);
     }
-    if (errand->status == STATUS_OK) {
-        errand->status = index_copy_write(&errand->offsets);
+    if (flush->status == STATUS_OK) {
+        flush->status = index_copy_write(&flush->offsets);
     }
 }
 
-enum status index_errand_end(struct index_errand *errand, struct segment *segment)
+enum status index_flush_end(struct index_flush *flush, struct segment *segment)
 {
-    if (errand->status == STATUS_OK) {
-        index_file_note_copy(&segment->times.file, &errand->times);
-        index_file_note_copy(&segment->offsets.file, &errand->offsets);
+    if (flush->status == STATUS_OK) {
+        index_file_note_copy(&segment->times.file, &flush->times);
+        index_file_note_copy(&segment->offsets.file, &flush->offsets);
     }
-    index_errand_drop(errand);
-    return errand->status;
+    index_flush_drop(flush);
+    return flush->status;
 }
 
-void index_errand_drop(struct index_errand *errand)
+void index_flush_drop(struct index_flush *flush)
 {
-    index_copy_deinit(&errand->times);
-    index_copy_deinit(&errand->offsets);
+    index_copy_deinit(&flush->times);
+    index_copy_deinit(&flush->offsets);
 }

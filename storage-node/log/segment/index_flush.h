@@ -7,20 +7,20 @@
 #include "storage-node/log/segment/segment.h"
 
 /* Zeroed: nothing to do. */
-struct index_errand {
+struct index_flush {
     struct index_copy times;
     struct index_copy offsets;
     enum status status;
 };
 
 /* Copies what waits in the indexes of `segment`, if one has `due` entries or more. No batch may be noted before
- * index_errand_end. */
-void index_errand_begin(struct index_errand *errand, struct log_files *files, struct segment *segment, uint16_t due);
+ * index_flush_end. */
+void index_flush_begin(struct index_flush *flush, struct log_files *files, struct segment *segment, uint16_t due);
 /* On a worker. Blocking. */
-void index_errand_run(struct index_errand *errand);
+void index_flush_run(struct index_flush *flush);
 /* The segment learns what is in its files now. After a failure, which is returned, the entries go on waiting. */
-MUST_USE enum status index_errand_end(struct index_errand *errand, struct segment *segment);
+MUST_USE enum status index_flush_end(struct index_flush *flush, struct segment *segment);
 /* Instead, where the segment may be gone. */
-void index_errand_drop(struct index_errand *errand);
+void index_flush_drop(struct index_flush *flush);
 
 #endif

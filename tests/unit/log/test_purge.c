@@ -424,36 +424,36 @@ static void a_consumer_passes_copied_empty_batches_at_the_end_of_the_log(void **
     assert_consumed(world, "_ _ "); /* one read inspects only so many */
 }
 
-static bool add_aborted(struct transaction_fates *fates, int64_t producer_id, int64_t first, int64_t marker,
+static bool add_aborted(struct transaction_outcomes *fates, int64_t producer_id, int64_t first, int64_t marker,
                         int64_t stable)
 {
     const struct txn_index_entry entry = {
         .producer_id = producer_id, .first_offset = first, .last_offset = marker, .last_stable_offset = stable};
 
-    return transaction_fates_add(fates, &entry, 1);
+    return transaction_outcomes_add(fates, &entry, 1);
 }
 
 /* Each transaction has an index of its own, so the limit is reached exactly at the end of one. Producer 2 keeps a
  * transaction open from offset 0 until after the limit. */
 static void an_aborted_transaction_beyond_the_limit_is_never_taken_for_committed(void **state)
 {
-    const int64_t end = 1 + 2 * (int64_t)TRANSACTION_FATES_MAX;
-    struct transaction_fates fates;
+    const int64_t end = 1 + 2 * (int64_t)TRANSACTION_OUTCOMES_MAX;
+    struct transaction_outcomes fates;
 
     (void)state;
-    transaction_fates_init(&fates);
+    transaction_outcomes_init(&fates);
     for (int64_t offset = 1; offset < end; offset += 2) {
         assert_true(add_aborted(&fates, 1, offset, offset + 1, 0));
     }
     assert_true(add_aborted(&fates, 1, end, end + 1, 0));
     assert_true(add_aborted(&fates, 2, 0, end + 2, end + 3));
     assert_false(add_aborted(&fates, 1, end + 3, end + 4, end + 5));
-    transaction_fates_sort(&fates);
-    assert_int_equal(transaction_fates_find(&fates, 2, 0), TRANSACTION_ABORTED);
-    assert_int_equal(transaction_fates_find(&fates, 1, end - 2), TRANSACTION_ABORTED);
-    assert_int_equal(transaction_fates_find(&fates, 1, end), TRANSACTION_UNKNOWN);
-    assert_int_equal(transaction_fates_find(&fates, 1, end + 3), TRANSACTION_UNKNOWN);
-    transaction_fates_deinit(&fates);
+    transaction_outcomes_sort(&fates);
+    assert_int_equal(transaction_outcomes_find(&fates, 2, 0), TRANSACTION_ABORTED);
+    assert_int_equal(transaction_outcomes_find(&fates, 1, end - 2), TRANSACTION_ABORTED);
+    assert_int_equal(transaction_outcomes_find(&fates, 1, end), TRANSACTION_UNKNOWN);
+    assert_int_equal(transaction_outcomes_find(&fates, 1, end + 3), TRANSACTION_UNKNOWN);
+    transaction_outcomes_deinit(&fates);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
