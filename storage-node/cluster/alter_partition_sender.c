@@ -47,7 +47,7 @@ static void reports_check_stopped(struct isr_reports *reports)
     }
 }
 
-static void reports_end(struct list *list, enum isr_answer answer)
+static void reports_end(struct list *list, enum isr_result answer)
 {
     struct list *link;
 

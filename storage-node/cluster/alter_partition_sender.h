@@ -26,7 +26,7 @@ struct isr_report {
     int32_t partition_epoch; /* that the wish builds on; if `committed` the one that came of it */
     bool committed;          /* `isr` is now the ISR; else see `answer` */
     bool has_eligible;       /* with `committed`: as in struct partition_role */
-    enum isr_answer answer;
+    enum isr_result answer;
     int16_t isr_count; /* of a wish without the leader, of what is committed with it */
     struct isr_member isr[PARTITION_REPLICAS_MAX];
 };

@@ -428,7 +428,7 @@ static void node_create_shard(struct node *node, uint32_t index)
         .idle_ns_max = idle_ms > 0 ? (uint64_t)idle_ms * NS_PER_MS : 0,
     };
 
-    struct marker_way markers;
+    struct marker_sink markers;
 
     server_options.routes = node_routes(&server_options.route_count);
     server_options.members = credentials_members(node->logins);
@@ -455,7 +455,7 @@ static void node_create_shard(struct node *node, uint32_t index)
     fetch_session_cache_init(shard->sessions, shard->env, slots / node->service.shard_count, env_random(shard->env));
     group_service_init(&shard->groups, config, shard->env, &shard->replicas, &shard->image);
     shard->markers = marker_sender_create(shard->env, node->id, &node->service.way);
-    markers = marker_sender_way(shard->markers);
+    markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, config, shard->env, &shard->replicas, &markers);
     transaction_gate_init(&shard->gate, shard->env, node->id, &node->service.way, &shard->image);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));

@@ -23,7 +23,7 @@ struct follower {
     const void *source;   /* the session in which it follows; NULL: it does not now, ... */
     uint64_t gone_ns;     /* ... since this time; 0: it was not heard in this leader epoch */
     int64_t broker_epoch; /* that it fetches with; -1: it has not fetched in this leader epoch */
-    int64_t kept_end;     /* it has kept all below; -1: likewise */
+    int64_t durable_end;  /* it has kept all below; -1: likewise */
     int64_t log_start;    /* it has deleted what is below */
     int64_t mark_end;     /* the leader's log ended here ... */
     uint64_t mark_ns;     /* ... at this time: it lags by as long as that is ago, until it has come there */
@@ -55,7 +55,7 @@ struct isr_member {
 };
 
 /* What became of an ISR that was asked for, if it was not committed. */
-enum isr_answer {
+enum isr_result {
     ISR_REFUSED,  /* it never will be */
     ISR_UNCHANGED, /* the controller tells that the ISR is as we know it, whatever was asked for before */
     ISR_UNKNOWN   /* it may have been: there was no answer */
@@ -71,7 +71,7 @@ void followers_free(struct followers *followers); /* NULL is allowed */
 /* The leader's log, as of now. */
 struct leader_state {
     int64_t end;
-    int64_t kept_end;
+    int64_t durable_end;
     int64_t high_watermark;
     int32_t min_isr; /* min.insync.replicas */
     uint64_t now_ns;
@@ -85,17 +85,17 @@ struct leader_state {
 struct follower_state {
     int32_t id;
     int64_t broker_epoch;
-    int64_t kept_end;   /* it has kept all below */
-    int64_t log_start;  /* it has deleted what is below */
-    const void *source; /* its session */
+    int64_t durable_end; /* it has kept all below */
+    int64_t log_start;   /* it has deleted what is below */
+    const void *source;  /* its session */
 };
 
 /* False: it is none of this partition. A state with a lower broker epoch than the last one is ignored. */
-bool followers_heard(struct followers *followers, const struct follower_state *state,
-                     const struct leader_state *leader);
+bool followers_update(struct followers *followers, const struct follower_state *state,
+                      const struct leader_state *leader);
 /* The session has ended, or does not follow the partition any more, because its disk has failed: nobody asks for it to
  * be in sync before it is heard again. False: it follows in another one. */
-bool followers_gone(struct followers *followers, int32_t id, const void *source, uint64_t now_ns);
+bool followers_disconnected(struct followers *followers, int32_t id, const void *source, uint64_t now_ns);
 /* Whether the high watermark or the ISR may change within milliseconds without any fetch: the wait for a follower that
  * is about to join runs out, or that for one in the ISR whose connection has closed. */
 bool followers_have_deadline(const struct followers *followers, uint64_t now_ns);
@@ -116,12 +116,12 @@ bool followers_lack(const struct followers *followers, int32_t min_isr);
 
 /* Whether another ISR is to be asked for: without those who lag for longer than `lag_max_ns`, with those who have
  * caught up. Then `isr`, with room for all followers, gets its members beside the leader, and nothing more is asked
- * before followers_answered or another role. */
-bool followers_wish(struct followers *followers, const struct leader_state *leader, uint64_t lag_max_ns,
-                    struct isr_member *isr, size_t *isr_count);
+ * before followers_proposal_failed or another role. */
+bool followers_propose_isr(struct followers *followers, const struct leader_state *leader, uint64_t lag_max_ns,
+                           struct isr_member *isr, size_t *isr_count);
 /* Nothing came of it, as far as known; not again before the time `patience_ns`. */
-void followers_answered(struct followers *followers, enum isr_answer answer, uint64_t patience_ns);
-/* Whether followers_wish may have something to say soon although nothing is heard. */
-bool followers_need_care(const struct followers *followers, int64_t leader_end);
+void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t patience_ns);
+/* Whether followers_propose_isr may have something to say soon although nothing is heard. */
+bool followers_need_check(const struct followers *followers, int64_t leader_end);
 
 #endif

@@ -23,7 +23,7 @@ struct marker_order {
 };
 
 /* The way to who carries them out, on the same loop. */
-struct marker_way {
+struct marker_sink {
     void (*give)(void *context, struct marker_order *order);
     void (*take_back)(void *context, struct marker_order *order); /* its coordinator has left */
     void *context;

@@ -239,7 +239,7 @@ int64_t partition_low_watermark(const struct partition *partition);
 /* Asks for another ISR if that is due. True: something about it may have to be done soon. */
 bool partition_review_isr(struct partition *partition);
 /* What came of that, if nothing was committed; `partition_epoch` is the one that the wish was built on. */
-void partition_isr_answered(struct partition *partition, int32_t partition_epoch, enum isr_answer answer);
+void partition_isr_answered(struct partition *partition, int32_t partition_epoch, enum isr_result answer);
 /* The controller has committed this ISR, the leader among them. `has_eligible`: as in struct partition_role. */
 void partition_isr_committed(struct partition *partition, int32_t leader_epoch, int32_t partition_epoch,
                              const struct isr_member *isr, int16_t count, bool has_eligible);

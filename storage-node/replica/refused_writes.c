@@ -5,15 +5,15 @@
 
 #define TELL_NS (30 * NS_PER_SECOND)
 
-void refusals_note(struct refusals *refusals, struct env *env, enum status status, const char *path)
+void refused_writes_note(struct refused_writes *refusals, struct env *env, enum status status, const char *path)
 {
     const uint64_t now_ns = env_now_ns(env) + 1; /* never 0 */
 
     if ((status != STATUS_NO_SPACE && status != STATUS_NO_DESCRIPTORS) ||
-        (refusals->told_ns != 0 && now_ns - refusals->told_ns < TELL_NS)) {
+        (refusals->logged_ns != 0 && now_ns - refusals->logged_ns < TELL_NS)) {
         return;
     }
-    refusals->told_ns = now_ns;
+    refusals->logged_ns = now_ns;
     trace_error("records_refused", T_STATUS("why", status), T_TEXT("path", path),
                 T_TEXT("to_do", status == STATUS_NO_SPACE
                                     ? "free disk space or lower the retention; writes resume automatically"

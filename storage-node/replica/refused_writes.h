@@ -6,11 +6,11 @@
 
 #include "common/env/env.h"
 
-struct refusals {
-    uint64_t told_ns; /* 0: never */
+struct refused_writes {
+    uint64_t logged_ns; /* 0: never */
 };
 
 /* A write to a log that lies at `path` ended with `status`. Only causes that pass are of interest. */
-void refusals_note(struct refusals *refusals, struct env *env, enum status status, const char *path);
+void refused_writes_note(struct refused_writes *refusals, struct env *env, enum status status, const char *path);
 
 #endif

@@ -36,7 +36,7 @@ bool partition_update_replicated_end(struct partition *partition)
     }
     end = partition_replicas_settled(partition) ? partition->high_watermark : partition->replicated_end;
     for (uint16_t i = 0; i < followers->count; i++) {
-        end = followers->list[i].kept_end < end ? followers->list[i].kept_end : end;
+        end = followers->list[i].durable_end < end ? followers->list[i].durable_end : end;
     }
     end = end > 0 ? end : 0; /* a follower that has not fetched in this epoch may have nothing */
     if (end == partition->replicated_end) {

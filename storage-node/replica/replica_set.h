@@ -67,7 +67,7 @@ struct replica_set {
     struct producer_room producers;
     struct compaction_place compaction;
     struct list compaction_queue; /* partitions that are due for compaction, longest waiting first */
-    struct refusals refusals;
+    struct refused_writes refusals;
     int64_t producers_swept_ms; /* wall clock: when the idle ones were last told to make room */
     struct map partitions; /* by topic id and index */
     struct map topics;     /* struct topic_state by id */

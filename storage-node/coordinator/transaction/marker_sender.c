@@ -247,9 +247,9 @@ static void sender_take_back(void *context, struct marker_order *order)
     }
 }
 
-struct marker_way marker_sender_way(struct marker_sender *sender)
+struct marker_sink marker_sender_sink(struct marker_sender *sender)
 {
-    return (struct marker_way){.give = sender_give, .take_back = sender_take_back, .context = sender};
+    return (struct marker_sink){.give = sender_give, .take_back = sender_take_back, .context = sender};
 }
 
 struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_way *way)

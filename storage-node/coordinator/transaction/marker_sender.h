@@ -13,7 +13,7 @@ struct peer_way;
 /* `listener`: inter.broker.listener.name, or null; borrowed. */
 struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_way *way);
 /* The way to it. */
-struct marker_way marker_sender_way(struct marker_sender *sender);
+struct marker_sink marker_sender_sink(struct marker_sender *sender);
 /* Who leads, and where. */
 void marker_sender_set_image(struct marker_sender *sender, const struct image *image);
 /* When all orders are taken back: connections are closed ... */

@@ -126,7 +126,7 @@ static void ending_free(struct transaction *transaction)
     struct transaction_ending *ending = transaction->owner;
 
     if (ending != NULL && !ending->marked) {
-        const struct marker_way *way = &ending->transactions->service->markers;
+        const struct marker_sink *way = &ending->transactions->service->markers;
 
         way->take_back(way->context, &ending->order);
     }
@@ -418,7 +418,7 @@ static const struct coordinator_kind TRANSACTION_KIND = {
 /* --- the coordinators of a loop --- */
 
 void transaction_service_init(struct transaction_service *service, const struct config *config, struct env *env,
-                              struct replica_set *replicas, const struct marker_way *markers)
+                              struct replica_set *replicas, const struct marker_sink *markers)
 {
     service->env = env;
     service->markers = *markers;

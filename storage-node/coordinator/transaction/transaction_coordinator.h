@@ -15,7 +15,7 @@
 /* What the transactions of one loop have in common. */
 struct transaction_service {
     struct env *env;
-    struct marker_way markers;
+    struct marker_sink markers;
     int32_t timeout_max_ms;
     int64_t expiration_ms; /* of transactional ids that nobody uses */
     struct coordinators coordinators;
@@ -25,7 +25,7 @@ struct transaction_coordinator;
 
 /* Borrows all for the service's life. */
 void transaction_service_init(struct transaction_service *service, const struct config *config, struct env *env,
-                              struct replica_set *replicas, const struct marker_way *markers);
+                              struct replica_set *replicas, const struct marker_sink *markers);
 /* Answers everybody who waits; the node stops. */
 void transaction_service_stop(struct transaction_service *service);
 /* After that: whether nothing of it is under way any more. */

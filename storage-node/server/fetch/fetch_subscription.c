@@ -242,7 +242,7 @@ static bool followed_hear(struct followed *followed)
     if (!followed->heard) {
         const struct follower_state state = {.id = feed->options.follower_id,
                                              .broker_epoch = feed->options.broker_epoch,
-                                             .kept_end = followed->wish.offset,
+                                             .durable_end = followed->wish.offset,
                                              .log_start = followed->wish.log_start,
                                              .source = feed};
 

@@ -75,7 +75,7 @@ static int teardown(void **state)
 }
 
 /* What the wish for one more member comes to, if the request as a whole and the partition get these errors. */
-static enum isr_answer wish(struct fixture *fixture, int16_t whole, int16_t own)
+static enum isr_result wish(struct fixture *fixture, int16_t whole, int16_t own)
 {
     struct alter_partition_response_topics_partitions partition;
     struct alter_partition_response_topics topic;

@@ -36,7 +36,7 @@ struct fixture {
     struct world world;
     struct image_maker maker;
     struct marker_sender *sender;
-    struct marker_way way;
+    struct marker_sink way;
     struct peer leader;
     struct write_txn_markers_request request; /* the last one */
     struct order orders[ORDERS];
@@ -118,7 +118,7 @@ static int setup(void **state)
     maker_add_broker(&fixture.maker, OTHER_ID, "other", false);
     maker_add_topic(&fixture.maker, "events", TOPIC, PARTITIONS, LEADER_ID);
     fixture.sender = marker_sender_create(world_env(&fixture.world, 0), OWN_ID, &(struct peer_way){.security = NULL});
-    fixture.way = marker_sender_way(fixture.sender);
+    fixture.way = marker_sender_sink(fixture.sender);
     apply(&fixture);
     *state = &fixture;
     return 0;

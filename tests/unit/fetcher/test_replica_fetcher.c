@@ -552,7 +552,7 @@ static void a_former_leader_does_not_doubt_its_head(void **state)
     recover_with_a_doubtful_head(*state);
     follow_under(OWN_ID, EPOCH + 1);
     assert_true(
-        partition_heard(follower(), &(struct follower_state){.id = LEADER_ID, .kept_end = 108, .source = state}));
+        partition_heard(follower(), &(struct follower_state){.id = LEADER_ID, .durable_end = 108, .source = state}));
     follow_under(LEADER_ID, EPOCH + 2);
     greet();
     assert_int_equal(named()->fetch_offset, 108);

@@ -55,25 +55,25 @@ static int teardown(void **state)
     return 0;
 }
 
-static void hear_as(struct state *state, int32_t id, int64_t kept_end, const struct leader_state *leader)
+static void hear_as(struct state *state, int32_t id, int64_t durable_end, const struct leader_state *leader)
 {
     const struct follower_state follower = {
-        .id = id, .broker_epoch = 100 + id, .kept_end = kept_end, .source = state};
+        .id = id, .broker_epoch = 100 + id, .durable_end = durable_end, .source = state};
 
-    assert_true(followers_heard(state->followers, &follower, leader));
+    assert_true(followers_update(state->followers, &follower, leader));
 }
 
-static void hear(struct state *state, int32_t id, int64_t kept_end, int64_t leader_end, uint64_t now)
+static void hear(struct state *state, int32_t id, int64_t durable_end, int64_t leader_end, uint64_t now)
 {
-    const struct leader_state leader = {.end = leader_end, .kept_end = leader_end, .now_ns = now};
+    const struct leader_state leader = {.end = leader_end, .durable_end = leader_end, .now_ns = now};
 
-    hear_as(state, id, kept_end, &leader);
+    hear_as(state, id, durable_end, &leader);
 }
 
 static int64_t committed(const struct state *state, int64_t leader_kept, int64_t high_watermark, int32_t min_isr)
 {
     const struct leader_state leader = {.end = leader_kept,
-                                        .kept_end = leader_kept,
+                                        .durable_end = leader_kept,
                                         .high_watermark = high_watermark,
                                         .min_isr = min_isr,
                                         .now_ns = LAG};
@@ -83,10 +83,13 @@ static int64_t committed(const struct state *state, int64_t leader_kept, int64_t
 
 static bool wishes(struct state *state, int64_t leader_end, int64_t high_watermark, uint64_t now)
 {
-    const struct leader_state leader = {
-        .end = leader_end, .kept_end = leader_end, .high_watermark = high_watermark, .min_isr = MIN_ISR, .now_ns = now};
+    const struct leader_state leader = {.end = leader_end,
+                                        .durable_end = leader_end,
+                                        .high_watermark = high_watermark,
+                                        .min_isr = MIN_ISR,
+                                        .now_ns = now};
 
-    return followers_wish(state->followers, &leader, LAG, state->wish, &state->wished);
+    return followers_propose_isr(state->followers, &leader, LAG, state->wish, &state->wished);
 }
 
 static void test_commits_what_all_in_sync_have_kept(void **given)
@@ -102,17 +105,17 @@ static void test_commits_what_all_in_sync_have_kept(void **given)
     /* The leader's own disk is the slowest. */
     assert_int_equal(committed(state, 8, 7, MIN_ISR), 8);
     assert_false(
-        followers_heard(state->followers, &(struct follower_state){.id = 4}, &(struct leader_state){.end = 10}));
+        followers_update(state->followers, &(struct follower_state){.id = 4}, &(struct leader_state){.end = 10}));
 }
 
 static void test_position_of_an_earlier_process_is_ignored(void **given)
 {
     struct state *state = *given;
-    const struct follower_state earlier = {.id = 3, .broker_epoch = 50, .kept_end = 10, .source = given};
+    const struct follower_state earlier = {.id = 3, .broker_epoch = 50, .durable_end = 10, .source = given};
 
     hear(state, 2, 10, 10, 1);
     hear(state, 3, 7, 10, 1);
-    assert_true(followers_heard(state->followers, &earlier, &(struct leader_state){.end = 10}));
+    assert_true(followers_update(state->followers, &earlier, &(struct leader_state){.end = 10}));
     assert_int_equal(committed(state, 10, 0, MIN_ISR), 7);
 }
 
@@ -226,7 +229,7 @@ static void test_joins_with_all_that_is_committed(void **given)
     assert_int_equal(state->wished, 2);
     /* From now on it may be elected: it counts before we know that it is in. */
     assert_int_equal(committed(state, 20, 18, MIN_ISR), 18);
-    followers_answered(state->followers, ISR_REFUSED, 10);
+    followers_proposal_failed(state->followers, ISR_REFUSED, 10);
     assert_int_equal(committed(state, 20, 18, MIN_ISR), 20);
     assert_false(wishes(state, 20, 18, 9));
     assert_true(wishes(state, 20, 18, 10));
@@ -238,7 +241,7 @@ static void test_high_watermark_waits_a_moment_for_who_is_near(void **given)
     struct state *state = *given;
     const int32_t both[] = {1, 2};
     struct leader_state leader = {
-        .end = 120, .kept_end = 120, .high_watermark = 110, .min_isr = MIN_ISR, .now_ns = 1000};
+        .end = 120, .durable_end = 120, .high_watermark = 110, .min_isr = MIN_ISR, .now_ns = 1000};
 
     state->role.leader_epoch++;
     take_role(state, 2, 2, both, 100, 0);
@@ -254,7 +257,7 @@ static void test_high_watermark_waits_a_moment_for_who_is_near(void **given)
     leader.now_ns += 1000001;
     assert_int_equal(followers_committed(state->followers, &leader), 120);
     leader.high_watermark = 125;
-    leader.kept_end = 130;
+    leader.durable_end = 130;
     hear_as(state, 2, 130, &leader);
     hear_as(state, 3, 120, &leader);
     assert_int_equal(followers_committed(state->followers, &leader), 130); /* not again so soon */
@@ -271,17 +274,17 @@ static void test_unknown_outcome_counts_until_it_is_known(void **given)
     hear(state, 2, 20, 20, 1);
     hear(state, 3, 20, 20, 1);
     assert_true(wishes(state, 20, 20, 1));
-    followers_answered(state->followers, ISR_UNKNOWN, 5);
+    followers_proposal_failed(state->followers, ISR_UNKNOWN, 5);
     hear(state, 2, 30, 30, 2);
     hear(state, 3, 10, 30, 2); /* it has started anew without its disk */
     assert_int_equal(committed(state, 30, 20, MIN_ISR), 20);
     /* Asks although it wants no change. */
     assert_true(wishes(state, 30, 20, 5));
     assert_int_equal(state->wished, 1);
-    followers_answered(state->followers, ISR_REFUSED, 6);
+    followers_proposal_failed(state->followers, ISR_REFUSED, 6);
     assert_int_equal(committed(state, 30, 20, MIN_ISR), 20);
     assert_true(wishes(state, 30, 20, 6));
-    followers_answered(state->followers, ISR_UNCHANGED, 7);
+    followers_proposal_failed(state->followers, ISR_UNCHANGED, 7);
     assert_int_equal(committed(state, 30, 20, MIN_ISR), 30);
     assert_false(wishes(state, 30, 30, 8));
 }
@@ -298,11 +301,11 @@ static void test_who_is_refused_keeps_nobody_else_out(void **given)
     hear(state, 3, 20, 20, 1);
     assert_true(wishes(state, 20, 20, 1));
     assert_int_equal(state->wished, 2);
-    followers_answered(state->followers, ISR_REFUSED, 2);
+    followers_proposal_failed(state->followers, ISR_REFUSED, 2);
     assert_true(wishes(state, 20, 20, 2));
     assert_int_equal(state->wished, 1);
     first = state->wish[0].id;
-    followers_answered(state->followers, ISR_REFUSED, 3);
+    followers_proposal_failed(state->followers, ISR_REFUSED, 3);
     assert_true(wishes(state, 20, 20, 3));
     assert_int_equal(state->wished, 1);
     assert_int_equal(state->wish[0].id, 5 - first);
@@ -317,13 +320,13 @@ static void test_nobody_asks_for_who_follows_no_more(void **given)
 
     hear(state, 2, 20, 20, 1);
     hear(state, 3, 20, 20, 1);
-    assert_false(followers_gone(state->followers, 3, &other, 1)); /* that was an earlier session */
+    assert_false(followers_disconnected(state->followers, 3, &other, 1)); /* that was an earlier session */
     take_role(state, 2, 2, both, 20, 2);
     assert_true(wishes(state, 20, 20, 2));
-    followers_answered(state->followers, ISR_REFUSED, 3);
-    assert_true(followers_gone(state->followers, 3, state, 3));
+    followers_proposal_failed(state->followers, ISR_REFUSED, 3);
+    assert_true(followers_disconnected(state->followers, 3, state, 3));
     assert_false(wishes(state, 20, 20, 4));
-    assert_false(followers_need_care(state->followers, 20));
+    assert_false(followers_need_check(state->followers, 20));
     hear(state, 3, 20, 20, 5);
     assert_true(wishes(state, 20, 20, 5));
 }
@@ -332,9 +335,9 @@ static void test_nobody_asks_for_who_follows_no_more(void **given)
 static int32_t followers_find_lost(struct state *state, int64_t leader_end, uint64_t now)
 {
     const struct leader_state leader = {
-        .end = leader_end, .kept_end = leader_end, .high_watermark = 20, .min_isr = MIN_ISR, .now_ns = now};
+        .end = leader_end, .durable_end = leader_end, .high_watermark = 20, .min_isr = MIN_ISR, .now_ns = now};
 
-    if (!followers_wish(state->followers, &leader, 2 * FOLLOWER_GONE_NS, state->wish, &state->wished)) {
+    if (!followers_propose_isr(state->followers, &leader, 2 * FOLLOWER_GONE_NS, state->wish, &state->wished)) {
         return 0;
     }
     assert_int_equal(state->wished, 1);
@@ -349,14 +352,14 @@ static void test_who_is_gone_is_not_waited_for_if_enough_are_left(void **given)
     hear(state, 2, 20, 20, 1);
     hear(state, 3, 20, 20, 1);
     assert_false(followers_miss(state->followers));
-    assert_true(followers_gone(state->followers, 3, state, 100));
+    assert_true(followers_disconnected(state->followers, 3, state, 100));
     assert_true(followers_miss(state->followers));
     assert_int_equal(followers_find_lost(state, 20, late), 0); /* nothing waits for it */
     assert_int_equal(followers_find_lost(state, 21, late - 1), 0);
     assert_int_equal(followers_find_lost(state, 21, late), 3);
-    followers_answered(state->followers, ISR_REFUSED, 0);
+    followers_proposal_failed(state->followers, ISR_REFUSED, 0);
     /* Two are needed: of two that are gone one is waited for. */
-    assert_true(followers_gone(state->followers, 2, state, 100));
+    assert_true(followers_disconnected(state->followers, 2, state, 100));
     assert_int_equal(followers_find_lost(state, 21, late), 2);
     hear(state, 2, 21, 21, late);
     hear(state, 3, 21, 21, late);
@@ -387,7 +390,7 @@ static void test_new_epoch_knows_nobody(void **given)
     state->role.leader_epoch++;
     take_role(state, 2, 3, REPLICAS, 12, 2);
     assert_int_equal(committed(state, 12, 4, MIN_ISR), 4);
-    assert_true(followers_need_care(state->followers, 12));
+    assert_true(followers_need_check(state->followers, 12));
 }
 
 /* Retention deletes at one a moment before the other. */
@@ -395,18 +398,18 @@ static void test_low_watermark_is_where_the_last_one_begins(void **context)
 {
     static const int32_t both[] = {1, 2};
     struct state *state = *context;
-    const struct leader_state leader = {.end = 300, .kept_end = 300, .now_ns = 1};
+    const struct leader_state leader = {.end = 300, .durable_end = 300, .now_ns = 1};
 
     for (int32_t id = 2; id <= 3; id++) {
         const struct follower_state follower = {
-            .id = id, .broker_epoch = 100 + id, .kept_end = 300, .log_start = id == 2 ? 179 : 100, .source = state};
+            .id = id, .broker_epoch = 100 + id, .durable_end = 300, .log_start = id == 2 ? 179 : 100, .source = state};
 
-        assert_true(followers_heard(state->followers, &follower, &leader));
+        assert_true(followers_update(state->followers, &follower, &leader));
     }
     assert_int_equal(followers_low_watermark(state->followers, 200), 100);
     take_role(state, 2, 2, both, 300, 2);
     assert_int_equal(followers_low_watermark(state->followers, 200), 100); /* it may be in sync in a moment */
-    assert_true(followers_gone(state->followers, 3, state, 3));
+    assert_true(followers_disconnected(state->followers, 3, state, 3));
     assert_int_equal(followers_low_watermark(state->followers, 200), 179);
     assert_int_equal(followers_low_watermark(state->followers, 150), 150);
 }

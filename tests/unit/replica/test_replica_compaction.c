@@ -132,7 +132,7 @@ static void assign(struct partition *partition, int32_t leader_epoch, int16_t re
 
 static void fetched(struct partition *partition, int32_t id, int64_t end)
 {
-    assert_true(partition_heard(partition, &(struct follower_state){.id = id, .kept_end = end, .source = REPLICAS}));
+    assert_true(partition_heard(partition, &(struct follower_state){.id = id, .durable_end = end, .source = REPLICAS}));
 }
 
 static void settle(struct fixture *fixture)

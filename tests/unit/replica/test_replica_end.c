@@ -694,7 +694,7 @@ static void a_machine_with_memory_remembers_more_producers(void **state)
 static void a_full_disk_that_refuses_records_is_noticed(void **state)
 {
     struct fixture *fixture = *state;
-    const struct refusals *refusals = &fixture->set.refusals;
+    const struct refused_writes *refusals = &fixture->set.refusals;
     static struct fault_disk faults; /* the teardown of a failed test uses it too */
     struct wait waits[2];
 
@@ -706,13 +706,13 @@ static void a_full_disk_that_refuses_records_is_noticed(void **state)
 
     append(fixture, partition, &waits[0], 0, false, NULL);
     world_run(&fixture->world);
-    assert_int_equal(refusals->told_ns, 0);
+    assert_int_equal(refusals->logged_ns, 0);
     faults.fail_at = faults.calls + 1;
     faults.fail_with = STATUS_NO_SPACE;
     append(fixture, partition, &waits[1], 1, false, NULL);
     world_run(&fixture->world);
     assert_int_equal(fixture->waits_status[1], STATUS_NO_SPACE);
-    assert_int_not_equal(refusals->told_ns, 0);
+    assert_int_not_equal(refusals->logged_ns, 0);
     stop_set(fixture);
     world_set_disk(&fixture->world, &fixture->disk.disk);
 }

@@ -104,7 +104,7 @@ static void box_init_shard(struct box *box, uint32_t index)
                                         .requests_in_flight_max = 128,
                                         .receive_bytes_max = 64 * 1024 * 1024};
 
-    struct marker_way markers;
+    struct marker_sink markers;
 
     server.order = node_request_order;
     server.routes = node_routes(&server.route_count);
@@ -125,7 +125,7 @@ static void box_init_shard(struct box *box, uint32_t index)
     fetch_session_cache_init(shard->sessions, env, 10, index + 1);
     group_service_init(&shard->groups, box->config, env, &shard->replicas, &shard->image);
     shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_way){0});
-    markers = marker_sender_way(shard->markers);
+    markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, box->config, env, &shard->replicas, &markers);
     transaction_gate_init(&shard->gate, env, BOX_NODE, &(struct peer_way){0}, &shard->image);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));

@@ -155,16 +155,16 @@ static void store(struct fixture *fixture, int32_t partition)
 
 /* --- the follower --- */
 
-static struct fetch_request_topics_partitions *name(struct fixture *fixture, int32_t partition, int64_t kept_end)
+static struct fetch_request_topics_partitions *name(struct fixture *fixture, int32_t partition, int64_t durable_end)
 {
     struct fetch_request_topics_partitions *row = &fixture->rows[fixture->row_count++];
 
     fetch_request_topics_partitions_init(row);
     row->partition = partition;
-    row->fetch_offset = kept_end;
+    row->fetch_offset = durable_end;
     row->log_start_offset = 0;
     row->current_leader_epoch = 1;
-    row->last_fetched_epoch = kept_end > 0 ? 1 : -1;
+    row->last_fetched_epoch = durable_end > 0 ? 1 : -1;
     row->partition_max_bytes = 1 << 20;
     return row;
 }
@@ -449,7 +449,7 @@ static void a_new_replica_that_fetches_before_the_leader_knows_it_is_served(void
     partition_set_role(partition, &role);
     world_run(&fixture->box.world);
     assert_int_equal(partition->followers->list[1].id, 2);
-    assert_int_equal(partition->followers->list[1].kept_end, 0);
+    assert_int_equal(partition->followers->list[1].durable_end, 0);
 }
 
 static void a_follower_that_repeats_its_offset_is_sent_the_high_watermark_again(void **state)
@@ -887,17 +887,17 @@ static void a_late_request_of_an_older_connection_takes_nothing_back(void **stat
     store(fixture, 0);
     (void)name(fixture, 0, 1);
     send_fetch(fixture);
-    assert_int_equal(follower->kept_end, 1);
+    assert_int_equal(follower->durable_end, 1);
     fixture->follower = box_connect(&fixture->box, 0);
     fixture->session_id = 0;
     fixture->session_epoch = 0;
     (void)name(fixture, 0, 0);
     send_fetch(fixture);
-    assert_int_equal(follower->kept_end, 0);
+    assert_int_equal(follower->durable_end, 0);
     stream_end(fixture->follower);
     world_run(&fixture->box.world);
     fixture->follower = newer;
-    assert_int_equal(follower->kept_end, 1);
+    assert_int_equal(follower->durable_end, 1);
     assert_non_null(follower->source);
     stream_end(newer);
     world_run(&fixture->box.world);
@@ -919,10 +919,10 @@ static void the_position_that_arrived_last_counts(void **state)
         send_fetch(fixture);
     }
     lead(fixture, 0, 2, 2);
-    assert_int_equal(events(fixture, 0)->followers->list[0].kept_end, 2);
+    assert_int_equal(events(fixture, 0)->followers->list[0].durable_end, 2);
     stream_end(streams[1]);
     world_run(&fixture->box.world);
-    assert_int_equal(events(fixture, 0)->followers->list[0].kept_end, 2);
+    assert_int_equal(events(fixture, 0)->followers->list[0].durable_end, 2);
 }
 
 static void a_partition_that_is_forgotten_and_named_at_once_is_served(void **state)
