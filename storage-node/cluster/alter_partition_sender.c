@@ -19,14 +19,14 @@
 /* The first version with broker epochs (KIP-903). */
 #define REPORTS_VERSION 3
 
-struct isr_reports {
+struct alter_partition_sender {
     struct env *env;
     int32_t node_id;
     struct controller_link *link;
     uint32_t timeout_ms;
     struct rpc_client *client; /* NULL: not connected, nor connecting */
     bool open;
-    struct list waiting; /* of struct isr_report */
+    struct list waiting; /* of struct isr_proposal */
     struct list sent;    /* in the request that is under way */
     struct rpc_call call;
     bool calling;
@@ -37,7 +37,7 @@ struct isr_reports {
     void *stopped_context;
 };
 
-static void reports_check_stopped(struct isr_reports *reports)
+static void reports_check_stopped(struct alter_partition_sender *reports)
 {
     if (reports->stopping && reports->client == NULL && !reports->calling && reports->stopped != NULL) {
         void (*stopped)(void *context) = reports->stopped;
@@ -52,7 +52,7 @@ static void reports_end(struct list *list, enum isr_result answer)
     struct list *link;
 
     while ((link = list_take_first(list)) != NULL) {
-        struct isr_report *report = LIST_ENTRY(link, struct isr_report, link);
+        struct isr_proposal *report = LIST_ENTRY(link, struct isr_proposal, link);
 
         report->answer = answer;
         report->done(report);
@@ -61,11 +61,12 @@ static void reports_end(struct list *list, enum isr_result answer)
 
 /* --- answers --- */
 
-static struct isr_report *reports_find_sent(struct isr_reports *reports, struct uuid topic_id, int32_t partition)
+static struct isr_proposal *reports_find_sent(struct alter_partition_sender *reports, struct uuid topic_id,
+                                              int32_t partition)
 {
     LIST_EACH(link, &reports->sent)
     {
-        struct isr_report *report = LIST_ENTRY(link, struct isr_report, link);
+        struct isr_proposal *report = LIST_ENTRY(link, struct isr_proposal, link);
 
         if (report->partition == partition && uuid_equal(report->topic_id, topic_id)) {
             return report;
@@ -75,7 +76,7 @@ static struct isr_report *reports_find_sent(struct isr_reports *reports, struct 
 }
 
 /* The controller tells the state that it has now. */
-static void report_take_answer(struct isr_report *report,
+static void report_take_answer(struct isr_proposal *report,
                                const struct alter_partition_response_topics_partitions *answer)
 {
     /* A controller that was deposed may have written it down before: the next one goes on with that.
@@ -106,14 +107,15 @@ static void report_take_answer(struct isr_report *report,
     }
 }
 
-static void reports_take_answers(struct isr_reports *reports, const struct alter_partition_response *response)
+static void reports_take_answers(struct alter_partition_sender *reports,
+                                 const struct alter_partition_response *response)
 {
     for (int32_t i = 0; i < response->topics_count; i++) {
         const struct alter_partition_response_topics *topic = &response->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             /* In the order of the request: the first of the list. */
-            struct isr_report *report =
+            struct isr_proposal *report =
                 reports_find_sent(reports, topic->topic_id, topic->partitions[j].partition_index);
 
             if (report != NULL) {
@@ -127,7 +129,7 @@ static void reports_take_answers(struct isr_reports *reports, const struct alter
 
 static void reports_answered(struct rpc_call *call)
 {
-    struct isr_reports *reports = call->context;
+    struct alter_partition_sender *reports = call->context;
     const struct alter_partition_response *response = call->response;
     const bool answered = call->status == STATUS_OK;
     const int16_t error = answered ? response->error_code : ERROR_NONE;
@@ -140,7 +142,7 @@ static void reports_answered(struct rpc_call *call)
     rpc_call_deinit(call);
     if (error != ERROR_NONE) {
         trace_warn("isr_reports_refused", T_TEXT("error", kafka_error_name(error)));
-        isr_reports_reconnect(reports);
+        alter_partition_sender_reconnect(reports);
     }
     if (!list_empty(&reports->waiting)) {
         env_at_turn_end(reports->env, &reports->hook);
@@ -150,10 +152,10 @@ static void reports_answered(struct rpc_call *call)
 
 /* --- requests --- */
 
-static void reports_connect(struct isr_reports *reports);
+static void reports_connect(struct alter_partition_sender *reports);
 
 /* Partitions that follow each other and are of one topic share its entry. */
-static void reports_fill(struct isr_reports *reports, struct arena *arena, uint32_t count,
+static void reports_fill(struct alter_partition_sender *reports, struct arena *arena, uint32_t count,
                          struct alter_partition_request *request)
 {
     struct alter_partition_request_topics_partitions *partitions = arena_need(arena, count, sizeof(*partitions));
@@ -162,7 +164,7 @@ static void reports_fill(struct isr_reports *reports, struct arena *arena, uint3
     request->topics = arena_need(arena, count, sizeof(*request->topics));
     LIST_EACH(link, &reports->sent)
     {
-        const struct isr_report *report = LIST_ENTRY(link, struct isr_report, link);
+        const struct isr_proposal *report = LIST_ENTRY(link, struct isr_proposal, link);
         struct alter_partition_request_topics_partitions *partition = partitions++;
 
         if (topic == NULL || !uuid_equal(topic->topic_id, report->topic_id)) {
@@ -190,7 +192,7 @@ static void reports_fill(struct isr_reports *reports, struct arena *arena, uint3
 
 static void reports_send(void *context)
 {
-    struct isr_reports *reports = context;
+    struct alter_partition_sender *reports = context;
     struct alter_partition_request request;
     struct arena arena;
     uint32_t count = 0;
@@ -218,7 +220,7 @@ static void reports_send(void *context)
     arena_deinit(&arena);
 }
 
-void isr_reports_add(struct isr_reports *reports, struct isr_report *report)
+void alter_partition_sender_add(struct alter_partition_sender *reports, struct isr_proposal *report)
 {
     list_init(&report->link);
     list_append(&reports->waiting, &report->link);
@@ -233,7 +235,7 @@ void isr_reports_add(struct isr_reports *reports, struct isr_report *report)
 
 static void reports_opened(void *context, struct rpc_client *client)
 {
-    struct isr_reports *reports = context;
+    struct alter_partition_sender *reports = context;
 
     if (rpc_client_version(client, API_ALTER_PARTITION, REPORTS_VERSION) != REPORTS_VERSION) {
         /* A controller from before there were replicas. */
@@ -247,7 +249,7 @@ static void reports_opened(void *context, struct rpc_client *client)
 
 static void reports_closed(void *context, struct rpc_client *client, enum status why)
 {
-    struct isr_reports *reports = context;
+    struct alter_partition_sender *reports = context;
 
     (void)client;
     (void)why;
@@ -262,7 +264,7 @@ static void reports_closed(void *context, struct rpc_client *client, enum status
 static const struct rpc_client_handler REPORTS_HANDLER = {.opened = reports_opened, .closed = reports_closed};
 
 /* To the controller that hears our heartbeats. While there is none it is looked for again and again. */
-static void reports_connect(struct isr_reports *reports)
+static void reports_connect(struct alter_partition_sender *reports)
 {
     const struct controller_link_listener *controller = controller_link_active(reports->link);
 
@@ -284,7 +286,7 @@ static void reports_connect(struct isr_reports *reports)
                                       &REPORTS_HANDLER, reports);
 }
 
-struct rpc_client *isr_reports_client(struct isr_reports *reports)
+struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *reports)
 {
     if (!reports->open && !reports->stopping) {
         reports_connect(reports);
@@ -292,7 +294,7 @@ struct rpc_client *isr_reports_client(struct isr_reports *reports)
     return reports->open && !reports->stopping ? reports->client : NULL;
 }
 
-void isr_reports_reconnect(struct isr_reports *reports)
+void alter_partition_sender_reconnect(struct alter_partition_sender *reports)
 {
     if (reports->client != NULL) {
         rpc_client_close(reports->client);
@@ -304,10 +306,10 @@ static void reports_timer(void *context)
     reports_connect(context);
 }
 
-struct isr_reports *isr_reports_create(struct env *env, int32_t node_id, struct controller_link *link,
-                                       uint32_t timeout_ms)
+struct alter_partition_sender *alter_partition_sender_create(struct env *env, int32_t node_id,
+                                                             struct controller_link *link, uint32_t timeout_ms)
 {
-    struct isr_reports *reports = memory_alloc_zero(1, sizeof(*reports));
+    struct alter_partition_sender *reports = memory_alloc_zero(1, sizeof(*reports));
 
     reports->env = env;
     reports->node_id = node_id;
@@ -320,7 +322,7 @@ struct isr_reports *isr_reports_create(struct env *env, int32_t node_id, struct 
     return reports;
 }
 
-void isr_reports_stop(struct isr_reports *reports, void (*done)(void *context), void *context)
+void alter_partition_sender_stop(struct alter_partition_sender *reports, void (*done)(void *context), void *context)
 {
     reports->stopping = true;
     reports->stopped = done;
@@ -334,7 +336,7 @@ void isr_reports_stop(struct isr_reports *reports, void (*done)(void *context), 
     reports_check_stopped(reports);
 }
 
-void isr_reports_destroy(struct isr_reports *reports)
+void alter_partition_sender_destroy(struct alter_partition_sender *reports)
 {
     ASSERT(reports->client == NULL && list_empty(&reports->waiting) && list_empty(&reports->sent));
     memory_free(reports);

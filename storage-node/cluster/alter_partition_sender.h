@@ -11,15 +11,15 @@
 #include "storage-node/replica/followers.h"
 
 struct controller_link;
-struct isr_reports;
+struct alter_partition_sender;
 struct rpc_client;
 
 /* One wish, and what came of it. Made by the partition's loop, which gets it back. */
-struct isr_report {
+struct isr_proposal {
     struct env_message message;
     struct list link;
     void *owner;
-    void (*done)(struct isr_report *report); /* on the first loop */
+    void (*done)(struct isr_proposal *report); /* on the first loop */
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch;
@@ -31,17 +31,17 @@ struct isr_report {
     struct isr_member isr[PARTITION_REPLICAS_MAX];
 };
 
-struct isr_reports *isr_reports_create(struct env *env, int32_t node_id, struct controller_link *link,
-                                       uint32_t timeout_ms);
+struct alter_partition_sender *alter_partition_sender_create(struct env *env, int32_t node_id,
+                                                             struct controller_link *link, uint32_t timeout_ms);
 /* Borrows it until `done`. */
-void isr_reports_add(struct isr_reports *reports, struct isr_report *report);
+void alter_partition_sender_add(struct alter_partition_sender *reports, struct isr_proposal *report);
 /* The connection to the active controller, for what else has to reach it itself; NULL: it is being made. Borrowed for
  * the turn. */
-struct rpc_client *isr_reports_client(struct isr_reports *reports);
+struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *reports);
 /* It refused a whole request: another controller is the active one, or our registration is lost. */
-void isr_reports_reconnect(struct isr_reports *reports);
+void alter_partition_sender_reconnect(struct alter_partition_sender *reports);
 /* Ends all wishes; `done` is called when nothing is left. */
-void isr_reports_stop(struct isr_reports *reports, void (*done)(void *context), void *context);
-void isr_reports_destroy(struct isr_reports *reports); /* after done */
+void alter_partition_sender_stop(struct alter_partition_sender *reports, void (*done)(void *context), void *context);
+void alter_partition_sender_destroy(struct alter_partition_sender *reports); /* after done */
 
 #endif

@@ -44,9 +44,9 @@ struct controller_link {
     bool heard; /* the controller took the last heartbeat: if the connection breaks it most probably is still there */
     bool again; /* so it is tried once more before the next one */
     struct rpc_client *errands;
-    bool errands_open;
-    struct rpc_call errands_call;   /* a sign of life: silent connections are closed, and errands may be rare */
-    struct env_timer errands_timer; /* next attempt to connect, or next sign of life */
+    bool peer_queue_open;
+    struct rpc_call peer_queue_call;   /* a sign of life: silent connections are closed, and errands may be rare */
+    struct env_timer peer_queue_timer; /* next attempt to connect, or next sign of life */
     size_t current; /* index of the controller in use */
     enum link_state state;
     struct rpc_call call; /* registration or heartbeat, one at a time */
@@ -67,7 +67,7 @@ struct controller_link {
     struct uuid *offline_dirs;
     size_t offline_dir_count;
     bool offline_news; /* the controllers have not been told of the last one */
-    struct told_ends ends;
+    struct log_end_reports ends;
     bool history_differs; /* the last active controller lacked metadata that we have */
     bool fenced;
     bool want_stop;
@@ -155,72 +155,72 @@ static struct rpc_client *link_open_client(struct controller_link *link, const s
     return rpc_client_open(link->env, &options, handler, link);
 }
 
-static void errands_rest(struct controller_link *link)
+static void peer_queue_rest(struct controller_link *link)
 {
-    env_timer_start(link->env, &link->errands_timer, link->options.heartbeat_ms * NS_PER_MS);
+    env_timer_start(link->env, &link->peer_queue_timer, link->options.heartbeat_ms * NS_PER_MS);
 }
 
-static void errands_opened(void *context, struct rpc_client *client)
+static void peer_queue_opened(void *context, struct rpc_client *client)
 {
     struct controller_link *link = context;
 
     (void)client;
-    link->errands_open = true;
-    errands_rest(link);
+    link->peer_queue_open = true;
+    peer_queue_rest(link);
 }
 
-static void errands_heard(struct rpc_call *call)
+static void peer_queue_heard(struct rpc_call *call)
 {
     struct controller_link *link = call->context;
     const bool answered = call->status == STATUS_OK;
 
     rpc_call_deinit(call);
-    if (answered && link->errands_open) {
-        errands_rest(link);
+    if (answered && link->peer_queue_open) {
+        peer_queue_rest(link);
     }
 }
 
-static void errands_closed(void *context, struct rpc_client *client, enum status why)
+static void peer_queue_closed(void *context, struct rpc_client *client, enum status why)
 {
     struct controller_link *link = context;
 
     (void)client;
     (void)why;
     link->errands = NULL;
-    link->errands_open = false;
+    link->peer_queue_open = false;
     if (link->stopping) {
         link_check_stopped(link);
     } else if (link->control_open) {
-        env_timer_start(link->env, &link->errands_timer, link_retry_min_ns(link));
+        env_timer_start(link->env, &link->peer_queue_timer, link_retry_min_ns(link));
     }
 }
 
-static const struct rpc_client_handler ERRANDS_HANDLER = {.opened = errands_opened, .closed = errands_closed};
+static const struct rpc_client_handler ERRANDS_HANDLER = {.opened = peer_queue_opened, .closed = peer_queue_closed};
 
 /* To the controller that hears our heartbeats; while there is none, the next one to open asks for it. */
-static void errands_connect(struct controller_link *link)
+static void peer_queue_connect(struct controller_link *link)
 {
     if (link->errands == NULL && link->control_open && !link->stopping) {
         link->errands = link_open_client(link, &ERRANDS_HANDLER);
     }
 }
 
-static void errands_timer(void *context)
+static void peer_queue_timer(void *context)
 {
     struct controller_link *link = context;
 
-    if (!link->errands_open) {
-        errands_connect(link);
+    if (!link->peer_queue_open) {
+        peer_queue_connect(link);
     } else {
-        rpc_call_init(&link->errands_call, errands_heard, link);
-        rpc_client_ping(link->errands, &link->errands_call, ERRANDS_PATIENCE_MS);
+        rpc_call_init(&link->peer_queue_call, peer_queue_heard, link);
+        rpc_client_ping(link->errands, &link->peer_queue_call, ERRANDS_PATIENCE_MS);
     }
 }
 
-static void errands_leave(struct controller_link *link)
+static void peer_queue_leave(struct controller_link *link)
 {
-    env_timer_stop(link->env, &link->errands_timer);
-    link->errands_open = false;
+    env_timer_stop(link->env, &link->peer_queue_timer);
+    link->peer_queue_open = false;
     if (link->errands != NULL) {
         rpc_client_close(link->errands);
     }
@@ -233,7 +233,7 @@ static void link_opened(void *context, struct rpc_client *client)
     (void)client;
     link->control_open = true;
     link->again = false;
-    errands_connect(link);
+    peer_queue_connect(link);
     link_register(link);
 }
 
@@ -245,7 +245,7 @@ static void link_closed(void *context, struct rpc_client *client, enum status wh
     (void)client;
     link->control = NULL;
     link->control_open = false;
-    errands_leave(link);
+    peer_queue_leave(link);
     if (link->stopping) {
         link_check_stopped(link);
         return;
@@ -388,7 +388,7 @@ static void link_registered(struct rpc_call *call)
         link->state = LINK_REGISTERED;
         link->broker_epoch = epoch;
         link->options.previous_broker_epoch = epoch; /* whatever this process has written is there */
-        told_ends_begin_anew(&link->ends);
+        log_end_reports_resend(&link->ends);
         link->handler->registered(link->context, epoch);
         link_heartbeat(link);
         return;
@@ -499,7 +499,7 @@ static void link_took_heartbeat(struct controller_link *link, bool fenced, bool 
         link->handler->may_stop(link->context);
         return;
     }
-    if (link->offline_news || told_ends_waiting(&link->ends) ||
+    if (link->offline_news || log_end_reports_waiting(&link->ends) ||
         (link->fenced && image_offset(metadata_feed_image(link->feed)) > link->told_offset)) {
         /* There was news while this heartbeat was on its way, or more was read: that may be what unfences us. */
         link_later(link, 0);
@@ -522,7 +522,7 @@ static void link_heard(struct rpc_call *call)
     }
     link->calling = false;
     rpc_call_deinit(call);
-    told_ends_answered(&link->ends, answered && response.error_code == ERROR_NONE);
+    log_end_reports_on_response(&link->ends, answered && response.error_code == ERROR_NONE);
     if (link->stopping || !link->control_open || !answered) {
         return;
     }
@@ -570,7 +570,7 @@ static void link_heartbeat(struct controller_link *link)
         request.offline_log_dirs = link->offline_dirs;
     }
     link->offline_news = false;
-    told_ends_fill(&link->ends, &arena, &request);
+    log_end_reports_fill(&link->ends, &arena, &request);
     link_call_start(link, link_heard, API_BROKER_HEARTBEAT, &request);
     arena_deinit(&arena);
 }
@@ -628,7 +628,7 @@ struct controller_link *controller_link_create(const struct controller_link_opti
         link->cluster_id = memory_copy_text(options->cluster_id.data, options->cluster_id.size);
     }
     env_timer_init(&link->timer, link_timer, link);
-    env_timer_init(&link->errands_timer, errands_timer, link);
+    env_timer_init(&link->peer_queue_timer, peer_queue_timer, link);
     link->feed = metadata_feed_create(link->env, options->node_id, options->request_timeout_ms,
                                       options->partitions_at_once, &LINK_FEED_HANDLER, link);
     link->current = (size_t)(env_random(link->env) % options->controller_count);
@@ -644,7 +644,7 @@ void controller_link_stop(struct controller_link *link, void (*done)(void *conte
     link->stopped_context = context;
     env_timer_stop(link->env, &link->timer);
     metadata_feed_pause(link->feed);
-    errands_leave(link);
+    peer_queue_leave(link);
     if (link->control != NULL) {
         rpc_client_close(link->control);
     }
@@ -655,7 +655,7 @@ void controller_link_destroy(struct controller_link *link)
 {
     ASSERT(link->control == NULL && link->errands == NULL);
     metadata_feed_destroy(link->feed);
-    told_ends_deinit(&link->ends);
+    log_end_reports_deinit(&link->ends);
     memory_free(link->offline_dirs);
     memory_free(link->cluster_id);
     memory_free(link);
@@ -682,9 +682,9 @@ void controller_link_synced(struct controller_link *link, int64_t mark)
     link_hurry(link);
 }
 
-void controller_link_tell_end(struct controller_link *link, const struct told_end *end)
+void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end)
 {
-    told_ends_add(&link->ends, end);
+    log_end_reports_add(&link->ends, end);
     if (!link->stopping && link->control_open && link->state == LINK_REGISTERED && !link->calling) {
         link_later(link, LINK_GATHER_NS); /* a node that is gone leaves many */
     }
@@ -692,7 +692,7 @@ void controller_link_tell_end(struct controller_link *link, const struct told_en
 
 struct rpc_client *controller_link_client(struct controller_link *link)
 {
-    return link->errands_open && link->control_open && !link->stopping ? link->errands : NULL;
+    return link->peer_queue_open && link->control_open && !link->stopping ? link->errands : NULL;
 }
 
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)

@@ -77,7 +77,7 @@ void controller_link_want_stop(struct controller_link *link);
 /* The log directories that failed so far, told with the next heartbeat, which goes out at once. */
 void controller_link_offline_dirs(struct controller_link *link, const struct uuid *dirs, size_t count);
 /* How long the log of a replica is that nobody leads, likewise. */
-void controller_link_tell_end(struct controller_link *link, const struct told_end *end);
+void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end);
 /* Heartbeats from now on confirm this unsynced mark (common/config/reported_settings.h). */
 void controller_link_synced(struct controller_link *link, int64_t mark);
 /* The open connection for requests on behalf of clients, or NULL. */

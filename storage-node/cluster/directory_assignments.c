@@ -29,8 +29,8 @@ struct place_report {
     struct uuid directory;
 };
 
-struct place_reports {
-    struct place_reports_options options;
+struct directory_assignments {
+    struct directory_assignments_options options;
     struct env *env;
     struct list waiting; /* of struct place_report */
     struct map known;    /* the same, by partition */
@@ -57,7 +57,7 @@ static bool place_is(const void *value, const void *key)
 }
 
 /* What is waiting already is newer. */
-static void places_wait(struct place_reports *reports, struct place_report *report)
+static void places_wait(struct directory_assignments *reports, struct place_report *report)
 {
     const uint64_t hash = place_hash(report->topic_id, report->partition);
 
@@ -69,7 +69,7 @@ static void places_wait(struct place_reports *reports, struct place_report *repo
     list_append(&reports->waiting, &report->link);
 }
 
-static struct place_report *places_take(struct place_reports *reports)
+static struct place_report *places_take(struct directory_assignments *reports)
 {
     struct place_report *report = LIST_ENTRY(list_take_first(&reports->waiting), struct place_report, link);
 
@@ -77,7 +77,7 @@ static struct place_report *places_take(struct place_reports *reports)
     return report;
 }
 
-static void places_wait_again(struct place_reports *reports, struct list *list)
+static void places_wait_again(struct directory_assignments *reports, struct list *list)
 {
     struct list *link;
 
@@ -95,7 +95,7 @@ static void places_free(struct list *reports)
     }
 }
 
-static void places_later(struct place_reports *reports, uint64_t delay_ns)
+static void places_later(struct directory_assignments *reports, uint64_t delay_ns)
 {
     if (!reports->stopping && !reports->calling && !env_timer_active(&reports->timer) &&
         !list_empty(&reports->waiting)) {
@@ -104,7 +104,7 @@ static void places_later(struct place_reports *reports, uint64_t delay_ns)
 }
 
 /* A partition that is refused by itself is gone, or moved: the metadata tells. */
-static void places_end_one(struct place_reports *reports, struct place_report *report, int16_t error)
+static void places_end_one(struct directory_assignments *reports, struct place_report *report, int16_t error)
 {
     if (uuid_equal(report->directory, DIRECTORY_LOST)) {
         reports->options.lost(reports->options.context, report->topic_id, report->partition, error == ERROR_NONE);
@@ -119,7 +119,7 @@ static void places_end_one(struct place_reports *reports, struct place_report *r
 }
 
 /* The answer has the order of the request. */
-static void places_end(struct place_reports *reports, const struct assign_replicas_to_dirs_response *response)
+static void places_end(struct directory_assignments *reports, const struct assign_replicas_to_dirs_response *response)
 {
     for (int32_t i = 0; i < response->directories_count; i++) {
         const struct assign_replicas_to_dirs_response_directories *directory = &response->directories[i];
@@ -138,7 +138,7 @@ static void places_end(struct place_reports *reports, const struct assign_replic
 
 static void places_answered(struct rpc_call *call)
 {
-    struct place_reports *reports = call->context;
+    struct directory_assignments *reports = call->context;
     const struct assign_replicas_to_dirs_response *response = call->response;
     const int16_t error = call->status == STATUS_OK ? response->error_code : ERROR_REQUEST_TIMED_OUT;
 
@@ -147,7 +147,7 @@ static void places_answered(struct rpc_call *call)
         places_end(reports, response);
     } else {
         trace_debug("places_not_told", T_TEXT("error", kafka_error_name(error)));
-        isr_reports_reconnect(reports->options.controller);
+        alter_partition_sender_reconnect(reports->options.controller);
         places_wait_again(reports, &reports->sent);
     }
     rpc_call_deinit(call);
@@ -156,14 +156,14 @@ static void places_answered(struct rpc_call *call)
 
 static void places_try_refused(void *context)
 {
-    struct place_reports *reports = context;
+    struct directory_assignments *reports = context;
 
     places_wait_again(reports, &reports->refused);
     places_later(reports, 0);
 }
 
 /* Replicas that follow each other and lie in one directory share its entry. */
-static void places_fill(struct place_reports *reports, struct arena *arena, size_t count,
+static void places_fill(struct directory_assignments *reports, struct arena *arena, size_t count,
                         struct assign_replicas_to_dirs_request *request)
 {
     struct assign_replicas_to_dirs_request_directories *directory = NULL;
@@ -192,8 +192,8 @@ static void places_fill(struct place_reports *reports, struct arena *arena, size
 
 static void places_send(void *context)
 {
-    struct place_reports *reports = context;
-    struct rpc_client *client = isr_reports_client(reports->options.controller);
+    struct directory_assignments *reports = context;
+    struct rpc_client *client = alter_partition_sender_client(reports->options.controller);
     struct assign_replicas_to_dirs_request request;
     struct arena arena;
     size_t count = 0;
@@ -224,9 +224,9 @@ static void places_send(void *context)
     arena_deinit(&arena);
 }
 
-struct place_reports *place_reports_create(const struct place_reports_options *options)
+struct directory_assignments *directory_assignments_create(const struct directory_assignments_options *options)
 {
-    struct place_reports *reports = memory_alloc_zero(1, sizeof(*reports));
+    struct directory_assignments *reports = memory_alloc_zero(1, sizeof(*reports));
 
     reports->options = *options;
     reports->env = options->env;
@@ -239,7 +239,8 @@ struct place_reports *place_reports_create(const struct place_reports_options *o
     return reports;
 }
 
-void place_reports_add(struct place_reports *reports, struct uuid topic_id, int32_t partition, struct uuid directory)
+void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
+                               struct uuid directory)
 {
     const struct place_report key = {.topic_id = topic_id, .partition = partition};
     struct place_report *report = map_find(&reports->known, place_hash(topic_id, partition), place_is, &key);
@@ -255,14 +256,14 @@ void place_reports_add(struct place_reports *reports, struct uuid topic_id, int3
     places_later(reports, PLACES_GATHER_NS);
 }
 
-void place_reports_stop(struct place_reports *reports)
+void directory_assignments_stop(struct directory_assignments *reports)
 {
     reports->stopping = true;
     env_timer_stop(reports->env, &reports->timer);
     env_timer_stop(reports->env, &reports->refused_timer);
 }
 
-void place_reports_destroy(struct place_reports *reports)
+void directory_assignments_destroy(struct directory_assignments *reports)
 {
     ASSERT(!reports->calling);
     places_free(&reports->waiting);

@@ -7,14 +7,14 @@
 #include "common/env/env.h"
 
 struct controller_link;
-struct isr_reports;
-struct place_reports;
+struct alter_partition_sender;
+struct directory_assignments;
 
-struct place_reports_options {
+struct directory_assignments_options {
     struct env *env;
     int32_t node_id;
     struct controller_link *link;
-    struct isr_reports *controller; /* whose connection is used */
+    struct alter_partition_sender *controller; /* whose connection is used */
     uint32_t timeout_ms;
     /* A controller has heard of a replica in DIRECTORY_LOST; `noted`: it does not lead now, and the metadata says so.
      * Else there is nobody else who could, or the controller knows no such thing. */
@@ -22,13 +22,14 @@ struct place_reports_options {
     void *context;
 };
 
-struct place_reports *place_reports_create(const struct place_reports_options *options);
+struct directory_assignments *directory_assignments_create(const struct directory_assignments_options *options);
 /* The partition's replica lies in the directory of this id, or has lost records: DIRECTORY_LOST. Told until a
  * controller has taken note; what was added before and is not on its way is forgotten. */
-void place_reports_add(struct place_reports *reports, struct uuid topic_id, int32_t partition, struct uuid directory);
-/* Before isr_reports_stop, which ends the request under way. */
-void place_reports_stop(struct place_reports *reports);
+void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
+                               struct uuid directory);
+/* Before alter_partition_sender_stop, which ends the request under way. */
+void directory_assignments_stop(struct directory_assignments *reports);
 /* After that. */
-void place_reports_destroy(struct place_reports *reports);
+void directory_assignments_destroy(struct directory_assignments *reports);
 
 #endif

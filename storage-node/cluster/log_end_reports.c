@@ -10,14 +10,14 @@
 
 #define TOLD_AT_ONCE THRESHOLD("reports.log_ends", 1000, 1, 3)
 
-void told_ends_deinit(struct told_ends *told)
+void log_end_reports_deinit(struct log_end_reports *told)
 {
     memory_free(told->ends);
-    *told = (struct told_ends){0};
+    *told = (struct log_end_reports){0};
 }
 
 /* The older half of what nobody waits for goes. */
-static void told_ends_forget(struct told_ends *told)
+static void log_end_reports_forget(struct log_end_reports *told)
 {
     const size_t gone = told->told / 2;
 
@@ -26,10 +26,10 @@ static void told_ends_forget(struct told_ends *told)
     told->told -= gone;
 }
 
-void told_ends_add(struct told_ends *told, const struct told_end *end)
+void log_end_reports_add(struct log_end_reports *told, const struct log_end_report *end)
 {
-    if (told->count >= TOLD_ENDS_MAX) {
-        told_ends_forget(told);
+    if (told->count >= LOG_END_REPORTS_MAX) {
+        log_end_reports_forget(told);
     }
     if (told->count == told->capacity) {
         told->capacity = told->capacity > 0 ? told->capacity * 2 : 16;
@@ -38,7 +38,7 @@ void told_ends_add(struct told_ends *told, const struct told_end *end)
     told->ends[told->count++] = *end;
 }
 
-void told_ends_fill(struct told_ends *told, struct arena *arena, struct broker_heartbeat_request *request)
+void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, struct broker_heartbeat_request *request)
 {
     const size_t left = told->count - told->told;
 
@@ -46,7 +46,7 @@ void told_ends_fill(struct told_ends *told, struct arena *arena, struct broker_h
     request->log_ends = arena_need(arena, told->asked, sizeof(*request->log_ends));
     request->log_ends_count = (int32_t)told->asked;
     for (size_t i = 0; i < told->asked; i++) {
-        const struct told_end *end = &told->ends[told->told + i];
+        const struct log_end_report *end = &told->ends[told->told + i];
 
         broker_heartbeat_request_log_ends_init(&request->log_ends[i]);
         request->log_ends[i].topic_id = end->topic_id;
@@ -57,13 +57,13 @@ void told_ends_fill(struct told_ends *told, struct arena *arena, struct broker_h
     }
 }
 
-void told_ends_answered(struct told_ends *told, bool taken)
+void log_end_reports_on_response(struct log_end_reports *told, bool taken)
 {
     told->told += taken ? told->asked : 0;
     told->asked = 0;
 }
 
-void told_ends_begin_anew(struct told_ends *told)
+void log_end_reports_resend(struct log_end_reports *told)
 {
     told->told = 0;
     told->asked = 0;

@@ -12,9 +12,9 @@ struct arena;
 struct broker_heartbeat_request;
 
 /* Kept for the next controller; beyond that the oldest are forgotten. */
-#define TOLD_ENDS_MAX 10000
+#define LOG_END_REPORTS_MAX 10000
 
-struct told_end {
+struct log_end_report {
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch; /* since which nobody leads it */
@@ -22,23 +22,23 @@ struct told_end {
     int64_t offset;       /* behind it */
 };
 
-struct told_ends {
-    struct told_end *ends; /* in the order of their coming */
+struct log_end_reports {
+    struct log_end_report *ends; /* in the order of their coming */
     size_t count;
     size_t capacity;
     size_t told;  /* the first so many were */
     size_t asked; /* so many more are in the heartbeat under way */
 };
 
-void told_ends_deinit(struct told_ends *told);
-void told_ends_add(struct told_ends *told, const struct told_end *end);
+void log_end_reports_deinit(struct log_end_reports *told);
+void log_end_reports_add(struct log_end_reports *told, const struct log_end_report *end);
 /* Puts the next ones into a heartbeat. */
-void told_ends_fill(struct told_ends *told, struct arena *arena, struct broker_heartbeat_request *request);
+void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, struct broker_heartbeat_request *request);
 /* It was taken, or not. */
-void told_ends_answered(struct told_ends *told, bool taken);
+void log_end_reports_on_response(struct log_end_reports *told, bool taken);
 /* Another controller: it knows nothing. */
-void told_ends_begin_anew(struct told_ends *told);
-static inline bool told_ends_waiting(const struct told_ends *told)
+void log_end_reports_resend(struct log_end_reports *told);
+static inline bool log_end_reports_waiting(const struct log_end_reports *told)
 {
     return told->count > told->told;
 }

@@ -11,189 +11,189 @@
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "wire/fetch.h"
 
-#define FEED_CLIENT_ID "replica"
-#define FEED_CONNECT_TIMEOUT_MS 3000
-#define FEED_RETRY_MIN_MS 10
+#define FETCHER_CLIENT_ID "replica"
+#define FETCHER_CONNECT_TIMEOUT_MS 3000
+#define FETCHER_RETRY_MIN_MS 10
 /* Attempts to connect are logged once they have failed for a while, which a leader's orderly restart does not cause,
  * and then at long intervals. */
-#define FEED_WARN_FIRST_NS (2 * NS_PER_SECOND)
-#define FEED_WARN_AGAIN_NS (30 * NS_PER_SECOND)
+#define FETCHER_WARN_FIRST_NS (2 * NS_PER_SECOND)
+#define FETCHER_WARN_AGAIN_NS (30 * NS_PER_SECOND)
 /* The first version that says which life of a node fetches. */
-#define FEED_VERSION_MIN 15
-#define FEED_VERSION_MAX 18
+#define FETCHER_VERSION_MIN 15
+#define FETCHER_VERSION_MAX 18
 /* One waits at the leader, the others bring or fetch. */
-#define FEED_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 2, 3)
+#define FETCHER_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 2, 3)
 /* Partitions that one fetch names, and that are taken from an answer in a turn. */
-#define FEED_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
-#define FEED_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
+#define FETCHER_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
+#define FETCHER_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
 /* Of answers as large as they may be: what is being written and synced in a log directory while more is fetched. */
-#define FEEDS_KEEPING_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
+#define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
 
 /* A fetch, and its answer until all of it is stored. */
-struct feed_call {
+struct fetcher_call {
     struct rpc_call call;
-    struct leader_feed *feed;
+    struct replica_fetcher *fetcher;
     struct env_message message; /* goes on with the answer in the next turn */
     struct env_hook hook;       /* lets go of it, behind the turn's writes */
     int32_t topic;              /* where it is */
     int32_t partition;
 };
 
-static void feed_look(struct leader_feed *feed);
+static void fetcher_update(struct replica_fetcher *fetcher);
 
-static struct env *feed_env(const struct leader_feed *feed)
+static struct env *fetcher_env(const struct replica_fetcher *fetcher)
 {
-    return feed->feeds->options.env;
+    return fetcher->fetchers->options.env;
 }
 
-static void feed_forget_all(struct leader_feed *feed)
+static void fetcher_forget_all(struct replica_fetcher *fetcher)
 {
     struct list *link;
 
-    while ((link = list_take_first(&feed->forgotten)) != NULL) {
+    while ((link = list_take_first(&fetcher->forgotten)) != NULL) {
         memory_free(LIST_ENTRY(link, struct forgotten, link));
     }
 }
 
 /* --- connections --- */
 
-static void feed_opened(void *context, struct rpc_client *client)
+static void fetcher_opened(void *context, struct rpc_client *client)
 {
-    struct leader_feed *feed = context;
+    struct replica_fetcher *fetcher = context;
 
     (void)client;
-    feed->open = !feed->closing;
-    feed->warn_ns = 0;
-    lost_nodes_remove(feed->feeds->options.lost, feed->node_epoch);
-    feed_look(feed);
+    fetcher->open = !fetcher->closing;
+    fetcher->warn_ns = 0;
+    disconnected_nodes_remove(fetcher->fetchers->options.lost, fetcher->node_epoch);
+    fetcher_update(fetcher);
 }
 
-static void feed_connect_failed(struct leader_feed *feed, enum status why)
+static void fetcher_connect_failed(struct replica_fetcher *fetcher, enum status why)
 {
-    const uint64_t now_ns = env_now_ns(feed_env(feed));
+    const uint64_t now_ns = env_now_ns(fetcher_env(fetcher));
 
-    if (feed->warn_ns == 0) {
-        feed->warn_ns = now_ns + FEED_WARN_FIRST_NS;
-    } else if (now_ns >= feed->warn_ns) {
-        feed->warn_ns = now_ns + FEED_WARN_AGAIN_NS;
-        trace_warn("leader_unreachable", T_INT("leader", feed->node_id), T_TEXT("host", feed->host),
-                   T_UINT("port", feed->port), T_STATUS("why", why));
+    if (fetcher->warn_ns == 0) {
+        fetcher->warn_ns = now_ns + FETCHER_WARN_FIRST_NS;
+    } else if (now_ns >= fetcher->warn_ns) {
+        fetcher->warn_ns = now_ns + FETCHER_WARN_AGAIN_NS;
+        trace_warn("leader_unreachable", T_INT("leader", fetcher->node_id), T_TEXT("host", fetcher->host),
+                   T_UINT("port", fetcher->port), T_STATUS("why", why));
     }
 }
 
-static void feed_closed(void *context, struct rpc_client *client, enum status why)
+static void fetcher_closed(void *context, struct rpc_client *client, enum status why)
 {
-    struct leader_feed *feed = context;
-    struct list *link = feed->others.next;
+    struct replica_fetcher *fetcher = context;
+    struct list *link = fetcher->others.next;
 
     (void)client;
-    if (why != STATUS_OK && feed->open) {
-        trace_info("leader_lost", T_INT("leader", feed->node_id), T_STATUS("why", why));
-        lost_nodes_add(feed->feeds->options.lost, feed->node_epoch, feed_env(feed));
-    } else if (why != STATUS_OK && !feed->closing) {
-        feed_connect_failed(feed, why);
+    if (why != STATUS_OK && fetcher->open) {
+        trace_info("leader_lost", T_INT("leader", fetcher->node_id), T_STATUS("why", why));
+        disconnected_nodes_add(fetcher->fetchers->options.lost, fetcher->node_epoch, fetcher_env(fetcher));
+    } else if (why != STATUS_OK && !fetcher->closing) {
+        fetcher_connect_failed(fetcher, why);
     }
-    feed->client = NULL;
-    feed->open = false;
-    feed->closing = false;
-    feed->owes = false;
-    feed->spoiled = false;
-    feed->session_id = 0;
-    feed->session_epoch = 0;
-    feed_forget_all(feed);
-    while (link != &feed->others) {
-        struct follow *follow = LIST_ENTRY(link, struct follow, link);
+    fetcher->client = NULL;
+    fetcher->open = false;
+    fetcher->closing = false;
+    fetcher->owes = false;
+    fetcher->spoiled = false;
+    fetcher->session_id = 0;
+    fetcher->session_epoch = 0;
+    fetcher_forget_all(fetcher);
+    while (link != &fetcher->others) {
+        struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
 
         link = link->next;
-        follow_lost(follow);
+        fetch_state_on_disconnect(follow);
     }
-    if (feed->feeds->stopping) {
-        feed_look(feed); /* that was what it waited for */
+    if (fetcher->fetchers->stopping) {
+        fetcher_update(fetcher); /* that was what it waited for */
     } else {
-        env_timer_start(feed_env(feed), &feed->retry, feed->retry_ms * NS_PER_MS);
-        feed->retry_ms = feed->retry_ms > 0 ? feed->retry_ms * 2 : FEED_RETRY_MIN_MS;
-        if (feed->retry_ms > feed->feeds->options.backoff_ms) {
-            feed->retry_ms = feed->feeds->options.backoff_ms;
+        env_timer_start(fetcher_env(fetcher), &fetcher->retry, fetcher->retry_ms * NS_PER_MS);
+        fetcher->retry_ms = fetcher->retry_ms > 0 ? fetcher->retry_ms * 2 : FETCHER_RETRY_MIN_MS;
+        if (fetcher->retry_ms > fetcher->fetchers->options.backoff_ms) {
+            fetcher->retry_ms = fetcher->fetchers->options.backoff_ms;
         }
     }
 }
 
-static const struct rpc_client_handler FEED_HANDLER = {.opened = feed_opened, .closed = feed_closed};
+static const struct rpc_client_handler FETCHER_HANDLER = {.opened = fetcher_opened, .closed = fetcher_closed};
 
 /* Ends the connection. The next one begins with a session in which nothing is open. */
-static void feed_close(struct leader_feed *feed)
+static void fetcher_close(struct replica_fetcher *fetcher)
 {
-    if (feed->client != NULL && !feed->closing) {
-        feed->closing = true;
-        feed->open = false;
-        rpc_client_close(feed->client);
+    if (fetcher->client != NULL && !fetcher->closing) {
+        fetcher->closing = true;
+        fetcher->open = false;
+        rpc_client_close(fetcher->client);
     }
 }
 
 /* This node, as this process has registered it; NULL: the image does not have that yet. */
-static const struct broker_image *feeds_own(const struct leader_feeds *feeds)
+static const struct broker_image *fetchers_own(const struct replica_fetchers *fetchers)
 {
     const struct broker_image *own =
-        feeds->image != NULL ? image_broker(feeds->image, feeds->options.node_id) : NULL;
+        fetchers->image != NULL ? image_broker(fetchers->image, fetchers->options.node_id) : NULL;
 
-    return own != NULL && uuid_equal(own->incarnation_id, feeds->options.incarnation_id) ? own : NULL;
+    return own != NULL && uuid_equal(own->incarnation_id, fetchers->options.incarnation_id) ? own : NULL;
 }
 
 /* Without an image that has both nodes the next one decides. */
-static void feed_connect(struct leader_feed *feed)
+static void fetcher_connect(struct replica_fetcher *fetcher)
 {
-    const struct leader_feeds_options *options = &feed->feeds->options;
+    const struct replica_fetchers_options *options = &fetcher->fetchers->options;
     const struct broker_image *broker =
-        feeds_own(feed->feeds) != NULL ? image_broker(feed->feeds->image, feed->node_id) : NULL;
+        fetchers_own(fetcher->fetchers) != NULL ? image_broker(fetcher->fetchers->image, fetcher->node_id) : NULL;
     const struct endpoint_image *endpoint =
-        broker != NULL ? peer_endpoint_of(feeds_own(feed->feeds), broker, options->way.listener) : NULL;
+        broker != NULL ? peer_endpoint_of(fetchers_own(fetcher->fetchers), broker, options->way.listener) : NULL;
     struct rpc_client_options client = {
-        .client_id = FEED_CLIENT_ID,
-        .connect_timeout_ms = FEED_CONNECT_TIMEOUT_MS,
-        .response_size_max = (uint32_t)options->answer_bytes_max + options->batch_bytes_max,
+        .client_id = FETCHER_CLIENT_ID,
+        .connect_timeout_ms = FETCHER_CONNECT_TIMEOUT_MS,
+        .response_size_max = (uint32_t)options->response_bytes_max + options->batch_bytes_max,
     };
     const char *why;
 
     if (endpoint == NULL) {
         if (broker != NULL) {
-            trace_error("leader_unreachable", T_INT("leader", feed->node_id),
+            trace_error("leader_unreachable", T_INT("leader", fetcher->node_id),
                         T_TEXT("why", "the two nodes have no listener name in common: check listeners and "
                                       "inter.broker.listener.name"));
         }
         return;
     }
-    why = peer_reach(endpoint, &options->way, feed->host, &client);
+    why = peer_reach(endpoint, &options->way, fetcher->host, &client);
     if (why != NULL) {
-        trace_error("leader_unreachable", T_INT("leader", feed->node_id), T_TEXT("why", why));
+        trace_error("leader_unreachable", T_INT("leader", fetcher->node_id), T_TEXT("why", why));
         return;
     }
-    feed->node_epoch = broker->epoch;
-    feed->port = client.port;
-    feed->client = rpc_client_open(feed_env(feed), &client, &FEED_HANDLER, feed);
+    fetcher->node_epoch = broker->epoch;
+    fetcher->port = client.port;
+    fetcher->client = rpc_client_open(fetcher_env(fetcher), &client, &FETCHER_HANDLER, fetcher);
 }
 
 /* --- answers --- */
 
-static void feed_call_free(void *context)
+static void fetcher_call_free(void *context)
 {
-    struct feed_call *call = context;
-    struct leader_feed *feed = call->feed;
+    struct fetcher_call *call = context;
+    struct replica_fetcher *fetcher = call->fetcher;
 
-    if (feed->client != NULL && feed->open) {
-        rpc_call_reuse(&call->call, feed->client);
+    if (fetcher->client != NULL && fetcher->open) {
+        rpc_call_reuse(&call->call, fetcher->client);
     } else {
-        rpc_call_leave(&call->call, feed_env(feed));
+        rpc_call_leave(&call->call, fetcher_env(fetcher));
     }
     memory_free(call);
-    feed->in_flight--;
-    feed_look(feed);
+    fetcher->in_flight--;
+    fetcher_update(fetcher);
 }
 
 /* Stores a part of the answer in this turn. What a log borrows of it is written at the turn's end. */
-static void feed_work(struct feed_call *call)
+static void fetcher_work(struct fetcher_call *call)
 {
     const struct fetch_response *response = call->call.response;
-    struct leader_feeds *feeds = call->feed->feeds;
+    struct replica_fetchers *fetchers = call->fetcher->fetchers;
     size_t partitions = 0;
     size_t bytes = 0;
 
@@ -203,98 +203,99 @@ static void feed_work(struct feed_call *call)
         for (; call->partition < topic->partitions_count; call->partition++) {
             const struct fetch_response_responses_partitions *answer = &topic->partitions[call->partition];
             const struct partition *partition;
-            struct follow *follow;
+            struct fetch_state *follow;
 
-            if (partitions++ >= FEED_PARTITIONS_AT_ONCE || bytes >= FEED_BYTES_AT_ONCE) {
-                env_post(feeds->options.env, &call->message);
+            if (partitions++ >= FETCHER_PARTITIONS_AT_ONCE || bytes >= FETCHER_BYTES_AT_ONCE) {
+                env_post(fetchers->options.env, &call->message);
                 return;
             }
             bytes += answer->records.size;
-            partition = replica_set_find(feeds->options.replicas, topic->topic_id, answer->partition_index);
-            follow = partition != NULL ? follow_find(partition) : NULL;
-            if (follow != NULL && follow->feed == call->feed && !feeds->stopping) {
-                follow_answered(follow, answer);
+            partition = replica_set_find(fetchers->options.replicas, topic->topic_id, answer->partition_index);
+            follow = partition != NULL ? fetch_state_find(partition) : NULL;
+            if (follow != NULL && follow->fetcher == call->fetcher && !fetchers->stopping) {
+                fetch_state_on_response(follow, answer);
             }
         }
     }
-    env_hook_init(&call->hook, feed_call_free, call);
-    env_at_turn_end(feeds->options.env, &call->hook);
+    env_hook_init(&call->hook, fetcher_call_free, call);
+    env_at_turn_end(fetchers->options.env, &call->hook);
 }
 
-static void feed_work_on(struct env_message *message)
+static void fetcher_work_on(struct env_message *message)
 {
-    feed_work(CONTAINER_OF(message, struct feed_call, message));
+    fetcher_work(CONTAINER_OF(message, struct fetcher_call, message));
 }
 
-static void feed_answered(struct rpc_call *base)
+static void fetcher_on_response(struct rpc_call *base)
 {
-    struct feed_call *call = CONTAINER_OF(base, struct feed_call, call);
-    struct leader_feed *feed = call->feed;
+    struct fetcher_call *call = CONTAINER_OF(base, struct fetcher_call, call);
+    struct replica_fetcher *fetcher = call->fetcher;
     const struct fetch_response *response = base->response;
 
-    feed->unanswered--;
-    if (base->status != STATUS_OK || !feed->open) {
-        feed_call_free(call);
+    fetcher->unanswered--;
+    if (base->status != STATUS_OK || !fetcher->open) {
+        fetcher_call_free(call);
         return;
     }
     if (response->error_code != ERROR_NONE || response->session_id == 0 ||
-        (feed->session_id != 0 && response->session_id != feed->session_id)) {
-        trace_warn("leader_refuses_fetches", T_INT("leader", feed->node_id),
+        (fetcher->session_id != 0 && response->session_id != fetcher->session_id)) {
+        trace_warn("leader_refuses_fetches", T_INT("leader", fetcher->node_id),
                    T_TEXT("why", response->error_code != ERROR_NONE ? kafka_error_name(response->error_code)
                                                                     : "the leader has no fetch session"));
-        feed_close(feed);
-        feed_call_free(call);
+        fetcher_close(fetcher);
+        fetcher_call_free(call);
         return;
     }
-    feed->session_id = response->session_id;
-    feed->retry_ms = 0;
-    feed_work(call);
+    fetcher->session_id = response->session_id;
+    fetcher->retry_ms = 0;
+    fetcher_work(call);
 }
 
 /* --- fetches --- */
 
-static void fetch_name_partition(struct follow *follow, struct fetch_request_topics_partitions *partition)
+static void fetch_name_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
-    const struct leader_feeds_options *options = &follow->feeds->options;
+    const struct replica_fetchers_options *options = &follow->fetchers->options;
 
     fetch_request_topics_partitions_init(partition);
     partition->partition = follow->partition->index;
     follow->fetch_epoch = follow->leader_epoch;
     partition->current_leader_epoch = follow->fetch_epoch;
-    partition->fetch_offset = follow_offset(follow);
+    partition->fetch_offset = fetch_state_offset(follow);
     partition->last_fetched_epoch = partition_log_latest_epoch(follow->partition->log);
-    follow->said_start = partition_log_start_offset(follow->partition->log);
-    if (follow->said_start == partition_log_end_offset(follow->partition->log)) {
-        follow->said_start = partition->fetch_offset; /* an empty log begins where it goes on */
+    follow->sent_start = partition_log_start_offset(follow->partition->log);
+    if (follow->sent_start == partition_log_end_offset(follow->partition->log)) {
+        follow->sent_start = partition->fetch_offset; /* an empty log begins where it goes on */
     }
-    partition->log_start_offset = follow->said_start;
+    partition->log_start_offset = follow->sent_start;
     partition->partition_max_bytes = options->partition_bytes_max;
 }
 
 /* Names what is due, as much as one fetch may. */
-static void fetch_name(struct leader_feed *feed, struct arena *arena, struct fetch_request *request)
+static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     struct fetch_request_topics_partitions *partitions;
     struct fetch_request_topics *topic = NULL;
     size_t count = 0;
 
-    LIST_EACH(link, &feed->due)
+    LIST_EACH(link, &fetcher->due)
     {
         count++;
-        if (count == FEED_PARTITIONS_AT_ONCE) {
+        if (count == FETCHER_PARTITIONS_AT_ONCE) {
             break;
         }
     }
     partitions = arena_need(arena, count, sizeof(*partitions));
     request->topics = arena_need(arena, count, sizeof(*request->topics));
     for (size_t i = 0; i < count; i++) {
-        struct follow *follow = LIST_ENTRY(list_take_first(&feed->due), struct follow, link);
+        struct fetch_state *follow = LIST_ENTRY(list_take_first(&fetcher->due), struct fetch_state, link);
         const struct uuid topic_id = follow->partition->topic->id;
 
-        follow->state = FOLLOW_NAMED;
-        list_append(&feed->others, &follow->link);
+        follow->state = FETCH_STATE_REQUESTED;
+        list_append(&fetcher->others, &follow->link);
         if (follow->partition->log == NULL) {
-            follow_lost(follow); /* a worker has taken the log since it became due: it is named when it is back */
+            /* a worker has taken the log since it became due: it is named when it is back */
+            fetch_state_on_disconnect(follow);
             continue;
         }
         if (topic == NULL || !uuid_equal(topic->topic_id, topic_id)) {
@@ -308,17 +309,17 @@ static void fetch_name(struct leader_feed *feed, struct arena *arena, struct fet
     }
 }
 
-static void fetch_forget(struct leader_feed *feed, struct arena *arena, struct fetch_request *request)
+static void fetch_forget(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     size_t count = 0;
     struct list *link;
 
-    LIST_EACH(each, &feed->forgotten)
+    LIST_EACH(each, &fetcher->forgotten)
     {
         count++;
     }
     request->forgotten_topics_data = arena_need(arena, count, sizeof(*request->forgotten_topics_data));
-    while ((link = list_take_first(&feed->forgotten)) != NULL) {
+    while ((link = list_take_first(&fetcher->forgotten)) != NULL) {
         struct forgotten *forgotten = LIST_ENTRY(link, struct forgotten, link);
         struct fetch_request_forgotten_topics_data *topic =
             &request->forgotten_topics_data[request->forgotten_topics_data_count++];
@@ -334,24 +335,24 @@ static void fetch_forget(struct leader_feed *feed, struct arena *arena, struct f
 }
 
 /* All leaders of a loop together may send so much at a time. */
-static int32_t feed_bytes_max(const struct leader_feeds *feeds)
+static int32_t fetcher_bytes_max(const struct replica_fetchers *fetchers)
 {
-    const int32_t share = feeds->options.answer_bytes_max / (int32_t)feeds->count;
+    const int32_t share = fetchers->options.response_bytes_max / (int32_t)fetchers->count;
 
-    return share > feeds->options.partition_bytes_max ? share : feeds->options.partition_bytes_max;
+    return share > fetchers->options.partition_bytes_max ? share : fetchers->options.partition_bytes_max;
 }
 
-static void feed_fetch(struct leader_feed *feed)
+static void fetcher_fetch(struct replica_fetcher *fetcher)
 {
-    const struct leader_feeds_options *options = &feed->feeds->options;
-    const struct broker_image *own = feeds_own(feed->feeds);
-    const int16_t version = rpc_client_version(feed->client, API_FETCH, FEED_VERSION_MAX);
+    const struct replica_fetchers_options *options = &fetcher->fetchers->options;
+    const struct broker_image *own = fetchers_own(fetcher->fetchers);
+    const int16_t version = rpc_client_version(fetcher->client, API_FETCH, FETCHER_VERSION_MAX);
     struct fetch_request request;
-    struct feed_call *call;
+    struct fetcher_call *call;
     struct arena arena;
 
-    if (version < FEED_VERSION_MIN || own == NULL) {
-        feed_close(feed);
+    if (version < FETCHER_VERSION_MIN || own == NULL) {
+        fetcher_close(fetcher);
         return;
     }
     arena_init(&arena, SIZE_MAX / 2);
@@ -360,248 +361,248 @@ static void feed_fetch(struct leader_feed *feed)
     request.replica_state.replica_epoch = own->epoch;
     request.max_wait_ms = (int32_t)options->wait_ms;
     request.min_bytes = 1;
-    request.max_bytes = feed_bytes_max(feed->feeds);
-    request.session_id = feed->session_id;
-    request.session_epoch = feed->session_epoch;
-    feed->session_epoch = feed->session_epoch == INT32_MAX ? 1 : feed->session_epoch + 1;
-    fetch_name(feed, &arena, &request);
-    fetch_forget(feed, &arena, &request);
+    request.max_bytes = fetcher_bytes_max(fetcher->fetchers);
+    request.session_id = fetcher->session_id;
+    request.session_epoch = fetcher->session_epoch;
+    fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
+    fetch_name(fetcher, &arena, &request);
+    fetch_forget(fetcher, &arena, &request);
     call = memory_alloc_zero(1, sizeof(*call));
-    call->feed = feed;
-    call->message.deliver = feed_work_on;
-    rpc_call_init(&call->call, feed_answered, call);
-    feed->in_flight++;
-    feed->unanswered++;
-    rpc_client_call(feed->client, &call->call, API_FETCH, version, &request, options->wait_ms + options->timeout_ms);
+    call->fetcher = fetcher;
+    call->message.deliver = fetcher_work_on;
+    rpc_call_init(&call->call, fetcher_on_response, call);
+    fetcher->in_flight++;
+    fetcher->unanswered++;
+    rpc_client_call(fetcher->client, &call->call, API_FETCH, version, &request, options->wait_ms + options->timeout_ms);
     arena_deinit(&arena);
 }
 
-static bool feeds_are_full(const struct leader_feeds *feeds, uint16_t directory)
+static bool fetchers_are_full(const struct replica_fetchers *fetchers, uint16_t directory)
 {
-    return feeds->keeping[directory] > FEEDS_KEEPING_MAX * (int64_t)feeds->options.answer_bytes_max;
+    return fetchers->unpersisted[directory] > FETCHERS_UNPERSISTED_MAX * (int64_t)fetchers->options.response_bytes_max;
 }
 
-void feeds_keep(struct leader_feeds *feeds, uint16_t directory, int64_t bytes)
+void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t directory, int64_t bytes)
 {
-    const bool full = feeds_are_full(feeds, directory);
+    const bool full = fetchers_are_full(fetchers, directory);
 
-    feeds->keeping[directory] += bytes;
-    if (full && !feeds_are_full(feeds, directory)) {
-        LIST_EACH(link, &feeds->feeds)
+    fetchers->unpersisted[directory] += bytes;
+    if (full && !fetchers_are_full(fetchers, directory)) {
+        LIST_EACH(link, &fetchers->fetchers)
         {
-            feed_look(LIST_ENTRY(link, struct leader_feed, link));
+            fetcher_update(LIST_ENTRY(link, struct replica_fetcher, link));
         }
     }
 }
 
-static void feed_free(struct leader_feed *feed)
+static void fetcher_free(struct replica_fetcher *fetcher)
 {
-    env_timer_stop(feed_env(feed), &feed->retry);
-    env_hook_cancel(&feed->hook);
-    feed_forget_all(feed);
-    list_remove(&feed->link);
-    feed->feeds->count--;
-    memory_free(feed);
+    env_timer_stop(fetcher_env(fetcher), &fetcher->retry);
+    env_hook_cancel(&fetcher->hook);
+    fetcher_forget_all(fetcher);
+    list_remove(&fetcher->link);
+    fetcher->fetchers->count--;
+    memory_free(fetcher);
 }
 
 /* Not while its disk is so far behind that memory would fill up. Before the first answer the session has no name. */
-static bool feed_may_fetch(const struct leader_feed *feed)
+static bool fetcher_may_fetch(const struct replica_fetcher *fetcher)
 {
-    return feed->open && !feeds_are_full(feed->feeds, feed->directory) && feed->in_flight < FEED_FETCHES_MAX &&
-           (feed->session_id != 0 || feed->unanswered == 0);
+    return fetcher->open && !fetchers_are_full(fetcher->fetchers, fetcher->directory) &&
+           fetcher->in_flight < FETCHER_FETCHES_MAX && (fetcher->session_id != 0 || fetcher->unanswered == 0);
 }
 
 /* Sends what is due; at the turn's end, so that one fetch names all that the turn has kept. */
-static void feed_run(void *context)
+static void fetcher_run(void *context)
 {
-    struct leader_feed *feed = context;
-    const bool wanted = !feed->feeds->stopping && (!list_empty(&feed->due) || !list_empty(&feed->others));
+    struct replica_fetcher *fetcher = context;
+    const bool wanted = !fetcher->fetchers->stopping && (!list_empty(&fetcher->due) || !list_empty(&fetcher->others));
 
     if (!wanted) {
-        feed_close(feed);
-        if (feed->client == NULL && feed->in_flight == 0) {
-            feed_free(feed);
+        fetcher_close(fetcher);
+        if (fetcher->client == NULL && fetcher->in_flight == 0) {
+            fetcher_free(fetcher);
         }
         return;
     }
-    if (feed->client == NULL && !env_timer_active(&feed->retry)) {
-        feed_connect(feed);
+    if (fetcher->client == NULL && !env_timer_active(&fetcher->retry)) {
+        fetcher_connect(fetcher);
     }
-    if (feed->open && feed->spoiled) {
-        feed_close(feed);
+    if (fetcher->open && fetcher->spoiled) {
+        fetcher_close(fetcher);
     }
     /* One always waits at the leader; but the first, behind which all others wait, is not sent for nothing. */
-    while (feed_may_fetch(feed) && ((feed->unanswered == 0 && feed->session_id != 0) || !list_empty(&feed->due) ||
-                                    !list_empty(&feed->forgotten))) {
-        feed_fetch(feed);
+    while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && fetcher->session_id != 0) ||
+                                          !list_empty(&fetcher->due) || !list_empty(&fetcher->forgotten))) {
+        fetcher_fetch(fetcher);
     }
 }
 
-static void feed_look(struct leader_feed *feed)
+static void fetcher_update(struct replica_fetcher *fetcher)
 {
-    env_at_turn_end(feed_env(feed), &feed->hook);
+    env_at_turn_end(fetcher_env(fetcher), &fetcher->hook);
 }
 
-static void feed_try_again(void *context)
+static void fetcher_try_again(void *context)
 {
-    feed_look(context);
+    fetcher_update(context);
 }
 
 /* --- partitions --- */
 
-static struct leader_feed *feed_create(struct leader_feeds *feeds, int32_t node_id, uint16_t directory)
+static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers, int32_t node_id, uint16_t directory)
 {
-    struct leader_feed *feed = memory_alloc_zero(1, sizeof(*feed));
+    struct replica_fetcher *fetcher = memory_alloc_zero(1, sizeof(*fetcher));
 
-    feed->feeds = feeds;
-    feed->node_id = node_id;
-    feed->directory = directory;
-    feed->node_epoch = -1;
-    list_init(&feed->due);
-    list_init(&feed->others);
-    list_init(&feed->forgotten);
-    env_hook_init(&feed->hook, feed_run, feed);
-    env_timer_init(&feed->retry, feed_try_again, feed);
-    list_init(&feed->link);
-    list_append(&feeds->feeds, &feed->link);
-    feeds->count++;
-    return feed;
+    fetcher->fetchers = fetchers;
+    fetcher->node_id = node_id;
+    fetcher->directory = directory;
+    fetcher->node_epoch = -1;
+    list_init(&fetcher->due);
+    list_init(&fetcher->others);
+    list_init(&fetcher->forgotten);
+    env_hook_init(&fetcher->hook, fetcher_run, fetcher);
+    env_timer_init(&fetcher->retry, fetcher_try_again, fetcher);
+    list_init(&fetcher->link);
+    list_append(&fetchers->fetchers, &fetcher->link);
+    fetchers->count++;
+    return fetcher;
 }
 
-void feed_join(struct leader_feeds *feeds, int32_t node_id, struct follow *follow)
+void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fetch_state *follow)
 {
     const uint16_t directory = follow->partition->directory;
-    struct leader_feed *feed = NULL;
+    struct replica_fetcher *fetcher = NULL;
 
-    LIST_EACH(link, &feeds->feeds)
+    LIST_EACH(link, &fetchers->fetchers)
     {
-        struct leader_feed *each = LIST_ENTRY(link, struct leader_feed, link);
+        struct replica_fetcher *each = LIST_ENTRY(link, struct replica_fetcher, link);
 
         if (each->node_id == node_id && each->directory == directory) {
-            feed = each;
+            fetcher = each;
         }
     }
-    follow->feed = feed != NULL ? feed : feed_create(feeds, node_id, directory);
+    follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
     /* It may be back, and its first answer one for what it asked before. */
-    follow->feed->spoiled = follow->feed->spoiled || (follow->feed->owes && follow->owed);
+    follow->fetcher->spoiled = follow->fetcher->spoiled || (follow->fetcher->owes && follow->owed);
     list_remove(&follow->link);
-    list_append(&follow->feed->others, &follow->link);
-    feed_look(follow->feed);
+    list_append(&follow->fetcher->others, &follow->link);
+    fetcher_update(follow->fetcher);
 }
 
-void feed_leave(struct follow *follow)
+void fetcher_leave(struct fetch_state *follow)
 {
-    struct leader_feed *feed = follow->feed;
+    struct replica_fetcher *fetcher = follow->fetcher;
 
-    if (feed == NULL) {
+    if (fetcher == NULL) {
         return;
     }
-    if (feed->session_id != 0) {
+    if (fetcher->session_id != 0) {
         struct forgotten *forgotten = memory_alloc_zero(1, sizeof(*forgotten));
 
         forgotten->topic_id = follow->partition->topic->id;
         forgotten->partition = follow->partition->index;
         list_init(&forgotten->link);
-        list_append(&feed->forgotten, &forgotten->link);
+        list_append(&fetcher->forgotten, &forgotten->link);
     }
-    if (follow->state == FOLLOW_NAMED) {
-        feed->owes = true;
+    if (follow->state == FETCH_STATE_REQUESTED) {
+        fetcher->owes = true;
         follow->owed = true;
     }
-    follow->feed = NULL;
+    follow->fetcher = NULL;
     list_remove(&follow->link);
-    list_append(&follow->feeds->idle, &follow->link);
-    feed_look(feed);
+    list_append(&follow->fetchers->idle, &follow->link);
+    fetcher_update(fetcher);
 }
 
-void feed_add_due(struct follow *follow)
+void fetcher_add_due(struct fetch_state *follow)
 {
-    follow->state = FOLLOW_DUE;
+    follow->state = FETCH_STATE_DUE;
     list_remove(&follow->link);
-    list_append(&follow->feed->due, &follow->link);
-    feed_look(follow->feed);
+    list_append(&follow->fetcher->due, &follow->link);
+    fetcher_update(follow->fetcher);
 }
 
 /* --- of a loop --- */
 
-struct leader_feeds *leader_feeds_create(const struct leader_feeds_options *options)
+struct replica_fetchers *replica_fetchers_create(const struct replica_fetchers_options *options)
 {
-    struct leader_feeds *feeds = memory_alloc_zero(1, sizeof(*feeds));
+    struct replica_fetchers *fetchers = memory_alloc_zero(1, sizeof(*fetchers));
 
-    feeds->options = *options;
-    feeds->own_epoch = -1;
-    list_init(&feeds->feeds);
-    list_init(&feeds->idle);
-    return feeds;
+    fetchers->options = *options;
+    fetchers->own_epoch = -1;
+    list_init(&fetchers->fetchers);
+    list_init(&fetchers->idle);
+    return fetchers;
 }
 
-void leader_feeds_stop(struct leader_feeds *feeds)
+void replica_fetchers_stop(struct replica_fetchers *fetchers)
 {
-    feeds->stopping = true;
-    LIST_EACH(link, &feeds->feeds)
+    fetchers->stopping = true;
+    LIST_EACH(link, &fetchers->fetchers)
     {
-        struct leader_feed *feed = LIST_ENTRY(link, struct leader_feed, link);
+        struct replica_fetcher *fetcher = LIST_ENTRY(link, struct replica_fetcher, link);
 
-        list_move_all(&feed->others, &feed->due);
-        while (!list_empty(&feed->others)) {
-            struct follow *follow = LIST_ENTRY(feed->others.next, struct follow, link);
+        list_move_all(&fetcher->others, &fetcher->due);
+        while (!list_empty(&fetcher->others)) {
+            struct fetch_state *follow = LIST_ENTRY(fetcher->others.next, struct fetch_state, link);
 
-            env_timer_stop(feeds->options.env, &follow->timer);
-            feed_leave(follow);
+            env_timer_stop(fetchers->options.env, &follow->timer);
+            fetcher_leave(follow);
         }
-        feed_look(feed);
+        fetcher_update(fetcher);
     }
 }
 
-bool leader_feeds_idle(const struct leader_feeds *feeds)
+bool replica_fetchers_idle(const struct replica_fetchers *fetchers)
 {
-    return list_empty(&feeds->feeds);
+    return list_empty(&fetchers->fetchers);
 }
 
-void leader_feeds_destroy(struct leader_feeds *feeds)
+void replica_fetchers_destroy(struct replica_fetchers *fetchers)
 {
-    ASSERT(leader_feeds_idle(feeds));
-    while (!list_empty(&feeds->idle)) {
-        follow_free(LIST_ENTRY(feeds->idle.next, struct follow, link));
+    ASSERT(replica_fetchers_idle(fetchers));
+    while (!list_empty(&fetchers->idle)) {
+        fetch_state_free(LIST_ENTRY(fetchers->idle.next, struct fetch_state, link));
     }
-    image_unref(feeds->image);
-    memory_free(feeds);
+    image_unref(fetchers->image);
+    memory_free(fetchers);
 }
 
-void leader_feeds_look(struct leader_feeds *feeds, struct partition *partition)
+void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct partition *partition)
 {
-    struct follow *follow = follow_find(partition);
+    struct fetch_state *follow = fetch_state_find(partition);
 
     if (follow == NULL) {
-        if (partition->role.leader || partition->role.replica_count <= 1 || feeds->stopping) {
+        if (partition->role.leader || partition->role.replica_count <= 1 || fetchers->stopping) {
             return;
         }
-        follow = follow_create(feeds, partition);
+        follow = fetch_state_create(fetchers, partition);
     }
-    follow_look(follow);
+    fetch_state_update(follow);
 }
 
 /* A node that has registered anew, or is known now, is tried at once; all of them if it is this one. */
-void leader_feeds_set_image(struct leader_feeds *feeds, const struct image *image)
+void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image)
 {
     const struct broker_image *own;
     bool anew;
 
-    image_unref(feeds->image);
-    feeds->image = image_ref(image);
-    own = feeds_own(feeds);
-    anew = own != NULL && own->epoch != feeds->own_epoch;
-    feeds->own_epoch = own != NULL ? own->epoch : -1;
-    LIST_EACH(link, &feeds->feeds)
+    image_unref(fetchers->image);
+    fetchers->image = image_ref(image);
+    own = fetchers_own(fetchers);
+    anew = own != NULL && own->epoch != fetchers->own_epoch;
+    fetchers->own_epoch = own != NULL ? own->epoch : -1;
+    LIST_EACH(link, &fetchers->fetchers)
     {
-        struct leader_feed *feed = LIST_ENTRY(link, struct leader_feed, link);
-        const struct broker_image *broker = image_broker(image, feed->node_id);
+        struct replica_fetcher *fetcher = LIST_ENTRY(link, struct replica_fetcher, link);
+        const struct broker_image *broker = image_broker(image, fetcher->node_id);
 
-        if (broker != NULL && (anew || broker->epoch != feed->node_epoch)) {
-            feed->retry_ms = 0;
-            env_timer_stop(feed_env(feed), &feed->retry);
-            feed_close(feed);
-            feed_look(feed);
+        if (broker != NULL && (anew || broker->epoch != fetcher->node_epoch)) {
+            fetcher->retry_ms = 0;
+            env_timer_stop(fetcher_env(fetcher), &fetcher->retry);
+            fetcher_close(fetcher);
+            fetcher_update(fetcher);
         }
     }
 }

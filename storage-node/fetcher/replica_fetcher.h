@@ -19,36 +19,36 @@
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/replica/throttle.h"
 
-struct leader_feeds;
+struct replica_fetchers;
 
-struct leader_feeds_options {
+struct replica_fetchers_options {
     struct env *env;
     struct replica_set *replicas;
-    struct throttle *throttle;   /* of what the node fetches; shared */
-    struct lost_nodes *lost;     /* gets the leaders whose connection breaks; shared */
+    struct throttle *throttle;       /* of what the node fetches; shared */
+    struct disconnected_nodes *lost; /* gets the leaders whose connection breaks; shared */
     int32_t node_id;
-    struct uuid incarnation_id;  /* with which this process registers: it fetches when the metadata has that */
-    struct peer_way way;
-    uint32_t wait_ms;            /* replica.fetch.wait.max.ms */
-    uint32_t timeout_ms;         /* replica.socket.timeout.ms */
-    uint32_t backoff_ms;         /* replica.fetch.backoff.ms: the longest pause */
-    int32_t partition_bytes_max; /* replica.fetch.max.bytes */
-    int32_t answer_bytes_max;    /* replica.fetch.response.max.bytes, of all leaders together */
-    uint32_t batch_bytes_max;    /* no batch is larger: one that exceeds the two above arrives all the same */
+    struct uuid incarnation_id;      /* with which this process registers: it fetches when the metadata has that */
+    struct peer_settings way;
+    uint32_t wait_ms;                /* replica.fetch.wait.max.ms */
+    uint32_t timeout_ms;             /* replica.socket.timeout.ms */
+    uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest pause */
+    int32_t partition_bytes_max;     /* replica.fetch.max.bytes */
+    int32_t response_bytes_max;      /* replica.fetch.response.max.bytes, of all leaders together */
+    uint32_t batch_bytes_max;        /* no batch is larger: one that exceeds the two above arrives all the same */
 };
 
 /* For one loop; the partitions are those of `replicas`. */
-struct leader_feeds *leader_feeds_create(const struct leader_feeds_options *options);
+struct replica_fetchers *replica_fetchers_create(const struct replica_fetchers_options *options);
 /* Follows no more, and closes the connections: ... */
-void leader_feeds_stop(struct leader_feeds *feeds);
+void replica_fetchers_stop(struct replica_fetchers *fetchers);
 /* ... until nothing of them is left. */
-bool leader_feeds_idle(const struct leader_feeds *feeds);
+bool replica_fetchers_idle(const struct replica_fetchers *fetchers);
 /* After that, before the replica set goes. */
-void leader_feeds_destroy(struct leader_feeds *feeds);
+void replica_fetchers_destroy(struct replica_fetchers *fetchers);
 
 /* A partition was opened or has another role: follows its leader, if there is one and it is not this node. */
-void leader_feeds_look(struct leader_feeds *feeds, struct partition *partition);
+void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct partition *partition);
 /* Where the nodes are reached. */
-void leader_feeds_set_image(struct leader_feeds *feeds, const struct image *image);
+void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image);
 
 #endif

@@ -12,7 +12,7 @@
 struct lag_asker {
     struct env *env;
     int32_t node_id;
-    struct peer_way way;
+    struct peer_settings way;
     /* All have answered, or time is up: the table's rows are as they will be. Not inside lag_asker_ask. */
     void (*answered)(void *context);
     void *context;

@@ -49,7 +49,7 @@ struct place {
     int64_t high_watermark;
     struct uuid owner; /* the topic that these are of; zero: whoever has the name */
     bool owned;        /* the file of owners knows */
-    const struct unfinished_move *move; /* it was on its way when the node stopped; NULL: it was not, or was told */
+    const struct future_log *move; /* it was on its way when the node stopped; NULL: it was not, or was told */
 };
 
 struct directory {
@@ -78,7 +78,7 @@ struct directories {
     bool caught_up;
     struct map places; /* by name */
     struct missing_logs missing;
-    struct unfinished_moves unfinished;
+    struct future_logs unfinished;
 };
 
 static bool place_is(const void *value, const void *key)
@@ -170,7 +170,7 @@ static void directory_entry(void *context, const struct log_directory_entry *ent
         snprintf(path, sizeof(path), "%s/%s", directories->items[scan->index].path, entry->name);
         (void)!partition_directory_remove(directories->disk, path);
     } else if (entry->item == LOG_DIRECTORY_FUTURE) {
-        unfinished_moves_note(&directories->unfinished, entry, scan->index);
+        future_logs_note(&directories->unfinished, entry, scan->index);
     } else if (entry->item == LOG_DIRECTORY_PARTITION) {
         struct place *there = directories_find(directories, name);
 
@@ -400,10 +400,10 @@ static enum status directory_open(struct directories *directories, uint16_t inde
 /* Each partition learns of its move. What is there of others, or of those that have arrived, goes. */
 static void directories_settle_moves(struct directories *directories)
 {
-    const struct unfinished_moves *unfinished = &directories->unfinished;
+    const struct future_logs *unfinished = &directories->unfinished;
 
     for (size_t i = 0; i < unfinished->count; i++) {
-        const struct unfinished_move *move = &unfinished->moves[i];
+        const struct future_log *move = &unfinished->moves[i];
         struct place *place = directories_find(directories, string_of(move->name));
         char path[DISK_PATH_MAX];
         char left[DISK_PATH_MAX];
@@ -473,7 +473,7 @@ void directories_close(struct directories *directories)
     }
     map_deinit(&directories->places);
     missing_logs_deinit(&directories->missing);
-    unfinished_moves_deinit(&directories->unfinished);
+    future_logs_deinit(&directories->unfinished);
     for (size_t i = 0; i < directories->count; i++) {
         file_unref(directories->items[i].lock);
         memory_free(directories->items[i].path);
@@ -767,7 +767,7 @@ static int64_t place_known_end(const struct place *place)
 static const struct directory_target *directories_find_target(const struct directories *directories,
                                                               struct arena *arena, struct place *place)
 {
-    const struct unfinished_move *move = place->move;
+    const struct future_log *move = place->move;
     struct directory_target *target;
 
     place->move = NULL;
@@ -784,7 +784,7 @@ bool directories_place(struct directories *directories, struct arena *arena, str
                        int32_t partition, struct uuid assigned, struct directory_place *out)
 {
     char text[DISK_PATH_MAX];
-    const struct string name = place_name(text, topic, partition);
+    const struct string name = partition_path_name(text, topic, partition);
     struct place *place = directories_find(directories, name);
     uint16_t index = 0;
 
@@ -841,7 +841,7 @@ static struct place *directories_find_partition(const struct directories *direct
 {
     char text[DISK_PATH_MAX];
 
-    return directories_find(directories, place_name(text, topic, partition));
+    return directories_find(directories, partition_path_name(text, topic, partition));
 }
 
 bool directories_found(const struct directories *directories, struct string topic, int32_t partition)

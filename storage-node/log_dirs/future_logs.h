@@ -5,19 +5,18 @@
 
 #include "storage-node/log/directory/log_directory.h"
 
-struct unfinished_move {
+struct future_log {
     char *name; /* TOPIC-N */
     uint16_t directory;
     struct uuid unique;
 };
 
-struct unfinished_moves {
-    struct unfinished_move *moves;
+struct future_logs {
+    struct future_log *moves;
     size_t count;
 };
 
-void unfinished_moves_deinit(struct unfinished_moves *unfinished);
-void unfinished_moves_note(struct unfinished_moves *unfinished, const struct log_directory_entry *entry,
-                           uint16_t directory);
+void future_logs_deinit(struct future_logs *unfinished);
+void future_logs_note(struct future_logs *unfinished, const struct log_directory_entry *entry, uint16_t directory);
 
 #endif

@@ -10,7 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition)
+struct string partition_path_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition)
 {
     char digits[10];
     uint32_t left = (uint32_t)partition;

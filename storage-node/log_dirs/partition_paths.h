@@ -9,7 +9,7 @@
 
 /* The name of a partition's directory, "TOPIC-N", in `text`. A topic may have ten thousand partitions: this is what
  * placing them all takes longest for. */
-struct string place_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition);
+struct string partition_path_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition);
 /* The path of the partition `name` in a log directory, in the arena. */
 const char *place_path(struct arena *arena, const char *log_directory, const char *name);
 

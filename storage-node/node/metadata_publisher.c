@@ -70,7 +70,7 @@ static void node_placed(void *context, struct uuid topic_id, int32_t partition, 
     struct node *node = context;
 
     if (node->place_reports != NULL) {
-        place_reports_add(node->place_reports, topic_id, partition, directory);
+        directory_assignments_add(node->place_reports, topic_id, partition, directory);
     }
 }
 
@@ -129,12 +129,13 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
     switch (action->kind) {
     case REPLICA_OPEN:
         shard_open(shard, action, caught_up);
-        leader_feeds_look(shard->feeds, replica_set_find(&shard->replicas, action->topic_id, action->partition));
+        replica_fetchers_on_role_change(shard->feeds,
+                                        replica_set_find(&shard->replicas, action->topic_id, action->partition));
         return OPEN_COST;
     case REPLICA_ROLE:
         if (partition != NULL) {
             partition_set_role(partition, &action->role);
-            leader_feeds_look(shard->feeds, partition);
+            replica_fetchers_on_role_change(shard->feeds, partition);
             group_service_look(&shard->groups, partition);
             transaction_service_look(&shard->transactions, partition);
             shard_tell_end(shard, partition);
@@ -178,7 +179,7 @@ static void shard_go_on(struct env_step *step)
     if (part->last) {
         image_unref(shard->image);
         shard->image = image_ref(publication->image);
-        leader_feeds_set_image(shard->feeds, shard->image);
+        replica_fetchers_set_image(shard->feeds, shard->image);
         marker_sender_set_image(shard->markers, shard->image);
         transaction_gate_set_image(&shard->gate);
         produce_relay_set_image(shard->relay, shard->image);
@@ -235,7 +236,7 @@ static void node_note_fenced(struct node *node, const struct image *image)
         const struct broker_image *after = image_broker(image, before->id);
 
         if (!before->fenced && after != NULL && after->fenced) {
-            lost_nodes_add_fenced(&node->service.lost, before->id, node->env);
+            disconnected_nodes_add_fenced(&node->service.lost, before->id, node->env);
         }
     }
 }

@@ -364,10 +364,10 @@ static void shard_name_abandoned(void *context, const char *path)
     shard_post_name(context, path, false, node_name_abandoned);
 }
 
-static struct leader_feeds *node_create_feeds(const struct node *node, struct shard *shard)
+static struct replica_fetchers *node_create_feeds(const struct node *node, struct shard *shard)
 {
     const struct config *config = node->options.config;
-    const struct leader_feeds_options options = {
+    const struct replica_fetchers_options options = {
         .env = shard->env,
         .replicas = &shard->replicas,
         .throttle = &shard->service->fetch_throttle,
@@ -379,11 +379,11 @@ static struct leader_feeds *node_create_feeds(const struct node *node, struct sh
         .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
         .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
         .partition_bytes_max = config_int32(config, "replica.fetch.max.bytes"),
-        .answer_bytes_max = config_int32(config, "replica.fetch.response.max.bytes"),
+        .response_bytes_max = config_int32(config, "replica.fetch.response.max.bytes"),
         .batch_bytes_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
     };
 
-    return leader_feeds_create(&options);
+    return replica_fetchers_create(&options);
 }
 
 static const struct image *shard_image(void *service)
@@ -516,7 +516,7 @@ static enum status node_read_credentials(struct node *node, char problem[NODE_PR
     if (status != STATUS_OK) {
         snprintf(problem, NODE_PROBLEM_MAX, "%s", reason.text);
     }
-    node->service.way = (struct peer_way){
+    node->service.way = (struct peer_settings){
         .listener = node_config_inter_broker(node->options.config), .security = node->security, .logins = node->logins};
     return status;
 }
@@ -701,16 +701,16 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
     env_timer_start(node->env, &node->registration_timer,
                     (uint64_t)config_int64(config, "initial.broker.registration.timeout.ms") * NS_PER_MS);
     node->service.link = controller_link_create(&node->link_options, &NODE_LINK_HANDLER, node);
-    node->isr_reports =
-        isr_reports_create(node->env, node->id, node->service.link, node->link_options.request_timeout_ms);
-    node->place_reports =
-        place_reports_create(&(struct place_reports_options){.env = node->env,
-                                                             .node_id = node->id,
-                                                             .link = node->service.link,
-                                                             .controller = node->isr_reports,
-                                                             .timeout_ms = node->link_options.request_timeout_ms,
-                                                             .lost = node_loss_told,
-                                                             .context = node});
+    node->alter_partition_sender =
+        alter_partition_sender_create(node->env, node->id, node->service.link, node->link_options.request_timeout_ms);
+    node->place_reports = directory_assignments_create(
+        &(struct directory_assignments_options){.env = node->env,
+                                                .node_id = node->id,
+                                                .link = node->service.link,
+                                                .controller = node->alter_partition_sender,
+                                                .timeout_ms = node->link_options.request_timeout_ms,
+                                                .lost = node_loss_told,
+                                                .context = node});
     return STATUS_OK;
 }
 
@@ -757,10 +757,10 @@ static void node_leave_cluster(void *context)
 {
     struct node *node = context;
 
-    place_reports_destroy(node->place_reports);
+    directory_assignments_destroy(node->place_reports);
     node->place_reports = NULL;
-    isr_reports_destroy(node->isr_reports);
-    node->isr_reports = NULL;
+    alter_partition_sender_destroy(node->alter_partition_sender);
+    node->alter_partition_sender = NULL;
     controller_link_stop(node->service.link, node_finish_stop, node);
 }
 
@@ -780,8 +780,8 @@ static void node_mark_clean(struct node *node)
                         T_STATUS("why", status));
         }
     }
-    place_reports_stop(node->place_reports);
-    isr_reports_stop(node->isr_reports, node_leave_cluster, node);
+    directory_assignments_stop(node->place_reports);
+    alter_partition_sender_stop(node->alter_partition_sender, node_leave_cluster, node);
 }
 
 static void shard_shut_logs(struct env_job *job);
@@ -816,7 +816,7 @@ static void shard_wait_for_logs(void *context)
 {
     struct shard_stop *stop = context;
 
-    if (!replica_set_settled(&stop->shard->replicas) || !leader_feeds_idle(stop->shard->feeds) ||
+    if (!replica_set_settled(&stop->shard->replicas) || !replica_fetchers_idle(stop->shard->feeds) ||
         !group_service_settled(&stop->shard->groups) || !transaction_service_settled(&stop->shard->transactions) ||
         !marker_sender_idle(stop->shard->markers) || !transaction_gate_idle(&stop->shard->gate) ||
         !produce_relay_idle(stop->shard->relay)) {
@@ -843,7 +843,7 @@ static void shard_stop(struct shard *shard, struct round *round)
 
     stop->shard = shard;
     stop->round = round;
-    leader_feeds_stop(shard->feeds);
+    replica_fetchers_stop(shard->feeds);
     replica_set_stop(&shard->replicas);
     group_service_stop(&shard->groups);
     transaction_service_stop(&shard->transactions);
@@ -947,7 +947,7 @@ void node_destroy(struct node *node)
         traffic_deinit(&shard->traffic);
         conversions_deinit(shard->conversions);
         memory_free(shard->conversions);
-        leader_feeds_destroy(shard->feeds);
+        replica_fetchers_destroy(shard->feeds);
         group_service_deinit(&shard->groups);
         transaction_service_deinit(&shard->transactions);
         marker_sender_destroy(shard->markers);

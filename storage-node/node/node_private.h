@@ -19,8 +19,8 @@ struct node_listener {
     struct listener *listener;
 };
 
-struct isr_reports;
-struct place_reports;
+struct alter_partition_sender;
+struct directory_assignments;
 
 struct node {
     struct node_options options;
@@ -42,7 +42,7 @@ struct node {
     uint32_t next_shard; /* for the next connection */
     bool ready;
     bool fenced;                 /* as the last heartbeat said */
-    struct env_timer registration_timer; /* runs until the node is registered */
+    struct env_timer registration_timer;         /* runs until the node is registered */
     struct list waiting_connections; /* accepted before the node was ready */
     size_t waiting_count;
     struct rpc_gate gate;
@@ -55,8 +55,8 @@ struct node {
     struct list losses; /* of struct replica_report: to be told when the node has caught up with the metadata */
     struct list strays;    /* stray_partitions.c: directories that are kept for the operator */
     bool set_aside_listed; /* `strays` includes all that were renamed for the operator */
-    struct place_reports *place_reports; /* as the next */
-    struct isr_reports *isr_reports; /* NULL before the node starts, and when it has stopped */
+    struct directory_assignments *place_reports; /* as the next */
+    struct alter_partition_sender *alter_partition_sender; /* NULL before the node starts, and when it has stopped */
     struct sync_check *sync_check;   /* of the unsynced mark that the metadata has; NULL: there is none */
     struct env_timer stop_timer;
     bool stop_round_started;
@@ -89,7 +89,7 @@ void shard_tell_place(struct shard *shard, const struct partition *partition);
 void shard_tell_end(struct shard *shard, const struct partition *partition);
 /* ... has got another directory. */
 void shard_replica_moved(void *context, struct partition *partition);
-/* What the controllers made of a loss, as in struct place_reports_options. */
+/* What the controllers made of a loss, as in struct directory_assignments_options. */
 void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool noted);
 /* Tells those that were found before now. */
 void node_tell_losses(struct node *node);

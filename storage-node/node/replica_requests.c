@@ -6,7 +6,7 @@
 
 static void shard_isr_answered(struct env_message *message)
 {
-    struct isr_report *report = CONTAINER_OF(message, struct isr_report, message);
+    struct isr_proposal *report = CONTAINER_OF(message, struct isr_proposal, message);
     struct shard *shard = report->owner;
     struct partition *partition = replica_set_find(&shard->replicas, report->topic_id, report->partition);
 
@@ -21,7 +21,7 @@ static void shard_isr_answered(struct env_message *message)
     memory_free(report);
 }
 
-static void node_isr_answered(struct isr_report *report)
+static void node_isr_answered(struct isr_proposal *report)
 {
     struct shard *shard = report->owner;
     const struct node *node = CONTAINER_OF(shard->service, struct node, service);
@@ -36,15 +36,15 @@ static void node_isr_answered(struct isr_report *report)
 
 static void node_isr_wished(struct env_message *message)
 {
-    struct isr_report *report = CONTAINER_OF(message, struct isr_report, message);
+    struct isr_proposal *report = CONTAINER_OF(message, struct isr_proposal, message);
     struct shard *shard = report->owner;
     const struct node *node = CONTAINER_OF(shard->service, struct node, service);
 
-    if (node->isr_reports == NULL) {
+    if (node->alter_partition_sender == NULL) {
         memory_free(report); /* stopped */
         return;
     }
-    isr_reports_add(node->isr_reports, report);
+    alter_partition_sender_add(node->alter_partition_sender, report);
 }
 
 /* The controllers refuse who is fenced or about to stop; one that stops goes on fetching until it is gone. */
@@ -100,7 +100,7 @@ bool node_expects(const struct node *node, const struct net_accepted *accepted)
 void shard_isr_wished(void *context, struct partition *partition, const struct isr_member *isr, size_t count)
 {
     struct shard *shard = context;
-    struct isr_report *report;
+    struct isr_proposal *report;
 
     if (!shard_may_wish(shard, isr, count)) {
         partition_isr_answered(partition, partition->role.partition_epoch, ISR_REFUSED);
@@ -143,9 +143,9 @@ static void node_tell_replica(struct replica_report *report)
         directories_move(node->service.directories, topic_image_name(topic), report->partition, report->directory);
     }
     if (node->place_reports != NULL) {
-        place_reports_add(node->place_reports, report->topic_id, report->partition,
-                          report->lost ? DIRECTORY_LOST
-                                       : directories_id(node->service.directories, report->directory));
+        directory_assignments_add(node->place_reports, report->topic_id, report->partition,
+                                  report->lost ? DIRECTORY_LOST
+                                               : directories_id(node->service.directories, report->directory));
     }
     memory_free(report);
 }
@@ -205,7 +205,7 @@ void shard_replica_moved(void *context, struct partition *partition)
 struct end_report {
     struct env_message message;
     struct node *node;
-    struct told_end end;
+    struct log_end_report end;
 };
 
 static void node_end_reported(struct env_message *message)

@@ -4,39 +4,39 @@
 #define LOST_NS NS_PER_SECOND
 #define FENCED_LISTED_NS (3 * NS_PER_SECOND)
 
-void lost_nodes_add(struct lost_nodes *lost, int64_t epoch, struct env *env)
+void disconnected_nodes_add(struct disconnected_nodes *lost, int64_t epoch, struct env *env)
 {
-    struct lost_node *place = &lost->places[(uint64_t)epoch % LOST_NODES_PLACES];
+    struct disconnected_node *place = &lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
 
     atomic_store(&place->until_ns, env_clock_ns(env) + LOST_NS);
     atomic_store(&place->epoch, epoch);
 }
 
-void lost_nodes_remove(struct lost_nodes *lost, int64_t epoch)
+void disconnected_nodes_remove(struct disconnected_nodes *lost, int64_t epoch)
 {
     int64_t expected = epoch;
 
-    (void)atomic_compare_exchange_strong(&lost->places[(uint64_t)epoch % LOST_NODES_PLACES].epoch, &expected, 0);
+    (void)atomic_compare_exchange_strong(&lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS].epoch, &expected, 0);
 }
 
-bool lost_nodes_has(const struct lost_nodes *lost, int64_t epoch, struct env *env)
+bool disconnected_nodes_has(const struct disconnected_nodes *lost, int64_t epoch, struct env *env)
 {
-    const struct lost_node *place = &lost->places[(uint64_t)epoch % LOST_NODES_PLACES];
+    const struct disconnected_node *place = &lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
 
     return epoch > 0 && atomic_load(&place->epoch) == epoch && env_clock_ns(env) < atomic_load(&place->until_ns);
 }
 
-void lost_nodes_add_fenced(struct lost_nodes *lost, int32_t id, struct env *env)
+void disconnected_nodes_add_fenced(struct disconnected_nodes *lost, int32_t id, struct env *env)
 {
-    struct fenced_node *slot = &lost->fenced[(uint32_t)id % LOST_NODES_PLACES];
+    struct fenced_node *slot = &lost->fenced[(uint32_t)id % DISCONNECTED_NODES_SLOTS];
 
     atomic_store(&slot->id, id);
     atomic_store(&slot->until_ns, env_clock_ns(env) + FENCED_LISTED_NS);
 }
 
-bool lost_nodes_just_fenced(const struct lost_nodes *lost, int32_t id, struct env *env)
+bool disconnected_nodes_just_fenced(const struct disconnected_nodes *lost, int32_t id, struct env *env)
 {
-    const struct fenced_node *slot = &lost->fenced[(uint32_t)id % LOST_NODES_PLACES];
+    const struct fenced_node *slot = &lost->fenced[(uint32_t)id % DISCONNECTED_NODES_SLOTS];
 
     return atomic_load(&slot->id) == id && env_clock_ns(env) < atomic_load(&slot->until_ns);
 }

@@ -12,29 +12,30 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define LOST_NODES_PLACES 64
+#define DISCONNECTED_NODES_SLOTS 64
 
-struct lost_nodes {
-    struct lost_node {
+struct disconnected_nodes {
+    struct disconnected_node {
         _Atomic int64_t epoch; /* of its registration, which no other node ever has; 0: none */
         _Atomic uint64_t until_ns;
-    } places[LOST_NODES_PLACES];
+    } places[DISCONNECTED_NODES_SLOTS];
     struct fenced_node {
         _Atomic int32_t id;
         _Atomic uint64_t until_ns;
-    } fenced[LOST_NODES_PLACES];
+    } fenced[DISCONNECTED_NODES_SLOTS];
 };
 
-void lost_nodes_add(struct lost_nodes *lost, int64_t epoch, struct env *env);
+void disconnected_nodes_add(struct disconnected_nodes *lost, int64_t epoch, struct env *env);
 /* It answers after all. */
-void lost_nodes_remove(struct lost_nodes *lost, int64_t epoch);
+void disconnected_nodes_remove(struct disconnected_nodes *lost, int64_t epoch);
 /* False a second later too: if the controllers still reach it, it leads on. On a loop, or a worker of `env`. */
-bool lost_nodes_has(const struct lost_nodes *lost, int64_t epoch, struct env *env);
+bool disconnected_nodes_has(const struct disconnected_nodes *lost, int64_t epoch, struct env *env);
 
 /* Node `id` was in service and is fenced now. Metadata responses list it for three more seconds: librdkafka looks for
  * another coordinator only while it still tries to reach the old one, and stops trying when that is not listed. */
-void lost_nodes_add_fenced(struct lost_nodes *lost, int32_t id, struct env *env);
-/* Whether those seconds are still running, also if the node has registered again. Called like lost_nodes_has. */
-bool lost_nodes_just_fenced(const struct lost_nodes *lost, int32_t id, struct env *env);
+void disconnected_nodes_add_fenced(struct disconnected_nodes *lost, int32_t id, struct env *env);
+/* Whether those seconds are still running, also if the node has registered again. Called like
+ * disconnected_nodes_has. */
+bool disconnected_nodes_just_fenced(const struct disconnected_nodes *lost, int32_t id, struct env *env);
 
 #endif

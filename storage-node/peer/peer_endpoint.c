@@ -33,8 +33,8 @@ const struct endpoint_image *peer_endpoint_of(const struct broker_image *own, co
     return endpoint;
 }
 
-const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_way *way, char host[PEER_HOST_MAX + 1],
-                       struct rpc_client_options *client)
+const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_settings *way,
+                       char host[PEER_HOST_MAX + 1], struct rpc_client_options *client)
 {
     const enum security_protocol protocol = (enum security_protocol)endpoint->security_protocol;
 
@@ -61,7 +61,7 @@ const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_
     return NULL;
 }
 
-bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_way *way,
+bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_settings *way,
                    char host[PEER_HOST_MAX + 1], struct rpc_client_options *client)
 {
     const struct broker_image *broker = image != NULL ? image_broker(image, id) : NULL;

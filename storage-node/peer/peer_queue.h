@@ -10,22 +10,22 @@
 #include "storage-node/peer/peer_endpoint.h"
 
 /* Requests to a node that are under way at once: an answer may take a few syncs of a disk. */
-#define ERRANDS_REQUESTS 4
+#define PEER_QUEUE_IN_FLIGHT_MAX 4
 
-struct errands;
+struct peer_queue;
 
 /* One thing that a request carries. Embedded in its owner. */
-struct errand {
+struct peer_queue_item {
     struct list link;
     /* The client's request that is relayed, whose principal is sent along; only with a count_max of 1. NULL: the node
      * acts for itself. */
     const struct rpc_request *sender;
 };
 
-struct errands_options {
+struct peer_queue_options {
     struct env *env;
     int32_t node_id;
-    struct peer_way way;
+    struct peer_settings way;
     const char *client_id;
     uint32_t timeout_ms;    /* of a request */
     uint32_t count_max;     /* errands that one request carries */
@@ -39,16 +39,16 @@ struct errands_options {
     void *context;
 };
 
-struct errands *errands_create(const struct errands_options *options);
+struct peer_queue *peer_queue_create(const struct peer_queue_options *options);
 /* Where the nodes are reached. */
-void errands_set_image(struct errands *errands, const struct image *image);
+void peer_queue_set_image(struct peer_queue *errands, const struct image *image);
 /* Sends it with the next request to the node. Until `write` has had it the owner may take it from its list; then he
  * must keep it until `answered`. Not inside these two. */
-void errands_add(struct errands *errands, int32_t node_id, struct errand *errand);
+void peer_queue_add(struct peer_queue *errands, int32_t node_id, struct peer_queue_item *errand);
 /* All are given back; then the connections close ... */
-void errands_stop(struct errands *errands);
+void peer_queue_stop(struct peer_queue *errands);
 /* ... until nothing is left. */
-bool errands_idle(const struct errands *errands);
-void errands_destroy(struct errands *errands);
+bool peer_queue_idle(const struct peer_queue *errands);
+void peer_queue_destroy(struct peer_queue *errands);
 
 #endif

@@ -63,7 +63,7 @@ void fuzz_loop_run(struct fuzz_loop *loop)
 {
     do {
         env_run_hooks(&loop->env);
-    } while (errands_do_next(&loop->messages, &loop->jobs));
+    } while (peer_queue_do_next(&loop->messages, &loop->jobs));
 }
 
 void fuzz_loop_wait(struct fuzz_loop *loop, uint64_t ns)

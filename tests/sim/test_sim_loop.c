@@ -415,7 +415,7 @@ static void at_call(void *context)
     (*(int *)context)++;
 }
 
-static void errands_run_when_they_are_due(void **state)
+static void peer_queue_run_when_they_are_due(void **state)
 {
     struct sim_world *world = world_of(12);
     int calls = 0;
@@ -444,7 +444,7 @@ int main(void)
         cmocka_unit_test(a_program_that_does_not_start_leaves_nothing),
         cmocka_unit_test(a_process_that_exits_in_a_call_never_returns_from_it),
         cmocka_unit_test(an_orderly_end_waits_for_jobs_and_finds_leaks),
-        cmocka_unit_test(errands_run_when_they_are_due),
+        cmocka_unit_test(peer_queue_run_when_they_are_due),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -186,7 +186,7 @@ static void look_at_second(void *context)
     struct rig *rig = context;
     const struct node *node = first_node(rig);
 
-    rig->just_fenced = lost_nodes_just_fenced(&node->service.lost, CLUSTER_NODE_ID_FIRST + 1, node->env);
+    rig->just_fenced = disconnected_nodes_just_fenced(&node->service.lost, CLUSTER_NODE_ID_FIRST + 1, node->env);
 }
 
 /* The clock can only be read inside the process. */

@@ -5,7 +5,7 @@
 #include "common/env/env.h"
 
 /* Delivers the first of `messages` or, if there is none, does the first of `jobs`; false: there was neither. */
-static inline bool errands_do_next(struct list *messages, struct list *jobs)
+static inline bool peer_queue_do_next(struct list *messages, struct list *jobs)
 {
     struct list *link = list_take_first(messages);
 

@@ -23,10 +23,10 @@
 
 /* A marker for one partition. */
 struct marker {
-    struct errand errand;       /* at its node, or in the sender's list `paused` */
-    struct list link;           /* in its order's list */
-    struct marker_order *order; /* NULL: taken back while it was under way */
-    struct string topic;        /* the order's */
+    struct peer_queue_item errand; /* at its node, or in the sender's list `paused` */
+    struct list link;              /* in its order's list */
+    struct marker_order *order;    /* NULL: taken back while it was under way */
+    struct string topic;           /* the order's */
     int32_t partition;
     int32_t leader_epoch; /* of the leader that it was routed to */
     uint64_t given_ns;
@@ -38,7 +38,7 @@ struct marker {
 struct marker_sender {
     struct env *env;
     struct image *image; /* NULL: none yet */
-    struct errands *errands;
+    struct peer_queue *errands;
     struct list paused; /* of struct marker */
     struct env_timer timer;
 };
@@ -95,7 +95,7 @@ static void marker_route(struct marker_sender *sender, struct marker *marker)
     if (topic != NULL && topic_image_partition(topic, marker->partition, &row)) {
         if (row.leader >= 0) {
             marker->leader_epoch = row.leader_epoch;
-            errands_add(sender->errands, row.leader, &marker->errand);
+            peer_queue_add(sender->errands, row.leader, &marker->errand);
             return;
         }
     } else if (sender->image != NULL && env_now_ns(sender->env) - marker->given_ns > TOPIC_PATIENCE_NS) {
@@ -252,24 +252,24 @@ struct marker_sink marker_sender_sink(struct marker_sender *sender)
     return (struct marker_sink){.give = sender_give, .take_back = sender_take_back, .context = sender};
 }
 
-struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_way *way)
+struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way)
 {
     struct marker_sender *sender = memory_alloc_zero(1, sizeof(*sender));
-    const struct errands_options options = {.env = env,
-                                            .node_id = node_id,
-                                            .way = *way,
-                                            .client_id = "transactions",
-                                            .timeout_ms = MARKERS_TIMEOUT_MS,
-                                            .count_max = MARKERS_PER_REQUEST,
-                                            .api = API_WRITE_TXN_MARKERS,
-                                            .version_min = 1,
-                                            .version_max = 2,
-                                            .write = markers_write,
-                                            .answered = markers_answered,
-                                            .context = sender};
+    const struct peer_queue_options options = {.env = env,
+                                               .node_id = node_id,
+                                               .way = *way,
+                                               .client_id = "transactions",
+                                               .timeout_ms = MARKERS_TIMEOUT_MS,
+                                               .count_max = MARKERS_PER_REQUEST,
+                                               .api = API_WRITE_TXN_MARKERS,
+                                               .version_min = 1,
+                                               .version_max = 2,
+                                               .write = markers_write,
+                                               .answered = markers_answered,
+                                               .context = sender};
 
     sender->env = env;
-    sender->errands = errands_create(&options);
+    sender->errands = peer_queue_create(&options);
     list_init(&sender->paused);
     env_timer_init(&sender->timer, markers_again, sender);
     return sender;
@@ -279,24 +279,24 @@ void marker_sender_set_image(struct marker_sender *sender, const struct image *i
 {
     image_unref(sender->image);
     sender->image = image_ref(image);
-    errands_set_image(sender->errands, image);
+    peer_queue_set_image(sender->errands, image);
 }
 
 void marker_sender_stop(struct marker_sender *sender)
 {
     env_timer_stop(sender->env, &sender->timer);
-    errands_stop(sender->errands);
+    peer_queue_stop(sender->errands);
 }
 
 bool marker_sender_idle(const struct marker_sender *sender)
 {
-    return errands_idle(sender->errands);
+    return peer_queue_idle(sender->errands);
 }
 
 void marker_sender_destroy(struct marker_sender *sender)
 {
     ASSERT(list_empty(&sender->paused));
-    errands_destroy(sender->errands);
+    peer_queue_destroy(sender->errands);
     image_unref(sender->image);
     memory_free(sender);
 }

@@ -8,10 +8,10 @@
 #include "storage-node/replica/marker_order.h"
 
 struct marker_sender;
-struct peer_way;
+struct peer_settings;
 
 /* `listener`: inter.broker.listener.name, or null; borrowed. */
-struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_way *way);
+struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way);
 /* The way to it. */
 struct marker_sink marker_sender_sink(struct marker_sender *sender);
 /* Who leads, and where. */

@@ -31,7 +31,7 @@ static void metadata_brokers(struct rpc_request *request, const struct image *im
         const bool in_service = describe_in_service(shard, image, broker);
 
         if (endpoint == NULL ||
-            !(in_service || lost_nodes_just_fenced(&shard->service->lost, broker->id, shard->env))) {
+            !(in_service || disconnected_nodes_just_fenced(&shard->service->lost, broker->id, shard->env))) {
             continue;
         }
         metadata_response_brokers_init(&response->brokers[response->brokers_count]);

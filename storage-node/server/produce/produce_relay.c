@@ -14,7 +14,7 @@
 
 /* A request on its way; in its arena. */
 struct relayed {
-    struct errand errand;
+    struct peer_queue_item errand;
     struct rpc_request *request;
     bool sent;
 };
@@ -133,26 +133,26 @@ static void relay_answered(void *context, struct list *errands, const void *resp
     }
 }
 
-void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_way *way)
+void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_settings *way)
 {
-    const struct errands_options options = {.env = env,
-                                            .node_id = node_id,
-                                            .way = *way,
-                                            .client_id = "produce relay",
-                                            .timeout_ms = RELAY_TIMEOUT_MS,
-                                            .count_max = 1,
-                                            .api = API_PRODUCE,
-                                            .version_min = RELAY_VERSION,
-                                            .version_max = RELAY_VERSION,
-                                            .write = relay_write,
-                                            .answered = relay_answered};
+    const struct peer_queue_options options = {.env = env,
+                                               .node_id = node_id,
+                                               .way = *way,
+                                               .client_id = "produce relay",
+                                               .timeout_ms = RELAY_TIMEOUT_MS,
+                                               .count_max = 1,
+                                               .api = API_PRODUCE,
+                                               .version_min = RELAY_VERSION,
+                                               .version_max = RELAY_VERSION,
+                                               .write = relay_write,
+                                               .answered = relay_answered};
 
-    *relay = (struct produce_relay){.errands = errands_create(&options)};
+    *relay = (struct produce_relay){.errands = peer_queue_create(&options)};
 }
 
 void produce_relay_set_image(struct produce_relay *relay, const struct image *image)
 {
-    errands_set_image(relay->errands, image);
+    peer_queue_set_image(relay->errands, image);
 }
 
 void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request, const struct image *image,
@@ -167,21 +167,21 @@ void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request
     relayed = arena_need(&request->arena, 1, sizeof(*relayed));
     *relayed = (struct relayed){.errand = {.sender = request}, .request = request};
     list_init(&relayed->errand.link);
-    errands_add(relay->errands, leader, &relayed->errand);
+    peer_queue_add(relay->errands, leader, &relayed->errand);
 }
 
 void produce_relay_stop(struct produce_relay *relay)
 {
     relay->stopping = true;
-    errands_stop(relay->errands);
+    peer_queue_stop(relay->errands);
 }
 
 bool produce_relay_idle(const struct produce_relay *relay)
 {
-    return errands_idle(relay->errands);
+    return peer_queue_idle(relay->errands);
 }
 
 void produce_relay_deinit(struct produce_relay *relay)
 {
-    errands_destroy(relay->errands);
+    peer_queue_destroy(relay->errands);
 }

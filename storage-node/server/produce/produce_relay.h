@@ -8,15 +8,15 @@
 #include "common/rpc/server/server.h"
 #include "storage-node/peer/peer_endpoint.h"
 
-struct errands;
+struct peer_queue;
 
 struct produce_relay {
-    struct errands *errands;
+    struct peer_queue *errands;
     bool stopping;
 };
 
 /* Borrows `way`. */
-void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_way *way);
+void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_settings *way);
 void produce_relay_set_image(struct produce_relay *relay, const struct image *image);
 /* `request` is a Produce that asks for an answer, and its answer is complete: all of its batches were refused because
  * the node `leader` leads. Passes them on and completes the request with what that node says of them, or, if it does

@@ -33,7 +33,7 @@ const struct endpoint_image *describe_endpoint(const struct shard *shard, const 
 
 bool describe_lost(const struct shard *shard, const struct broker_image *broker)
 {
-    return lost_nodes_has(&shard->service->lost, broker->epoch, shard->env);
+    return disconnected_nodes_has(&shard->service->lost, broker->epoch, shard->env);
 }
 
 bool describe_in_service(const struct shard *shard, const struct image *image, const struct broker_image *broker)

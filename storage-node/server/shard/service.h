@@ -23,7 +23,7 @@ struct service {
     int32_t node_id;
     char cluster_id[SERVICE_CLUSTER_ID_MAX + 1]; /* written once, before any loop serves clients */
     const struct config *config;
-    struct peer_way way; /* to other nodes */
+    struct peer_settings way; /* to other nodes */
     const struct string *listener_names; /* by the number that requests carry */
     size_t listener_count;
     bool auto_create; /* auto.create.topics.enable */
@@ -33,7 +33,7 @@ struct service {
     struct throttle send_throttle;  /* ... and are sent */
     struct throttle move_throttle;  /* ... and are copied between log directories */
     struct compaction_limits compaction;
-    struct lost_nodes lost;
+    struct disconnected_nodes lost;
     /* Adds what the node finds wrong, for `millrace status`; to be called on the first loop. NULL: no checks. */
     void (*find_problems)(struct service *service, struct problems *problems);
     /* For the first loop only. */

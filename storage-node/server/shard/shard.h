@@ -17,7 +17,7 @@
 
 struct conversions;
 struct fetch_session_cache;
-struct leader_feeds;
+struct replica_fetchers;
 struct marker_sender;
 struct produce_relay;
 struct service;
@@ -32,7 +32,7 @@ struct shard {
     int32_t node_id;
     struct image *image;  /* one reference; never NULL */
     struct replica_set replicas;
-    struct leader_feeds *feeds; /* of partitions that others lead */
+    struct replica_fetchers *feeds; /* of partitions that others lead */
     struct rpc_server *server;
     struct fetch_session_cache *sessions;
     struct conversions *conversions;
@@ -44,7 +44,7 @@ struct shard {
     struct transaction_service transactions;
     struct transaction_gate gate;
     struct produce_relay *relay;
-    struct round_visit *rounds; /* those that wait until the first has done its share; NULL: none does */
+    struct round_visit *rounds;     /* those that wait until the first has done its share; NULL: none does */
     struct producer_id_block {
         int64_t next; /* first unused id */
         int64_t end;

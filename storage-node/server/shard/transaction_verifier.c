@@ -21,8 +21,8 @@
 
 /* One producer at one partition. */
 struct gate_question {
-    struct errand errand; /* at its node, or in the gate's list `again` */
-    struct list visitors; /* of struct gate_visitor */
+    struct peer_queue_item errand; /* at its node, or in the gate's list `again` */
+    struct list visitors;          /* of struct gate_visitor */
     struct uuid topic_id;
     struct string topic; /* owned */
     int32_t partition;
@@ -100,7 +100,7 @@ static void question_ask(struct transaction_gate *gate, struct gate_question *qu
     } else if (place.error != ERROR_NONE) {
         question_put_off(gate, question);
     } else {
-        errands_add(gate->errands, place.leader, &question->errand);
+        peer_queue_add(gate->errands, place.leader, &question->errand);
     }
 }
 
@@ -200,23 +200,23 @@ static void gate_answered(void *context, struct list *errands, const void *respo
 /* --- the gate --- */
 
 void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id,
-                           const struct peer_way *way, struct image *const *image)
+                           const struct peer_settings *way, struct image *const *image)
 {
-    const struct errands_options options = {.env = env,
-                                            .node_id = node_id,
-                                            .way = *way,
-                                            .client_id = "leader",
-                                            .timeout_ms = QUESTIONS_TIMEOUT_MS,
-                                            .count_max = QUESTIONS_PER_REQUEST,
-                                            .api = API_ADD_PARTITIONS_TO_TXN,
-                                            .version_min = 4,
-                                            .version_max = 5,
-                                            .write = gate_write,
-                                            .answered = gate_answered,
-                                            .context = gate};
+    const struct peer_queue_options options = {.env = env,
+                                               .node_id = node_id,
+                                               .way = *way,
+                                               .client_id = "leader",
+                                               .timeout_ms = QUESTIONS_TIMEOUT_MS,
+                                               .count_max = QUESTIONS_PER_REQUEST,
+                                               .api = API_ADD_PARTITIONS_TO_TXN,
+                                               .version_min = 4,
+                                               .version_max = 5,
+                                               .write = gate_write,
+                                               .answered = gate_answered,
+                                               .context = gate};
 
     *gate = (struct transaction_gate){.env = env, .image = image};
-    gate->errands = errands_create(&options);
+    gate->errands = peer_queue_create(&options);
     map_init(&gate->questions);
     list_init(&gate->again);
     env_timer_init(&gate->timer, gate_ask_again, gate);
@@ -224,7 +224,7 @@ void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32
 
 void transaction_gate_set_image(struct transaction_gate *gate)
 {
-    errands_set_image(gate->errands, *gate->image);
+    peer_queue_set_image(gate->errands, *gate->image);
 }
 
 void transaction_gate_stop(struct transaction_gate *gate)
@@ -232,19 +232,19 @@ void transaction_gate_stop(struct transaction_gate *gate)
     gate->stopping = true;
     env_timer_stop(gate->env, &gate->timer);
     gate_ask_again(gate);
-    errands_stop(gate->errands);
+    peer_queue_stop(gate->errands);
 }
 
 bool transaction_gate_idle(const struct transaction_gate *gate)
 {
-    return errands_idle(gate->errands);
+    return peer_queue_idle(gate->errands);
 }
 
 void transaction_gate_deinit(struct transaction_gate *gate)
 {
     ASSERT(gate->questions.count == 0);
     map_deinit(&gate->questions);
-    errands_destroy(gate->errands);
+    peer_queue_destroy(gate->errands);
 }
 
 bool transaction_gate_is_open(const struct transaction_gate *gate, const struct partition *partition,

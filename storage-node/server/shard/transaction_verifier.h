@@ -17,13 +17,13 @@
 #include "common/metadata/image.h"
 #include "storage-node/replica/partition.h"
 
-struct peer_way;
-struct errands;
+struct peer_settings;
+struct peer_queue;
 
 struct transaction_gate {
     struct env *env;
     struct image *const *image; /* of the loop, as it is now */
-    struct errands *errands;
+    struct peer_queue *errands;
     struct map questions; /* of struct gate_question */
     struct list again;    /* of them: to be asked once more */
     struct env_timer timer;
@@ -46,8 +46,8 @@ struct gate_visitor {
     bool entered;
 };
 
-void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id, const struct peer_way *way,
-                           struct image *const *image);
+void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id,
+                           const struct peer_settings *way, struct image *const *image);
 /* The loop's image has changed. */
 void transaction_gate_set_image(struct transaction_gate *gate);
 /* Everybody passes with an error; connections are closed ... */

@@ -18,8 +18,8 @@
 struct fixture {
     struct world world;
     struct peer controller;
-    struct isr_reports *reports;
-    struct isr_report report;
+    struct alter_partition_sender *reports;
+    struct isr_proposal report;
     int done;
     int stopped;
 };
@@ -39,7 +39,7 @@ int64_t controller_link_broker_epoch(const struct controller_link *link)
     return 7;
 }
 
-static void report_done(struct isr_report *report)
+static void report_done(struct isr_proposal *report)
 {
     ((struct fixture *)report->owner)->done++;
 }
@@ -56,7 +56,7 @@ static int setup(void **state)
     fixture = (struct fixture){.done = 0};
     world_init(&fixture.world);
     peer_listen(&fixture.world);
-    fixture.reports = isr_reports_create(world_env(&fixture.world, 0), 1, NULL, 5000);
+    fixture.reports = alter_partition_sender_create(world_env(&fixture.world, 0), 1, NULL, 5000);
     *state = &fixture;
     return 0;
 }
@@ -65,10 +65,10 @@ static int teardown(void **state)
 {
     struct fixture *fixture = *state;
 
-    isr_reports_stop(fixture->reports, reports_stopped, fixture);
+    alter_partition_sender_stop(fixture->reports, reports_stopped, fixture);
     world_run(&fixture->world);
     assert_int_equal(fixture->stopped, 1);
-    isr_reports_destroy(fixture->reports);
+    alter_partition_sender_destroy(fixture->reports);
     peer_deinit(&fixture->controller);
     world_deinit(&fixture->world);
     return 0;
@@ -83,9 +83,9 @@ static enum isr_result wish(struct fixture *fixture, int16_t whole, int16_t own)
     struct alter_partition_request request;
 
     fixture->done = 0;
-    fixture->report = (struct isr_report){
+    fixture->report = (struct isr_proposal){
         .owner = fixture, .done = report_done, .partition = 4, .isr_count = 1, .isr = {{.id = 2, .broker_epoch = 5}}};
-    isr_reports_add(fixture->reports, &fixture->report);
+    alter_partition_sender_add(fixture->reports, &fixture->report);
     world_run(&fixture->world);
     if (fixture->controller.stream == NULL) {
         peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);

@@ -24,7 +24,7 @@
 #define VERSION 2
 #define TOPIC 1
 #define PARTITIONS 3
-#define ORDERS (ERRANDS_REQUESTS + 2)
+#define ORDERS (PEER_QUEUE_IN_FLIGHT_MAX + 2)
 
 struct order {
     struct marker_order order;
@@ -117,7 +117,8 @@ static int setup(void **state)
     maker_add_broker(&fixture.maker, LEADER_ID, "leader", false);
     maker_add_broker(&fixture.maker, OTHER_ID, "other", false);
     maker_add_topic(&fixture.maker, "events", TOPIC, PARTITIONS, LEADER_ID);
-    fixture.sender = marker_sender_create(world_env(&fixture.world, 0), OWN_ID, &(struct peer_way){.security = NULL});
+    fixture.sender =
+        marker_sender_create(world_env(&fixture.world, 0), OWN_ID, &(struct peer_settings){.security = NULL});
     fixture.way = marker_sender_sink(fixture.sender);
     apply(&fixture);
     *state = &fixture;
@@ -290,17 +291,17 @@ static void what_comes_while_a_leader_is_busy_shares_a_request(void **state)
     for (int i = 1; i < ORDERS; i++) {
         (void)give(fixture, i, "events", 1);
     }
-    for (int i = 1; i < ERRANDS_REQUESTS; i++) {
+    for (int i = 1; i < PEER_QUEUE_IN_FLIGHT_MAX; i++) {
         assert_true(take(fixture, &fixture->leader));
         assert_int_equal(fixture->request.markers_count, 1);
     }
     assert_false(take(fixture, &fixture->leader));
     /* Answers come in order. */
-    fixture->leader.header.correlation_id -= ERRANDS_REQUESTS - 1;
+    fixture->leader.header.correlation_id -= PEER_QUEUE_IN_FLIGHT_MAX - 1;
     fixture->request.markers_count = PARTITIONS;
     tell(fixture, &fixture->leader, ERROR_NONE, ERROR_NONE);
     assert_true(take(fixture, &fixture->leader));
-    assert_int_equal(fixture->request.markers_count, ORDERS - ERRANDS_REQUESTS);
+    assert_int_equal(fixture->request.markers_count, ORDERS - PEER_QUEUE_IN_FLIGHT_MAX);
     assert_int_equal(last->done, 0);
 }
 

@@ -21,13 +21,13 @@
 struct leader {
     struct fixture *fixture;
     struct image_maker maker;
-    struct leader_feeds *feeds;
+    struct replica_fetchers *feeds;
     struct fake_stream *stream; /* that it answers on */
     size_t at;                  /* of the requests that came there */
     struct arena arena;
     struct fetch_request *request; /* the last one */
     struct throttle throttle;
-    struct lost_nodes lost;
+    struct disconnected_nodes lost;
     struct request_header header;
     bool waiting; /* the last fetch, for its answer */
 };
@@ -58,7 +58,7 @@ static void follow_under(int32_t leader_id, int32_t epoch)
     const struct partition_role role = role_under(leader_id, epoch);
 
     partition_set_role(follower(), &role);
-    leader_feeds_look(leader.feeds, follower());
+    replica_fetchers_on_role_change(leader.feeds, follower());
     world_run(&leader.fixture->world);
 }
 
@@ -211,14 +211,14 @@ static void on_connect(struct world *world, struct fake_stream *stream)
 
 static int setup_follower(void **state)
 {
-    const struct leader_feeds_options options = {.node_id = OWN_ID,
-                                                 .wait_ms = 500,
-                                                 .timeout_ms = 30000,
-                                                 .backoff_ms = 1000,
-                                                 .partition_bytes_max = 1000,
-                                                 .answer_bytes_max = 10000,
-                                                 .batch_bytes_max = 1 << 20};
-    struct leader_feeds_options all = options;
+    const struct replica_fetchers_options options = {.node_id = OWN_ID,
+                                                     .wait_ms = 500,
+                                                     .timeout_ms = 30000,
+                                                     .backoff_ms = 1000,
+                                                     .partition_bytes_max = 1000,
+                                                     .response_bytes_max = 10000,
+                                                     .batch_bytes_max = 1 << 20};
+    struct replica_fetchers_options all = options;
 
     (void)setup(state);
     leader = (struct leader){.fixture = *state};
@@ -234,8 +234,8 @@ static int setup_follower(void **state)
     all.throttle = &leader.throttle;
     all.lost = &leader.lost;
     all.incarnation_id = image_broker(leader.maker.image, OWN_ID)->incarnation_id;
-    leader.feeds = leader_feeds_create(&all);
-    leader_feeds_set_image(leader.feeds, leader.maker.image);
+    leader.feeds = replica_fetchers_create(&all);
+    replica_fetchers_set_image(leader.feeds, leader.maker.image);
     open_partition(leader.fixture, 1, false, 1);
     follow_under(LEADER_ID, EPOCH);
     greet();
@@ -245,11 +245,11 @@ static int setup_follower(void **state)
 static int teardown_follower(void **state)
 {
     leader.fixture->world.hold_jobs = false;
-    leader_feeds_stop(leader.feeds);
+    replica_fetchers_stop(leader.feeds);
     replica_set_stop(&leader.fixture->set);
     world_run(&leader.fixture->world);
-    assert_true(leader_feeds_idle(leader.feeds));
-    leader_feeds_destroy(leader.feeds);
+    assert_true(replica_fetchers_idle(leader.feeds));
+    replica_fetchers_destroy(leader.feeds);
     image_maker_deinit(&leader.maker);
     arena_deinit(&leader.arena);
     return teardown(state);
@@ -609,7 +609,7 @@ static void a_disk_that_is_behind_does_not_stop_the_fetches_of_another(void **st
     buffer_deinit(&records);
     assert_false(take());
     replica_set_open(&fixture->set, &options);
-    leader_feeds_look(leader.feeds, partition_of(fixture, 2));
+    replica_fetchers_on_role_change(leader.feeds, partition_of(fixture, 2));
     world_run(&fixture->world);
     greet();
     assert_ptr_not_equal(leader.stream, first);
@@ -683,15 +683,15 @@ static void a_lost_connection_is_made_anew_with_all_partitions(void **state)
     bool gone = false;
 
     tell_five();
-    assert_false(lost_nodes_has(&leader.lost, epoch, env));
+    assert_false(disconnected_nodes_has(&leader.lost, epoch, env));
     leader.stream->gone = &gone;
     stream_end(leader.stream);
     world_run(&fixture->world);
-    assert_true(lost_nodes_has(&leader.lost, epoch, env));
+    assert_true(disconnected_nodes_has(&leader.lost, epoch, env));
     world_sleep(&fixture->world, 100 * NS_PER_MS);
     assert_true(gone);
     greet();
-    assert_false(lost_nodes_has(&leader.lost, epoch, env));
+    assert_false(disconnected_nodes_has(&leader.lost, epoch, env));
     assert_int_equal(named()->fetch_offset, 5);
 }
 
@@ -789,7 +789,7 @@ static void who_leads_follows_nobody(void **state)
 
     tell_five();
     follow_under(OWN_ID, EPOCH + 1);
-    assert_true(leader_feeds_idle(leader.feeds));
+    assert_true(replica_fetchers_idle(leader.feeds));
     append(*state, follower(), &wait, 1, false, NULL);
     world_run(&leader.fixture->world);
     assert_int_equal(partition_log_end_offset(follower()->log), 7);
@@ -838,7 +838,7 @@ static void a_failed_disk_is_told_to_the_leader(void **state)
     partition_set_role(partition, &(struct partition_role){.leader_id = LEADER_ID, .leader_epoch = EPOCH,
                                                            .replica_count = 3, .isr_count = 3, .replicas = MEMBERS,
                                                            .isr = MEMBERS});
-    leader_feeds_look(leader.feeds, partition);
+    replica_fetchers_on_role_change(leader.feeds, partition);
     partition->directory = 1;
     replica_set_fail_directory(&fixture->set, 0);
     world_run(&fixture->world);
@@ -857,7 +857,7 @@ static void throttle_the_topic(void)
     maker_add_topic(&leader.maker, "events", 1, 4, LEADER_ID);
     maker_add_config(&leader.maker, CONFIG_TOPIC, "events", "follower.replication.throttled.replicas", "2:1,3:1");
     maker_apply(&leader.maker);
-    leader_feeds_set_image(leader.feeds, leader.maker.image);
+    replica_fetchers_set_image(leader.feeds, leader.maker.image);
     throttle_set(&leader.throttle, 1000);
 }
 
@@ -941,7 +941,7 @@ static void a_deleted_partition_is_not_followed(void **state)
     replica_set_close(&fixture->set, follower(), true);
     fixture->world.hold_jobs = false;
     world_run(&fixture->world);
-    assert_true(leader_feeds_idle(leader.feeds));
+    assert_true(replica_fetchers_idle(leader.feeds));
 }
 
 int main(void)

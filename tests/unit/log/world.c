@@ -204,7 +204,7 @@ void world_work(struct world *world)
 {
     do {
         env_run_hooks(&world->env);
-    } while (errands_do_next(&world->messages, &world->jobs));
+    } while (peer_queue_do_next(&world->messages, &world->jobs));
 }
 
 void world_close(struct world *world)

@@ -124,12 +124,12 @@ static void box_init_shard(struct box *box, uint32_t index)
     shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
     fetch_session_cache_init(shard->sessions, env, 10, index + 1);
     group_service_init(&shard->groups, box->config, env, &shard->replicas, &shard->image);
-    shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_way){0});
+    shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_settings){0});
     markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, box->config, env, &shard->replicas, &markers);
-    transaction_gate_init(&shard->gate, env, BOX_NODE, &(struct peer_way){0}, &shard->image);
+    transaction_gate_init(&shard->gate, env, BOX_NODE, &(struct peer_settings){0}, &shard->image);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
-    produce_relay_init(shard->relay, env, BOX_NODE, &(struct peer_way){0});
+    produce_relay_init(shard->relay, env, BOX_NODE, &(struct peer_settings){0});
 }
 
 void box_init(struct box *box)

@@ -185,7 +185,7 @@ static void metadata_still_lists_a_broker_that_was_just_fenced(void **state)
     struct metadata_request request;
     struct metadata_response response;
 
-    lost_nodes_add_fenced(&fixture->box.service.lost, 3, fixture->box.shards[0].env);
+    disconnected_nodes_add_fenced(&fixture->box.service.lost, 3, fixture->box.shards[0].env);
     metadata_request_init(&request);
     request.topics_count = -1;
     ask(fixture, API_METADATA, 12, &request, &response);
@@ -205,7 +205,7 @@ static void who_leads_now_is_told_as_soon_as_it_is_known(void **state)
     metadata_request_init(&request);
     request.topics = &wanted;
     request.topics_count = 1;
-    lost_nodes_add(&box->service.lost, image_broker(box->shards[0].image, 2)->epoch, box->shards[0].env);
+    disconnected_nodes_add(&box->service.lost, image_broker(box->shards[0].image, 2)->epoch, box->shards[0].env);
     box_send(box, fixture->stream, API_METADATA, 12, &request);
     world_sleep(&box->world, 30 * NS_PER_MS);
     assert_false(box_take(fixture->stream, API_METADATA, 12, &fixture->arena, &response));
@@ -229,7 +229,7 @@ static void who_leads_now_is_told_as_soon_as_it_is_known(void **state)
 
     /* It was only the connection. */
     box_send(box, fixture->stream, API_METADATA, 12, &request);
-    lost_nodes_remove(&box->service.lost, image_broker(box->shards[0].image, 2)->epoch);
+    disconnected_nodes_remove(&box->service.lost, image_broker(box->shards[0].image, 2)->epoch);
     world_sleep(&box->world, 10 * NS_PER_MS);
     assert_true(box_take(fixture->stream, API_METADATA, 12, &fixture->arena, &response));
     assert_int_equal(response.topics[0].partitions[0].leader_id, 2);

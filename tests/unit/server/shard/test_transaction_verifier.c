@@ -99,8 +99,8 @@ static int setup_gate(void **state)
     maker_add_broker(&gate.maker, COORDINATOR_ID, "coordinator", false);
     maker_add_topic(&gate.maker, TRANSACTION_TOPIC, 9, 1, COORDINATOR_ID);
     maker_apply(&gate.maker);
-    transaction_gate_init(&gate.gate, world_env(&gate.fixture->world, 0), OWN_ID, &(struct peer_way){.security = NULL},
-                          &gate.maker.image);
+    transaction_gate_init(&gate.gate, world_env(&gate.fixture->world, 0), OWN_ID,
+                          &(struct peer_settings){.security = NULL}, &gate.maker.image);
     transaction_gate_set_image(&gate.gate);
     (void)open_leader(gate.fixture);
     return 0;
