@@ -55,7 +55,7 @@ static void share_add(void *context, struct string group, const struct committed
 static void share_go_on(struct env_step *step)
 {
     struct lag_share *share = CONTAINER_OF(step, struct lag_share, step);
-    const struct group_survey survey = {.offset = share_add, .context = share};
+    const struct offset_scan survey = {.offset = share_add, .context = share};
     struct group_service *groups = &share->shard->groups;
     bool loading;
 
@@ -71,7 +71,7 @@ static void share_go_on(struct env_step *step)
             share_end(share);
             return;
         }
-        if (group_coordinator_survey(share->groups, &survey, &share->group, OFFSETS_PER_TURN)) {
+        if (group_coordinator_scan_offsets(share->groups, &survey, &share->group, OFFSETS_PER_TURN)) {
             if (env_step_spend(share->shard->env, step, OFFSETS_PER_TURN / OFFSETS_PER_COST)) {
                 return;
             }

@@ -136,8 +136,8 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
         if (partition != NULL) {
             partition_set_role(partition, &action->role);
             replica_fetchers_on_role_change(shard->feeds, partition);
-            group_service_look(&shard->groups, partition);
-            transaction_service_look(&shard->transactions, partition);
+            group_service_on_role_change(&shard->groups, partition);
+            transaction_service_on_role_change(&shard->transactions, partition);
             shard_tell_end(shard, partition);
         }
         /* A report of lost records can reach the controllers after the log was opened: a retry that was delayed, or
@@ -153,7 +153,7 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
         return 1 + (uint32_t)action->partition_count / CONFIGURED_PER_COST;
     case REPLICA_TOPIC_GONE:
         if (caught_up) {
-            group_service_topic_gone(&shard->groups, action->topic_id);
+            group_service_topic_deleted(&shard->groups, action->topic_id);
         }
         return 1;
     }

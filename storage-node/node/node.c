@@ -287,8 +287,8 @@ static void shard_partition_opened(void *context, struct partition *partition, e
 {
     struct shard *shard = context;
 
-    group_service_look(&shard->groups, partition);
-    transaction_service_look(&shard->transactions, partition);
+    group_service_on_role_change(&shard->groups, partition);
+    transaction_service_on_role_change(&shard->transactions, partition);
     if (status == STATUS_OK && partition->role.lost) {
         shard_tell_place(shard, partition);
     } else if (status == STATUS_OK) {
@@ -817,7 +817,7 @@ static void shard_wait_for_logs(void *context)
     struct shard_stop *stop = context;
 
     if (!replica_set_settled(&stop->shard->replicas) || !replica_fetchers_idle(stop->shard->feeds) ||
-        !group_service_settled(&stop->shard->groups) || !transaction_service_settled(&stop->shard->transactions) ||
+        !group_service_idle(&stop->shard->groups) || !transaction_service_idle(&stop->shard->transactions) ||
         !marker_sender_idle(stop->shard->markers) || !transaction_gate_idle(&stop->shard->gate) ||
         !produce_relay_idle(stop->shard->relay)) {
         env_timer_start(stop->shard->env, &stop->timer, 5 * NS_PER_MS);

@@ -28,7 +28,7 @@ static const struct image *fuzz_image(void)
 static void read_words(struct bytes input)
 {
     struct classic_subscription subscription;
-    const struct holdings *holdings;
+    const struct member_assignment *holdings;
     struct arena arena;
 
     ASSERT(subscription_same_topics(input, input));

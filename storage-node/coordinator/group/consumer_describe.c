@@ -13,11 +13,11 @@ struct description {
 };
 
 /* The next topic of some holdings, from `*at` on, that is still there; copies its partitions. False: there is none. */
-static bool next_topic(const struct description *description, const struct holdings *holdings, int32_t *at,
-                       struct string *name, struct held_topic *topic)
+static bool next_topic(const struct description *description, const struct member_assignment *holdings, int32_t *at,
+                       struct string *name, struct assigned_topic *topic)
 {
-    while (*at < holdings_topic_count(holdings)) {
-        const struct held_topic *held = &holdings->topics[(*at)++];
+    while (*at < assignment_topic_count(holdings)) {
+        const struct assigned_topic *held = &holdings->topics[(*at)++];
         const struct topic_image *found = image_topic_by_id(description->image, held->id);
 
         if (found != NULL) {
@@ -34,9 +34,9 @@ static bool next_topic(const struct description *description, const struct holdi
 static void show_current(const struct description *description, const struct consumer_member *member,
                          struct consumer_group_describe_response_groups_members_assignment *answer)
 {
-    const struct holdings *both[] = {member->assigned, member->revoking};
-    const int32_t room = holdings_topic_count(member->assigned) + holdings_topic_count(member->revoking);
-    struct held_topic topic;
+    const struct member_assignment *both[] = {member->assigned, member->revoking};
+    const int32_t room = assignment_topic_count(member->assigned) + assignment_topic_count(member->revoking);
+    struct assigned_topic topic;
     struct string name;
 
     answer->topic_partitions = arena_need(description->arena, (size_t)room, sizeof(*answer->topic_partitions));
@@ -54,11 +54,11 @@ static void show_current(const struct description *description, const struct con
 static void show_target(const struct description *description, const struct consumer_member *member,
                         struct consumer_group_describe_response_groups_members_target_assignment *answer)
 {
-    struct held_topic topic;
+    struct assigned_topic topic;
     struct string name;
     int32_t at = 0;
 
-    answer->topic_partitions = arena_need(description->arena, (size_t)holdings_topic_count(member->target),
+    answer->topic_partitions = arena_need(description->arena, (size_t)assignment_topic_count(member->target),
                                           sizeof(*answer->topic_partitions));
     while (next_topic(description, member->target, &at, &name, &topic)) {
         answer->topic_partitions[answer->topic_partitions_count++] =

@@ -127,9 +127,9 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
         response->error_message = arena_format(wait->arena, "This node has no assignor %.*s: group.consumer.assignors.",
                                                STRING_ARGS(request->server_assignor));
     }
-    group_step_answer(&step, wait);
+    group_step_respond(&step, wait);
     if (response->error_code != ERROR_NONE) {
-        group_answer_later(groups->service, &step.answered);
+        group_respond_later(groups->service, &step.answered);
         return;
     }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);
@@ -141,7 +141,7 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
     } else if (group->consumer == NULL && !group_upgrade(groups, group, &step)) {
         response->error_code = ERROR_GROUP_ID_NOT_FOUND;
         response->error_message = STRING("The group has members of the classic protocol, and cannot be moved.");
-        group_answer_later(groups->service, &step.answered);
+        group_respond_later(groups->service, &step.answered);
         return;
     }
     if (matched != NULL && group_patterns_take(matched, group->consumer, step.wall_ms)) {

@@ -13,13 +13,13 @@ static uint64_t id_hash(struct uuid id)
     return hash_bytes(id.data, sizeof(id.data));
 }
 
-void gone_topics_init(struct gone_topics *gone)
+void deleted_topics_init(struct deleted_topics *gone)
 {
-    *gone = (struct gone_topics){.again = false};
+    *gone = (struct deleted_topics){.again = false};
     map_init(&gone->ids);
 }
 
-void gone_topics_deinit(struct gone_topics *gone)
+void deleted_topics_deinit(struct deleted_topics *gone)
 {
     size_t at = 0;
     void *id;
@@ -30,9 +30,9 @@ void gone_topics_deinit(struct gone_topics *gone)
     map_deinit(&gone->ids);
 }
 
-void gone_topics_add(struct gone_topics *gone, struct uuid id)
+void deleted_topics_add(struct deleted_topics *gone, struct uuid id)
 {
-    if (!gone_topics_has(gone, id)) {
+    if (!deleted_topics_has(gone, id)) {
         struct uuid *copy = memory_alloc(sizeof(*copy));
 
         *copy = id;
@@ -40,13 +40,13 @@ void gone_topics_add(struct gone_topics *gone, struct uuid id)
     }
 }
 
-bool gone_topics_has(const struct gone_topics *gone, struct uuid id)
+bool deleted_topics_has(const struct deleted_topics *gone, struct uuid id)
 {
     return gone->ids.count > 0 && map_find(&gone->ids, id_hash(id), is_id, &id) != NULL;
 }
 
-void gone_topics_clear(struct gone_topics *gone)
+void deleted_topics_clear(struct deleted_topics *gone)
 {
-    gone_topics_deinit(gone);
-    gone_topics_init(gone);
+    deleted_topics_deinit(gone);
+    deleted_topics_init(gone);
 }

@@ -6,16 +6,16 @@
 #include "common/base/map.h"
 #include "common/base/uuid.h"
 
-struct gone_topics {
+struct deleted_topics {
     struct map ids; /* of struct uuid */
     bool again;     /* what the present round has found is not all */
 };
 
-void gone_topics_init(struct gone_topics *gone);
-void gone_topics_deinit(struct gone_topics *gone);
-void gone_topics_add(struct gone_topics *gone, struct uuid id);
-bool gone_topics_has(const struct gone_topics *gone, struct uuid id);
+void deleted_topics_init(struct deleted_topics *gone);
+void deleted_topics_deinit(struct deleted_topics *gone);
+void deleted_topics_add(struct deleted_topics *gone, struct uuid id);
+bool deleted_topics_has(const struct deleted_topics *gone, struct uuid id);
 /* Forgets all. */
-void gone_topics_clear(struct gone_topics *gone);
+void deleted_topics_clear(struct deleted_topics *gone);
 
 #endif

@@ -48,7 +48,7 @@ static void deletion_end(struct group_deletion *deletion, int16_t error)
         *(int16_t *)deletion->wait->response = error;
         list_init(&answered);
         list_append(&answered, &deletion->wait->link);
-        group_answer_later(deletion->groups->service, &answered);
+        group_respond_later(deletion->groups->service, &answered);
     }
     memory_free((char *)(uintptr_t)deletion->group_id.data);
     memory_free(deletion);
@@ -155,7 +155,7 @@ void group_coordinator_delete(struct group_coordinator *groups, struct string gr
     *(int16_t *)wait->response = error;
     list_init(&answered);
     list_append(&answered, &wait->link);
-    group_answer_later(groups->service, &answered);
+    group_respond_later(groups->service, &answered);
 }
 
 /* --- offsets that somebody names --- */
@@ -174,7 +174,7 @@ static void offsets_deletion_end(struct group_coordinator *groups, struct group_
     response->topics_count = error == ERROR_NONE ? response->topics_count : 0;
     list_init(&answered);
     list_append(&answered, &wait->link);
-    group_answer_later(groups->service, &answered);
+    group_respond_later(groups->service, &answered);
 }
 
 static void offsets_deletion_written(void *context, int16_t error)
@@ -258,7 +258,7 @@ static bool topic_is_gone(const struct group_coordinator *groups, const struct t
         return present == NULL && groups->gone.ids.count > 0 &&
                offset->commit_ms <= wall_ms - (int64_t)(GONE_PAUSE_NS / NS_PER_MS);
     }
-    return gone_topics_has(&groups->gone, offset->topic_id) ||
+    return deleted_topics_has(&groups->gone, offset->topic_id) ||
            ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
             image_topic_was_deleted(*groups->service->image, offset->topic_id));
 }
@@ -347,7 +347,7 @@ static void expiry_go_on(struct env_step *step)
         env_timer_start(groups->service->env, &groups->expiry_timer, GONE_PAUSE_NS);
         return;
     }
-    gone_topics_clear(&groups->gone);
+    deleted_topics_clear(&groups->gone);
     expiry_await(groups);
 }
 
@@ -381,7 +381,7 @@ void group_expiry_stop(struct group_coordinator *groups)
     env_step_cancel(&groups->expiry_step);
 }
 
-void group_service_topic_gone(struct group_service *service, struct uuid topic_id)
+void group_service_topic_deleted(struct group_service *service, struct uuid topic_id)
 {
     struct group_coordinator *groups;
     bool loading = false;
@@ -391,7 +391,7 @@ void group_service_topic_gone(struct group_service *service, struct uuid topic_i
         if (groups->table.groups.count == 0) {
             continue;
         }
-        gone_topics_add(&groups->gone, topic_id);
+        deleted_topics_add(&groups->gone, topic_id);
         groups->gone.again = true;
         /* Else a round is under way, and the next one follows. */
         if (env_timer_active(&groups->expiry_timer)) {

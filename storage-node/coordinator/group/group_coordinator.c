@@ -19,7 +19,7 @@ static void *groups_create(void *context)
     groups->serial = ++service->serials;
     group_table_init(&groups->table, &service->limits);
     pending_offsets_init(&groups->pending);
-    gone_topics_init(&groups->gone);
+    deleted_topics_init(&groups->gone);
     return groups;
 }
 
@@ -45,7 +45,7 @@ static void groups_destroy(void *machine)
 
     group_table_deinit(&groups->table);
     pending_offsets_deinit(&groups->pending);
-    gone_topics_deinit(&groups->gone);
+    deleted_topics_deinit(&groups->gone);
     memory_free(groups);
 }
 
@@ -100,11 +100,11 @@ static void service_answer(void *context)
     }
 }
 
-void group_answer_later(struct group_service *service, struct list *answered)
+void group_respond_later(struct group_service *service, struct list *answered)
 {
     if (!list_empty(answered)) {
         list_move_all(&service->answered, answered);
-        env_at_turn_end(service->env, &service->answer_hook);
+        env_at_turn_end(service->env, &service->response_hook);
     }
 }
 
@@ -122,7 +122,7 @@ static void groups_leave(void *machine)
     while ((group = map_next(&groups->table.groups, &at)) != NULL) {
         classic_group_abandon(&group->classic, ERROR_NOT_COORDINATOR, &step);
     }
-    group_answer_later(groups->service, &step.answered);
+    group_respond_later(groups->service, &step.answered);
 }
 
 static const struct coordinator_kind GROUP_KIND = {
@@ -197,9 +197,9 @@ void group_step_end(struct group_coordinator *groups, struct group *group, struc
     if (group->consumer != NULL || group->streams != NULL) {
         group_modern_store(groups, group, &step->answered);
     }
-    group_table_settle(&groups->table, group);
+    group_table_schedule(&groups->table, group);
     groups_arm(groups);
-    group_answer_later(groups->service, &step->answered);
+    group_respond_later(groups->service, &step->answered);
 }
 
 /* Groups that are due in one turn; the others have theirs in the next. */
@@ -243,7 +243,7 @@ static void refuse_join(struct group_coordinator *groups, struct string member_i
     response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
     response->member_id = member_id;
     list_append(&groups->service->answered, &wait->link);
-    env_at_turn_end(groups->service->env, &groups->service->answer_hook);
+    env_at_turn_end(groups->service->env, &groups->service->response_hook);
 }
 
 void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
@@ -295,8 +295,8 @@ void group_coordinator_sync(struct group_coordinator *groups, const struct sync_
     group_step_begin(groups, &step);
     if (group == NULL) {
         ((struct sync_group_response *)wait->response)->error_code = ERROR_UNKNOWN_MEMBER_ID;
-        group_step_answer(&step, wait);
-        group_answer_later(groups->service, &step.answered);
+        group_step_respond(&step, wait);
+        group_respond_later(groups->service, &step.answered);
         return;
     }
     if (group->consumer != NULL) {
@@ -340,10 +340,10 @@ void group_coordinator_leave(struct group_coordinator *groups, const struct leav
     struct group_step step;
 
     group_step_begin(groups, &step);
-    group_step_answer(&step, wait);
+    group_step_respond(&step, wait);
     if (group == NULL) {
         leave_nothing(request, wait->response, wait->arena);
-        group_answer_later(groups->service, &step.answered);
+        group_respond_later(groups->service, &step.answered);
         return;
     }
     if (group->consumer != NULL) {
@@ -373,7 +373,7 @@ void group_service_init(struct group_service *service, const struct config *conf
     service->expiry_interval_ns = (uint64_t)config_int64(config, "offsets.retention.check.interval.ms") * NS_PER_MS;
     service->offset_metadata_max = config_int32(config, "offset.metadata.max.bytes");
     list_init(&service->answered);
-    env_hook_init(&service->answer_hook, service_answer, service);
+    env_hook_init(&service->response_hook, service_answer, service);
     coordinators_init(&service->coordinators, &GROUP_KIND, env, replicas, service,
                       (uint64_t)config_int32(config, "offsets.commit.timeout.ms") * NS_PER_MS);
 }
@@ -383,7 +383,7 @@ void group_service_stop(struct group_service *service)
     coordinators_stop(&service->coordinators);
 }
 
-bool group_service_settled(const struct group_service *service)
+bool group_service_idle(const struct group_service *service)
 {
     return service->coordinators.jobs == 0 && service->pattern_jobs == 0 && list_empty(&service->answered);
 }
@@ -394,9 +394,9 @@ void group_service_deinit(struct group_service *service)
     coordinators_deinit(&service->coordinators);
 }
 
-void group_service_look(struct group_service *service, const struct partition *partition)
+void group_service_on_role_change(struct group_service *service, const struct partition *partition)
 {
-    coordinators_look_at(&service->coordinators, partition);
+    coordinators_on_role_change(&service->coordinators, partition);
 }
 
 int16_t group_coordinator_find(struct group_service *service, struct uuid topic_id, int32_t partition,

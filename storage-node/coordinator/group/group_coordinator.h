@@ -54,7 +54,7 @@ struct group_service {
     struct list answered; /* of struct group_wait, until the turn ends */
     size_t pattern_jobs;  /* under way */
     uint64_t serials;     /* coordinators that there have been */
-    struct env_hook answer_hook;
+    struct env_hook response_hook;
     struct coordinators coordinators;
 };
 
@@ -66,16 +66,16 @@ void group_service_init(struct group_service *service, const struct config *conf
 /* Answers everybody who waits; the node stops. */
 void group_service_stop(struct group_service *service);
 /* After that: whether nothing of it is under way any more. */
-bool group_service_settled(const struct group_service *service);
+bool group_service_idle(const struct group_service *service);
 /* When it is settled. */
 void group_service_deinit(struct group_service *service);
 
 /* The partition is online, or has another role: if it is one of __consumer_offsets that this node leads, its groups are
  * loaded. */
-void group_service_look(struct group_service *service, const struct partition *partition);
+void group_service_on_role_change(struct group_service *service, const struct partition *partition);
 
 /* A topic was deleted: what groups have committed there is taken back soon. */
-void group_service_topic_gone(struct group_service *service, struct uuid topic_id);
+void group_service_topic_deleted(struct group_service *service, struct uuid topic_id);
 
 /* The partition of __consumer_offsets that a group belongs to, of `count`: the same as Kafka's clients and tools
  * expect. */
@@ -149,15 +149,15 @@ struct group_list {
 bool group_coordinator_list(struct group_coordinator *groups, const struct list_groups_request *request, size_t *at,
                             size_t count, struct arena *arena, struct group_list *list);
 /* Hears of all offsets that groups have committed; everything is borrowed for the call. */
-struct group_survey {
+struct offset_scan {
     void (*offset)(void *context, struct string group, const struct committed_topic *topic,
                    const struct committed_offset *offset);
     void *context;
 };
 /* Tells of `count` of them or a few more, whole groups from `*at` on, which is 0 at first. False: these were the last.
  * Groups that come and go between two calls may be told of twice, or not. */
-bool group_coordinator_survey(const struct group_coordinator *groups, const struct group_survey *survey, size_t *at,
-                              size_t count);
+bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *survey,
+                                    size_t *at, size_t count);
 /* Whether the coordinator, found in an earlier turn, still serves. */
 bool group_service_has(const struct group_service *service, const struct group_coordinator *groups);
 /* The coordinators of the loop that serve; see coordinators_next. */

@@ -20,7 +20,7 @@ struct group_coordinator {
     uint32_t expiry_round;
     uint64_t expiry_due_ns; /* of the next regular round; others take back what was committed in deleted topics */
     bool expiry_regular;    /* the present one is */
-    struct gone_topics gone;
+    struct deleted_topics gone;
 };
 
 /* Carries out the effects of a step at `group`. */
@@ -75,6 +75,6 @@ void group_expiry_stop(struct group_coordinator *groups);
 void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record);
 void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live);
 /* Answers them at the end of the turn. */
-void group_answer_later(struct group_service *service, struct list *answered);
+void group_respond_later(struct group_service *service, struct list *answered);
 
 #endif

@@ -84,7 +84,7 @@ void group_table_remove(struct group_table *table, struct group *group)
     group_free(group);
 }
 
-void group_table_settle(struct group_table *table, struct group *group)
+void group_table_schedule(struct group_table *table, struct group *group)
 {
     int64_t next_ms = group->classic.next_ms;
 
@@ -132,7 +132,7 @@ void group_table_begin(struct group_table *table, const struct consumer_limits *
         if (group->streams != NULL) {
             streams_group_begin(group->streams, streams->session_timeout_ms, now_ms);
         }
-        group_table_settle(table, group);
+        group_table_schedule(table, group);
     }
 }
 

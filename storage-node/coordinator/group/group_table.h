@@ -70,7 +70,7 @@ struct group *group_table_find(const struct group_table *table, struct string id
 struct group *group_table_make(struct group_table *table, struct string id, int64_t wall_ms);
 void group_table_remove(struct group_table *table, struct group *group);
 /* After each event at a group: it is found when it is due. */
-void group_table_settle(struct group_table *table, struct group *group);
+void group_table_schedule(struct group_table *table, struct group *group);
 /* The group that is due first, or NULL; `*at_ms` when. */
 struct group *group_table_next(const struct group_table *table, int64_t *at_ms);
 

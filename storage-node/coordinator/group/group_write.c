@@ -95,9 +95,9 @@ void group_write_erase(struct group_write *write, const struct group *group)
     struct buffer key;
 
     if (group->streams != NULL) {
-        streams_group_erase(group->streams, group->id, &sink);
+        streams_group_tombstone(group->streams, group->id, &sink);
     } else if (group->consumer != NULL) {
-        consumer_group_erase(group->consumer, group->id, &sink);
+        consumer_group_tombstone(group->consumer, group->id, &sink);
     } else {
         buffer_init(&key);
         group_record_no_metadata(group->id, &key);

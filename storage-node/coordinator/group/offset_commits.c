@@ -33,7 +33,7 @@ static void commit_answer(struct group_coordinator *groups, struct group_wait *w
     list_init(&answered);
     list_append(&answered, &wait->link);
     commit_fail(wait->response, error);
-    group_answer_later(groups->service, &answered);
+    group_respond_later(groups->service, &answered);
 }
 
 /* Requests that commit in transactions have no word for a member epoch that is not the present one. */

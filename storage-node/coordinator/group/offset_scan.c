@@ -1,7 +1,7 @@
 /* Telling what groups have committed, to those who compute their lag. */
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
-static size_t survey_group(const struct group *group, const struct group_survey *survey)
+static size_t survey_group(const struct group *group, const struct offset_scan *survey)
 {
     const struct committed_topic *topic;
     size_t topic_at = 0;
@@ -17,8 +17,8 @@ static size_t survey_group(const struct group *group, const struct group_survey 
     return 1 + group->offsets.count;
 }
 
-bool group_coordinator_survey(const struct group_coordinator *groups, const struct group_survey *survey, size_t *at,
-                              size_t count)
+bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *survey,
+                                    size_t *at, size_t count)
 {
     const struct group *group;
     size_t done = 0;

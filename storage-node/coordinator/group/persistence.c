@@ -16,7 +16,7 @@ struct modern_store {
 
 static bool has_news(const struct group *group)
 {
-    return group->streams != NULL ? streams_group_has_news(group->streams) : consumer_group_has_news(group->consumer);
+    return group->streams != NULL ? streams_group_is_dirty(group->streams) : consumer_group_is_dirty(group->consumer);
 }
 
 static void store_written(void *context, int16_t error)
@@ -36,7 +36,7 @@ static void store_written(void *context, int16_t error)
             *wait->error_code = error;
         }
     }
-    group_answer_later(groups->service, &store->waits);
+    group_respond_later(groups->service, &store->waits);
     free_string(store->group_id);
     memory_free(store);
 }

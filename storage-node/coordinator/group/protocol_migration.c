@@ -49,7 +49,7 @@ static void downgrade_written(void *context, int16_t error)
             *wait->error_code = error;
         }
     }
-    group_answer_later(downgrade->service, &downgrade->waits);
+    group_respond_later(downgrade->service, &downgrade->waits);
     memory_free(downgrade);
 }
 

@@ -133,7 +133,7 @@ static void refuse_pattern(const struct pattern_job *job, int16_t error, const c
     }
     list_init(&answered);
     list_append(&answered, &job->wait->link);
-    group_answer_later(job->service, &answered);
+    group_respond_later(job->service, &answered);
 }
 
 static void job_free(struct pattern_job *job)

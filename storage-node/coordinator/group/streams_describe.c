@@ -65,14 +65,14 @@ show_topology(const struct streams_group_topology_value *topology, struct arena 
 }
 
 static struct streams_group_describe_response_groups_members_assignment_active_tasks *
-show_tasks(const struct holdings *tasks, struct arena *arena, int32_t *count)
+show_tasks(const struct member_assignment *tasks, struct arena *arena, int32_t *count)
 {
     struct streams_group_describe_response_groups_members_assignment_active_tasks *rows;
 
-    *count = holdings_topic_count(tasks);
+    *count = assignment_topic_count(tasks);
     rows = arena_need(arena, (size_t)*count, sizeof(*rows));
     for (int32_t i = 0; i < *count; i++) {
-        const struct held_topic *topic = &tasks->topics[i];
+        const struct assigned_topic *topic = &tasks->topics[i];
 
         rows[i].subtopology_id = arena_copy_string(arena, streams_id_text(&topic->id));
         rows[i].partitions_count = topic->count;

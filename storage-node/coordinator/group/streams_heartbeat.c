@@ -74,11 +74,11 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
 
     group_step_begin(groups, &step);
     response->error_code = heartbeat_error(group, request);
-    group_step_answer(&step, wait);
+    group_step_respond(&step, wait);
     if (response->error_code != ERROR_NONE) {
         response->error_message = arena_format(wait->arena, "There is no streams group %.*s.",
                                                STRING_ARGS(request->group_id));
-        group_answer_later(groups->service, &step.answered);
+        group_respond_later(groups->service, &step.answered);
         return NULL;
     }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);

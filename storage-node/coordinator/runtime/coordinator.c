@@ -167,7 +167,7 @@ static void coordinator_woken(struct fetch_watch *watch)
 static void coordinator_fail_writes(void *context);
 static void coordinator_time(void *context);
 
-void coordinators_look(struct coordinators *set, struct uuid topic_id, int32_t index)
+void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t index)
 {
     struct partition *partition = replica_set_find(set->replicas, topic_id, index);
     struct coordinator *coordinator;
@@ -195,11 +195,11 @@ void coordinators_look(struct coordinators *set, struct uuid topic_id, int32_t i
     coordinator_load(coordinator);
 }
 
-void coordinators_look_at(struct coordinators *set, const struct partition *partition)
+void coordinators_on_role_change(struct coordinators *set, const struct partition *partition)
 {
     if (partition->role.leader && partition->state == PARTITION_ONLINE &&
         string_is(string_of(partition->topic->name), set->kind->topic)) {
-        coordinators_look(set, partition->topic->id, partition->index);
+        coordinators_try_load(set, partition->topic->id, partition->index);
     }
 }
 
@@ -213,7 +213,7 @@ int16_t coordinators_find(struct coordinators *set, struct uuid topic_id, int32_
 {
     struct coordinator *coordinator;
 
-    coordinators_look(set, topic_id, partition);
+    coordinators_try_load(set, topic_id, partition);
     coordinator = coordinators_get(set, topic_id, partition);
     if (coordinator == NULL) {
         const struct partition *row = replica_set_find(set->replicas, topic_id, partition);

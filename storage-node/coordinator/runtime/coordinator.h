@@ -56,9 +56,9 @@ void coordinators_deinit(struct coordinators *set);
 /* The node stops: everybody who waits is told. */
 void coordinators_stop(struct coordinators *set);
 /* The partition may be led now: its coordinator begins, unless there is one. */
-void coordinators_look(struct coordinators *set, struct uuid topic_id, int32_t partition);
+void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t partition);
 /* The same for a partition that came online or has another role, if it is one of the kind's topic. */
-void coordinators_look_at(struct coordinators *set, const struct partition *partition);
+void coordinators_on_role_change(struct coordinators *set, const struct partition *partition);
 /* The machine of a partition: 0, NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS. */
 int16_t coordinators_find(struct coordinators *set, struct uuid topic_id, int32_t partition, void **machine);
 /* The next of them, `*at` being 0 at first; NULL at the end. One that begins or ends between two calls may be passed

@@ -178,7 +178,7 @@ static void change_settle(struct transaction_coordinator *transactions, struct t
 {
     struct transaction_service *service = transactions->service;
 
-    transaction_table_settle(&transactions->table, transaction, service_now_ms(service), env_wall_ms(service->env));
+    transaction_table_schedule(&transactions->table, transaction, service_now_ms(service), env_wall_ms(service->env));
     transactions_arm(transactions);
     if (transaction_is_ending(&transaction->view.value)) {
         ending_start(transactions, transaction);
@@ -432,7 +432,7 @@ void transaction_service_stop(struct transaction_service *service)
     coordinators_stop(&service->coordinators);
 }
 
-bool transaction_service_settled(const struct transaction_service *service)
+bool transaction_service_idle(const struct transaction_service *service)
 {
     return service->coordinators.jobs == 0;
 }
@@ -442,9 +442,9 @@ void transaction_service_deinit(struct transaction_service *service)
     coordinators_deinit(&service->coordinators);
 }
 
-void transaction_service_look(struct transaction_service *service, const struct partition *partition)
+void transaction_service_on_role_change(struct transaction_service *service, const struct partition *partition)
 {
-    coordinators_look_at(&service->coordinators, partition);
+    coordinators_on_role_change(&service->coordinators, partition);
 }
 
 int16_t transaction_coordinator_find(struct transaction_service *service, struct uuid topic_id, int32_t partition,

@@ -29,12 +29,12 @@ void transaction_service_init(struct transaction_service *service, const struct 
 /* Answers everybody who waits; the node stops. */
 void transaction_service_stop(struct transaction_service *service);
 /* After that: whether nothing of it is under way any more. */
-bool transaction_service_settled(const struct transaction_service *service);
+bool transaction_service_idle(const struct transaction_service *service);
 void transaction_service_deinit(struct transaction_service *service);
 
 /* The partition is online, or has another role: if it is one of __transaction_state that this node leads, its
  * transactions are loaded, and those that were ending go on. */
-void transaction_service_look(struct transaction_service *service, const struct partition *partition);
+void transaction_service_on_role_change(struct transaction_service *service, const struct partition *partition);
 /* The coordinator of a partition of that topic: 0, NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS. */
 int16_t transaction_coordinator_find(struct transaction_service *service, struct uuid topic_id, int32_t partition,
                                      struct transaction_coordinator **coordinator);

@@ -170,8 +170,8 @@ void transaction_table_replay(struct transaction_table *table, const struct reco
     arena_deinit(&arena);
 }
 
-void transaction_table_settle(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
-                              int64_t wall_ms)
+void transaction_table_schedule(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
+                                int64_t wall_ms)
 {
     const struct transaction_log_value *value = &transaction->view.value;
     const bool ongoing = value->transaction_status == TRANSACTION_ONGOING;
@@ -198,7 +198,7 @@ void transaction_table_begin(struct transaction_table *table, int64_t now_ms)
     size_t at = 0;
 
     while ((transaction = map_next(&table->transactions, &at)) != NULL) {
-        transaction_table_settle(table, transaction, now_ms, table->begun_ms);
+        transaction_table_schedule(table, transaction, now_ms, table->begun_ms);
         if (transaction_is_ending(&transaction->view.value)) {
             list_append(&table->ending, &transaction->ending);
         }

@@ -43,8 +43,8 @@ void transaction_table_replay(struct transaction_table *table, const struct reco
 /* Everything was replayed. Those that are going on have the rest of their time from `now_ms` on. */
 void transaction_table_begin(struct transaction_table *table, int64_t now_ms);
 /* After a change: it is found when it is due. `wall_ms`: the clock of its record. */
-void transaction_table_settle(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
-                              int64_t wall_ms);
+void transaction_table_schedule(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
+                                int64_t wall_ms);
 /* One that is due is so again at `at_ms`, unless it ends before. */
 void transaction_table_put_off(struct transaction_table *table, struct transaction *transaction, int64_t at_ms);
 /* The transaction that is due first, or NULL; `*at_ms` when. */

@@ -69,8 +69,8 @@ static void print_targets(const struct samples *samples)
         const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
 
         printf("target %.*s ", STRING_ARGS(member->id));
-        for (int32_t i = 0; i < holdings_topic_count(member->target); i++) {
-            const struct held_topic *topic = &member->target->topics[i];
+        for (int32_t i = 0; i < assignment_topic_count(member->target); i++) {
+            const struct assigned_topic *topic = &member->target->topics[i];
 
             printf("%" PRId64 ".%" PRId64 ":", load_i64(topic->id.data), load_i64(topic->id.data + 8));
             for (int32_t k = 0; k < topic->count; k++) {

@@ -104,7 +104,7 @@ static void log_add(void *context, struct bytes key, struct bytes value)
 static void write_down(struct fixture *fixture)
 {
     consumer_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log});
-    assert_false(consumer_group_has_news(fixture->group));
+    assert_false(consumer_group_is_dirty(fixture->group));
 }
 
 /* What the next coordinator makes of the log. */
@@ -445,7 +445,7 @@ static void the_fenced_cannot_commit(void **state)
 /* --- members of the classic protocol --- */
 
 /* What such a consumer says: version 1, topic "a", no words of an assignor's, and what it has. */
-static struct bytes classic_words(struct fixture *fixture, const struct client *client)
+static struct bytes classic_metadata(struct fixture *fixture, const struct client *client)
 {
     struct writer writer;
     struct string copy;
@@ -471,7 +471,7 @@ static struct bytes classic_words(struct fixture *fixture, const struct client *
 /* JoinGroup and SyncGroup; then it gives back what it is not to have any more, and begins with the rest. */
 static void join_classic(struct fixture *fixture, struct client *client)
 {
-    struct join_group_request_protocols protocol = {STRING("cooperative-sticky"), classic_words(fixture, client)};
+    struct join_group_request_protocols protocol = {STRING("cooperative-sticky"), classic_metadata(fixture, client)};
     const struct join_group_request join = {.member_id = string_of(client->id),
                                             .session_timeout_ms = SESSION_MS,
                                             .rebalance_timeout_ms = REBALANCE_MS,
@@ -483,7 +483,7 @@ static void join_classic(struct fixture *fixture, struct client *client)
     struct sync_group_response synced;
     struct group_wait wait = {.arena = &fixture->arena, .response = &joined, .version = 9};
     struct group_step step = step_of(fixture);
-    const struct holdings *holdings;
+    const struct member_assignment *holdings;
 
     list_init(&step.answered);
     list_init(&wait.link);

@@ -168,7 +168,7 @@ static void log_add(void *context, struct bytes key, struct bytes value)
 static void write_down(struct fixture *fixture)
 {
     streams_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log});
-    assert_false(streams_group_has_news(fixture->group));
+    assert_false(streams_group_is_dirty(fixture->group));
 }
 
 static void fail_over(struct fixture *fixture)

@@ -391,12 +391,12 @@ static void what_goes_on_for_too_long_is_due(void **state)
     assert_int_equal(begin(fixture), ERROR_NONE);
     assert_int_equal(join(fixture, 70, 0, "a", 0, 1), ERROR_NONE);
     transaction = transaction_table_find(&fixture->table, STRING(ID));
-    transaction_table_settle(&fixture->table, transaction, 5, fixture->wall_ms);
+    transaction_table_schedule(&fixture->table, transaction, 5, fixture->wall_ms);
     assert_ptr_equal(transaction_table_next(&fixture->table, &at_ms), transaction);
     assert_int_equal(at_ms, 5 + TIMEOUT_MS);
     transaction_fence(view(fixture), step(fixture));
     settle(fixture);
-    transaction_table_settle(&fixture->table, transaction, 6, fixture->wall_ms);
+    transaction_table_schedule(&fixture->table, transaction, 6, fixture->wall_ms);
     assert_null(transaction_table_next(&fixture->table, &at_ms));
     expect_state(fixture, 70, 1, TRANSACTION_PREPARE_ABORT);
 }

@@ -17,7 +17,7 @@ static void order_shares(const struct assign_group *group, struct assign_member 
     order = arena_need(group->arena, (size_t)count, sizeof(*order));
     copy = arena_need(group->arena, (size_t)count, sizeof(*copy));
     for (int32_t i = 0; i < count; i++) {
-        place[i] = java_place(java_hash_uuid(group->topics[member->shares[i].topic].id), places);
+        place[i] = java_bucket(java_hash_uuid(group->topics[member->shares[i].topic].id), places);
         copy[i] = member->shares[i];
     }
     java_order(place, count, places, order, group->arena);
@@ -35,26 +35,26 @@ void assign_member_own(const struct assign_group *group, struct assign_member *m
         return;
     }
     member->own = true;
-    member->places = java_places((uint32_t)member->had, (uint32_t)member->had);
+    member->places = java_buckets((uint32_t)member->had, (uint32_t)member->had);
     shares = arena_need(group->arena, (size_t)member->share_count + (size_t)more, sizeof(*shares));
     for (int32_t i = 0; i < member->share_count; i++) {
         struct assign_share *share = &shares[i];
 
         *share = member->shares[i];
-        share->places = java_places_of_copy((uint32_t)share->count, (uint32_t)share->count);
+        share->places = java_buckets_of_copy((uint32_t)share->count, (uint32_t)share->count);
         share->partitions = arena_need(group->arena, (size_t)share->count, sizeof(*share->partitions));
         memcpy(share->partitions, member->shares[i].partitions, (size_t)share->count * sizeof(*share->partitions));
         java_order_numbers(share->partitions, share->count, share->places, group->arena);
     }
     member->shares = shares;
-    order_shares(group, member, java_places(JAVA_PLACES_STANDARD, (uint32_t)member->had));
+    order_shares(group, member, java_buckets(JAVA_BUCKETS_DEFAULT, (uint32_t)member->had));
 }
 
 /* The member's share of a topic. Java's computeIfAbsent, which Kafka calls for each partition, puts a new entry before
  * those in the same place, and looks whether the table is full before it does anything, not afterwards. */
 static struct assign_share *member_share(struct assign_member *member, int32_t topic, uint32_t expected)
 {
-    member->places = java_places(member->places, (uint32_t)member->share_count);
+    member->places = java_buckets(member->places, (uint32_t)member->share_count);
     for (int32_t i = 0; i < member->share_count; i++) {
         if (member->shares[i].topic == topic) {
             return &member->shares[i];
@@ -62,7 +62,7 @@ static struct assign_share *member_share(struct assign_member *member, int32_t t
     }
     memmove(member->shares + 1, member->shares, (size_t)member->share_count * sizeof(*member->shares));
     member->share_count++;
-    member->shares[0] = (struct assign_share){.topic = topic, .places = java_places(expected, 0)};
+    member->shares[0] = (struct assign_share){.topic = topic, .places = java_buckets(expected, 0)};
     return member->shares;
 }
 
@@ -73,7 +73,7 @@ void assign_member_add(const struct assign_group *group, struct assign_member *m
     int32_t *all = arena_need(group->arena, (size_t)share->count + (size_t)count, sizeof(*all));
 
     if (count > 1) {
-        member->places = java_places(member->places, (uint32_t)member->share_count);
+        member->places = java_buckets(member->places, (uint32_t)member->share_count);
     }
     if (share->count > 0) {
         memcpy(all, share->partitions, (size_t)share->count * sizeof(*all));
@@ -81,7 +81,7 @@ void assign_member_add(const struct assign_group *group, struct assign_member *m
     memcpy(all + share->count, partitions, (size_t)count * sizeof(*all));
     share->partitions = all;
     share->count += count;
-    share->places = java_places(share->places, (uint32_t)share->count);
+    share->places = java_buckets(share->places, (uint32_t)share->count);
     java_order_numbers(all, share->count, share->places, group->arena);
     member->changed = true;
 }

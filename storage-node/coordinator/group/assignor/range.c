@@ -76,7 +76,7 @@ static void member_assign(const struct assign_group *group, struct assign_member
         member->shares = shares;
         member->share_count = count;
         member->own = true;
-        member->places = java_places((uint32_t)member->topic_count * 4 / 3 + 1, (uint32_t)count);
+        member->places = java_buckets((uint32_t)member->topic_count * 4 / 3 + 1, (uint32_t)count);
         assign_member_finish(group, member);
     }
 }

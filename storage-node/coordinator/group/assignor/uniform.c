@@ -105,7 +105,7 @@ static void member_fill(const struct uniform *uniform, struct assign_member *mem
             same++;
         }
         assign_member_add(uniform->group, member, topic, &uniform->loose_partition[at], same,
-                          JAVA_PLACES_STANDARD);
+                          JAVA_BUCKETS_DEFAULT);
         at += same;
     }
     assign_member_finish(uniform->group, member);

@@ -361,7 +361,7 @@ static void share_keep(const struct mixed *mixed, struct assign_share *share, in
     int32_t *owner = mixed->group->topics[share->topic].owner;
     const int32_t count = share->count;
 
-    share->places = java_places(share->places, (uint32_t)(count + mixed->gained[share->topic]));
+    share->places = java_buckets(share->places, (uint32_t)(count + mixed->gained[share->topic]));
     share->count = 0;
     for (int32_t i = 0; i < count; i++) {
         const int32_t partition = share->partitions[i];
@@ -409,8 +409,8 @@ static void mixed_finish(const struct mixed *mixed, int32_t number)
         if (topic->owner[gain->partition] == number) {
             topic->owner[gain->partition] = -1;
             assign_member_add(group, member, gain->topic, &gain->partition, 1,
-                              java_places((uint32_t)((topic->partitions + readers - 1) / readers) * 4 / 3 + 1,
-                                          (uint32_t)mixed->gained[gain->topic]));
+                              java_buckets((uint32_t)((topic->partitions + readers - 1) / readers) * 4 / 3 + 1,
+                                           (uint32_t)mixed->gained[gain->topic]));
         }
     }
     for (int32_t i = mixed->first_gain[number]; i >= 0; i = mixed->gains[i].next) {

@@ -36,7 +36,7 @@ struct group_step {
 /* No deadline. */
 #define GROUP_NEVER INT64_MAX
 
-static inline void group_step_answer(struct group_step *step, struct group_wait *wait)
+static inline void group_step_respond(struct group_step *step, struct group_wait *wait)
 {
     list_remove(&wait->link);
     list_append(&step->answered, &wait->link);

@@ -59,7 +59,7 @@ uint32_t java_hash_uuid(struct uuid uuid)
     return (uint32_t)(both >> 32) ^ (uint32_t)both;
 }
 
-uint32_t java_places(uint32_t expected, uint32_t count)
+uint32_t java_buckets(uint32_t expected, uint32_t count)
 {
     uint32_t places = 1;
 
@@ -72,11 +72,11 @@ uint32_t java_places(uint32_t expected, uint32_t count)
     return places;
 }
 
-uint32_t java_places_of_copy(uint32_t count, uint32_t most)
+uint32_t java_buckets_of_copy(uint32_t count, uint32_t most)
 {
     const uint32_t expected = count * 4 / 3 + 1;
 
-    return java_places(expected > JAVA_PLACES_STANDARD ? expected : JAVA_PLACES_STANDARD, most);
+    return java_buckets(expected > JAVA_BUCKETS_DEFAULT ? expected : JAVA_BUCKETS_DEFAULT, most);
 }
 
 void java_order(const uint32_t *place, int32_t count, uint32_t places, int32_t *order, struct arena *arena)
@@ -102,8 +102,8 @@ void java_order_numbers(int32_t *numbers, int32_t count, uint32_t places, struct
     int32_t *order;
     int32_t sorted = 1;
 
-    while (sorted < count && java_place((uint32_t)numbers[sorted - 1], places) <=
-                                 java_place((uint32_t)numbers[sorted], places)) {
+    while (sorted < count &&
+           java_bucket((uint32_t)numbers[sorted - 1], places) <= java_bucket((uint32_t)numbers[sorted], places)) {
         sorted++;
     }
     if (sorted >= count) {
@@ -113,7 +113,7 @@ void java_order_numbers(int32_t *numbers, int32_t count, uint32_t places, struct
     copy = arena_need(arena, (size_t)count, sizeof(*copy));
     order = arena_need(arena, (size_t)count, sizeof(*order));
     for (int32_t i = 0; i < count; i++) {
-        place[i] = java_place((uint32_t)numbers[i], places);
+        place[i] = java_bucket((uint32_t)numbers[i], places);
         copy[i] = numbers[i];
     }
     java_order(place, count, places, order, arena);

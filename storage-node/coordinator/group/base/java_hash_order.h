@@ -12,14 +12,14 @@ uint32_t java_hash(struct string text);
 uint32_t java_hash_uuid(struct uuid uuid);
 
 /* Places of a java.util.HashMap that was made for `expected` entries and held `count` at most. */
-uint32_t java_places(uint32_t expected, uint32_t count);
+uint32_t java_buckets(uint32_t expected, uint32_t count);
 /* The same of one that was made as a copy of `count` entries, and then held `most`. */
-uint32_t java_places_of_copy(uint32_t count, uint32_t most);
+uint32_t java_buckets_of_copy(uint32_t count, uint32_t most);
 /* What `new HashMap()` is made for. */
-#define JAVA_PLACES_STANDARD 16
+#define JAVA_BUCKETS_DEFAULT 16
 
 /* Where an entry lies in such a table. */
-static inline uint32_t java_place(uint32_t hash, uint32_t places)
+static inline uint32_t java_bucket(uint32_t hash, uint32_t places)
 {
     return (hash ^ (hash >> 16)) & (places - 1);
 }

@@ -7,22 +7,23 @@
 
 #define PARTITION_MAX (1 << 24)
 
-static size_t topic_size(const struct held_topic *topic)
+static size_t topic_size(const struct assigned_topic *topic)
 {
     return (size_t)topic->count * sizeof(int32_t) * (topic->epochs != NULL ? 2 : 1);
 }
 
 /* Numbers lie behind the topics. */
-static void holdings_fill(struct holdings *holdings, const struct held_topic *topics, int32_t count, int32_t *at)
+static void assignment_fill(struct member_assignment *holdings, const struct assigned_topic *topics, int32_t count,
+                            int32_t *at)
 {
     for (int32_t i = 0; i < count; i++) {
-        struct held_topic *topic = &holdings->topics[holdings->count];
+        struct assigned_topic *topic = &holdings->topics[holdings->count];
         const size_t size = (size_t)topics[i].count * sizeof(int32_t);
 
         if (topics[i].count == 0) {
             continue;
         }
-        *topic = (struct held_topic){.id = topics[i].id, .count = topics[i].count, .partitions = at};
+        *topic = (struct assigned_topic){.id = topics[i].id, .count = topics[i].count, .partitions = at};
         memcpy(at, topics[i].partitions, size);
         at += topics[i].count;
         if (topics[i].epochs != NULL) {
@@ -34,7 +35,7 @@ static void holdings_fill(struct holdings *holdings, const struct held_topic *to
     }
 }
 
-bool held_topic_possible(const struct held_topic *topic)
+bool assigned_topic_possible(const struct assigned_topic *topic)
 {
     for (int32_t i = 0; i < topic->count; i++) {
         if (topic->partitions[i] < 0 || topic->partitions[i] >= PARTITION_MAX) {
@@ -44,7 +45,7 @@ bool held_topic_possible(const struct held_topic *topic)
     return true;
 }
 
-void held_topic_complete(struct held_topic *topic, int32_t count, int32_t epoch, struct arena *arena)
+void assigned_topic_complete(struct assigned_topic *topic, int32_t count, int32_t epoch, struct arena *arena)
 {
     if (count == topic->count) {
         return;
@@ -55,9 +56,9 @@ void held_topic_complete(struct held_topic *topic, int32_t count, int32_t epoch,
     }
 }
 
-struct holdings *holdings_make(const struct held_topic *topics, int32_t count)
+struct member_assignment *assignment_make(const struct assigned_topic *topics, int32_t count)
 {
-    struct holdings *holdings;
+    struct member_assignment *holdings;
     size_t size = 0;
     int32_t filled = 0;
 
@@ -70,7 +71,7 @@ struct holdings *holdings_make(const struct held_topic *topics, int32_t count)
     }
     holdings = memory_alloc(sizeof(*holdings) + (size_t)filled * sizeof(holdings->topics[0]) + size);
     holdings->count = 0;
-    holdings_fill(holdings, topics, count, (int32_t *)(holdings->topics + filled));
+    assignment_fill(holdings, topics, count, (int32_t *)(holdings->topics + filled));
     return holdings;
 }
 
@@ -91,7 +92,7 @@ static int partition_compare(const void *left, const void *right)
     return (a->number > b->number) - (a->number < b->number);
 }
 
-static void topic_sort(struct held_topic *topic, struct arena *arena)
+static void topic_sort(struct assigned_topic *topic, struct arena *arena)
 {
     struct held_partition *rows;
     int32_t kept = 0;
@@ -121,18 +122,19 @@ static void topic_sort(struct held_topic *topic, struct arena *arena)
 
 static int topic_compare(const void *left, const void *right)
 {
-    return uuid_compare(((const struct held_topic *)left)->id, ((const struct held_topic *)right)->id);
+    return uuid_compare(((const struct assigned_topic *)left)->id, ((const struct assigned_topic *)right)->id);
 }
 
 /* Of the same topic; both have epochs or neither has. */
-static struct held_topic topic_join(const struct held_topic *one, const struct held_topic *other, struct arena *arena)
+static struct assigned_topic topic_join(const struct assigned_topic *one, const struct assigned_topic *other,
+                                        struct arena *arena)
 {
     const size_t count = (size_t)one->count + (size_t)other->count;
     const bool epochs = one->epochs != NULL && other->epochs != NULL;
-    const struct held_topic both = {.id = one->id,
-                                    .count = one->count + other->count,
-                                    .partitions = arena_need(arena, count, sizeof(int32_t)),
-                                    .epochs = epochs ? arena_need(arena, count, sizeof(int32_t)) : NULL};
+    const struct assigned_topic both = {.id = one->id,
+                                        .count = one->count + other->count,
+                                        .partitions = arena_need(arena, count, sizeof(int32_t)),
+                                        .epochs = epochs ? arena_need(arena, count, sizeof(int32_t)) : NULL};
 
     memcpy(both.partitions, one->partitions, (size_t)one->count * sizeof(int32_t));
     memcpy(both.partitions + one->count, other->partitions, (size_t)other->count * sizeof(int32_t));
@@ -143,9 +145,9 @@ static struct held_topic topic_join(const struct held_topic *one, const struct h
     return both;
 }
 
-struct holdings *holdings_sort(const struct held_topic *topics, int32_t count, struct arena *arena)
+struct member_assignment *assignment_sort(const struct assigned_topic *topics, int32_t count, struct arena *arena)
 {
-    struct holdings *copy;
+    struct member_assignment *copy;
     size_t size = 0;
     int32_t kept = 0;
 
@@ -153,7 +155,7 @@ struct holdings *holdings_sort(const struct held_topic *topics, int32_t count, s
         size += topic_size(&topics[i]);
     }
     copy = arena_need(arena, 1, sizeof(*copy) + (size_t)count * sizeof(copy->topics[0]) + size);
-    holdings_fill(copy, topics, count, (int32_t *)(copy->topics + count));
+    assignment_fill(copy, topics, count, (int32_t *)(copy->topics + count));
     qsort(copy->topics, (size_t)copy->count, sizeof(copy->topics[0]), topic_compare);
     for (int32_t i = 0; i < copy->count; i++) {
         if (kept > 0 && uuid_equal(copy->topics[kept - 1].id, copy->topics[i].id)) {
@@ -169,16 +171,16 @@ struct holdings *holdings_sort(const struct held_topic *topics, int32_t count, s
     return copy;
 }
 
-const struct held_topic *holdings_find(const struct holdings *holdings, struct uuid topic)
+const struct assigned_topic *assignment_find(const struct member_assignment *holdings, struct uuid topic)
 {
-    const struct held_topic wanted = {.id = topic};
+    const struct assigned_topic wanted = {.id = topic};
 
     return holdings == NULL ? NULL
                             : bsearch(&wanted, holdings->topics, (size_t)holdings->count, sizeof(wanted),
                                       topic_compare);
 }
 
-int32_t held_topic_find(const struct held_topic *topic, int32_t partition)
+int32_t assigned_topic_find(const struct assigned_topic *topic, int32_t partition)
 {
     int32_t low = 0;
     int32_t high = topic != NULL ? topic->count : 0;
@@ -198,14 +200,14 @@ int32_t held_topic_find(const struct held_topic *topic, int32_t partition)
     return -1;
 }
 
-bool holdings_same(const struct holdings *a, const struct holdings *b)
+bool assignment_same(const struct member_assignment *a, const struct member_assignment *b)
 {
-    if (holdings_topic_count(a) != holdings_topic_count(b)) {
+    if (assignment_topic_count(a) != assignment_topic_count(b)) {
         return false;
     }
-    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
-        const struct held_topic *one = &a->topics[i];
-        const struct held_topic *other = &b->topics[i];
+    for (int32_t i = 0; i < assignment_topic_count(a); i++) {
+        const struct assigned_topic *one = &a->topics[i];
+        const struct assigned_topic *other = &b->topics[i];
 
         if (!uuid_equal(one->id, other->id) || one->count != other->count ||
             memcmp(one->partitions, other->partitions, (size_t)one->count * sizeof(int32_t)) != 0) {

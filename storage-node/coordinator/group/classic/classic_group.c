@@ -100,17 +100,17 @@ void classic_group_sync(struct classic_group *group, const struct sync_group_req
     const int16_t error = sync_error(group, request);
 
     if (error != ERROR_NONE) {
-        classic_answer_sync(group, member, error, wait, step);
+        classic_respond_sync(group, member, error, wait, step);
         return;
     }
     group->owing_count -= member->owes_sync ? 1 : 0;
     member->owes_sync = false;
     if (group->state == CLASSIC_STABLE) {
-        classic_answer_sync(group, member, ERROR_NONE, wait, step);
+        classic_respond_sync(group, member, ERROR_NONE, wait, step);
         return;
     }
     if (member->syncing != NULL) {
-        classic_answer_sync(group, member, ERROR_REBALANCE_IN_PROGRESS, member->syncing, step);
+        classic_respond_sync(group, member, ERROR_REBALANCE_IN_PROGRESS, member->syncing, step);
     }
     member->syncing = wait;
     if (member == group->leader && group->sync_store == 0) {
@@ -130,7 +130,7 @@ static void adopt_assignments(struct classic_group *group, struct group_step *st
     }
     group->state = CLASSIC_STABLE;
     group->state_ms = step->wall_ms;
-    classic_group_tell(group, ERROR_NONE, step);
+    classic_group_respond_syncs(group, ERROR_NONE, step);
 }
 
 void classic_group_stored(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step)
@@ -140,11 +140,11 @@ void classic_group_stored(struct classic_group *group, uint64_t store, int16_t e
         if (error == ERROR_NONE) {
             adopt_assignments(group, step);
         } else {
-            classic_group_tell(group, error, step);
+            classic_group_respond_syncs(group, error, step);
             classic_group_prepare(group, step);
         }
     }
-    classic_group_tell_successors(group, store, error, step);
+    classic_group_respond_successors(group, store, error, step);
 }
 
 /* --- signs of life --- */
@@ -164,7 +164,7 @@ int16_t classic_group_heartbeat(struct classic_group *group, const struct heartb
     if (request->generation_id != group->generation) {
         return ERROR_ILLEGAL_GENERATION;
     }
-    classic_member_heard(group, classic_member_find(group, request->member_id), step);
+    classic_member_renew_session(group, classic_member_find(group, request->member_id), step);
     return group->state == CLASSIC_PREPARING ? ERROR_REBALANCE_IN_PROGRESS : ERROR_NONE;
 }
 
@@ -189,7 +189,7 @@ int16_t classic_group_check_commit(struct classic_group *group, struct string me
     if (group->state == CLASSIC_COMPLETING) {
         return ERROR_REBALANCE_IN_PROGRESS;
     }
-    classic_member_heard(group, classic_member_find(group, member_id), step);
+    classic_member_renew_session(group, classic_member_find(group, member_id), step);
     return ERROR_NONE;
 }
 
@@ -249,10 +249,10 @@ void classic_group_abandon(struct classic_group *group, int16_t error, struct gr
         struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
 
         if (member->joining != NULL) {
-            classic_answer_join(group, member, error, step);
+            classic_respond_join(group, member, error, step);
         }
         if (member->syncing != NULL) {
-            classic_answer_sync(group, member, error, member->syncing, step);
+            classic_respond_sync(group, member, error, member->syncing, step);
             member->syncing = NULL;
         }
     }
@@ -337,7 +337,7 @@ void classic_group_begin(struct classic_group *group, int64_t now_ms)
 
     LIST_EACH(link, &group->members)
     {
-        classic_member_heard(group, LIST_ENTRY(link, struct classic_member, link), &step);
+        classic_member_renew_session(group, LIST_ENTRY(link, struct classic_member, link), &step);
     }
     if (group->member_count > group->limits->size_max) {
         /* group.max.size is less than it was: they meet again, and those who come last are out. Nobody waits yet, so

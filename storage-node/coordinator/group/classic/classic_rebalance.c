@@ -19,7 +19,8 @@ static void member_expect(struct classic_group *group, struct classic_member *me
     classic_group_due(group, deadline_ms);
 }
 
-void classic_member_heard(struct classic_group *group, struct classic_member *member, const struct group_step *step)
+void classic_member_renew_session(struct classic_group *group, struct classic_member *member,
+                                  const struct group_step *step)
 {
     member_expect(group, member, step->now_ms + (member->fresh ? FIRST_JOIN_MS : member->session_timeout_ms));
 }
@@ -40,25 +41,25 @@ void classic_group_expel(struct classic_group *group, struct classic_member *mem
                          struct group_step *step)
 {
     if (member->joining != NULL) {
-        classic_answer_join(group, member, error, step);
+        classic_respond_join(group, member, error, step);
     }
     if (member->syncing != NULL) {
-        classic_answer_sync(group, member, error, member->syncing, step);
+        classic_respond_sync(group, member, error, member->syncing, step);
         member->syncing = NULL;
     }
     classic_member_remove(group, member);
 }
 
-void classic_group_tell(struct classic_group *group, int16_t error, struct group_step *step)
+void classic_group_respond_syncs(struct classic_group *group, int16_t error, struct group_step *step)
 {
     LIST_EACH(link, &group->members)
     {
         struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
 
         if (member->syncing != NULL) {
-            classic_answer_sync(group, member, error, member->syncing, step);
+            classic_respond_sync(group, member, error, member->syncing, step);
             member->syncing = NULL;
-            classic_member_heard(group, member, step);
+            classic_member_renew_session(group, member, step);
         }
     }
 }
@@ -139,9 +140,9 @@ static void group_begin_generation(struct classic_group *group, struct group_ste
         member->fresh = false;
         member->owes_sync = true;
         if (member->joining != NULL) {
-            classic_answer_join(group, member, ERROR_NONE, step);
+            classic_respond_join(group, member, ERROR_NONE, step);
         }
-        classic_member_heard(group, member, step);
+        classic_member_renew_session(group, member, step);
     }
     group->owing_count = group->member_count;
     group->sync_deadline_ms = step->now_ms + rebalance_timeout(group);
@@ -192,7 +193,7 @@ void classic_group_prepare(struct classic_group *group, struct group_step *step)
     const bool first = group->state == CLASSIC_EMPTY;
 
     if (group->state == CLASSIC_COMPLETING) {
-        classic_group_tell(group, ERROR_REBALANCE_IN_PROGRESS, step);
+        classic_group_respond_syncs(group, ERROR_REBALANCE_IN_PROGRESS, step);
     }
     group_forget_syncs(group);
     group_enter(group, CLASSIC_PREPARING, step);

@@ -9,10 +9,11 @@
 #define WORDS_TOPICS_MAX 1000000
 
 /* Topics by name with partitions; those that are not there any more are passed over. */
-static const struct holdings *read_partitions(struct reader *reader, const struct image *image, struct arena *arena)
+static const struct member_assignment *read_partitions(struct reader *reader, const struct image *image,
+                                                       struct arena *arena)
 {
     const int32_t count = read_array_count(reader, false, false, 6, WORDS_TOPICS_MAX);
-    struct held_topic *topics = read_array_alloc(reader, count, sizeof(*topics));
+    struct assigned_topic *topics = read_array_alloc(reader, count, sizeof(*topics));
     int32_t found = 0;
 
     for (int32_t i = 0; i < count && reader_ok(reader); i++) {
@@ -27,10 +28,10 @@ static const struct holdings *read_partitions(struct reader *reader, const struc
         }
         if (topic != NULL && reader_ok(reader)) {
             topics[found++] =
-                (struct held_topic){.id = topic_image_id(topic), .count = good, .partitions = numbers};
+                (struct assigned_topic){.id = topic_image_id(topic), .count = good, .partitions = numbers};
         }
     }
-    return holdings_sort(topics, reader_ok(reader) ? found : 0, arena);
+    return assignment_sort(topics, reader_ok(reader) ? found : 0, arena);
 }
 
 bool classic_subscription_read(struct bytes metadata, const struct image *image, struct arena *arena,
@@ -47,7 +48,7 @@ bool classic_subscription_read(struct bytes metadata, const struct image *image,
     }
     (void)read_nullable_bytes(&reader, false);
     subscription->owned = subscription->version >= 1 ? read_partitions(&reader, image, arena)
-                                                     : holdings_sort(NULL, 0, arena);
+                                                     : assignment_sort(NULL, 0, arena);
     if (subscription->version >= 2) {
         (void)read_int32(&reader);
     }
@@ -65,12 +66,12 @@ static bool is_known_assignor(struct string protocol)
 }
 
 bool classic_assignment_read(struct bytes assignment, struct string protocol, const struct image *image,
-                             struct arena *arena, const struct holdings **holdings)
+                             struct arena *arena, const struct member_assignment **holdings)
 {
     struct reader reader;
 
     if (assignment.size == 0) {
-        *holdings = holdings_sort(NULL, 0, arena);
+        *holdings = assignment_sort(NULL, 0, arena);
         return true;
     }
     reader_init(&reader, assignment, arena);
@@ -79,21 +80,21 @@ bool classic_assignment_read(struct bytes assignment, struct string protocol, co
     return (read_nullable_bytes(&reader, false).size == 0 || is_known_assignor(protocol)) && reader_ok(&reader);
 }
 
-struct bytes classic_assignment_write(const struct holdings *holdings, int16_t version, const struct image *image,
-                                      struct arena *arena)
+struct bytes classic_assignment_write(const struct member_assignment *holdings, int16_t version,
+                                      const struct image *image, struct arena *arena)
 {
     struct writer writer;
     struct string copy;
     int32_t count = 0;
 
-    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
+    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
         count += image_topic_by_id(image, holdings->topics[i].id) != NULL ? 1 : 0;
     }
     writer_init(&writer);
     write_int16(&writer, version);
     write_int32(&writer, count);
-    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
-        const struct held_topic *held = &holdings->topics[i];
+    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
+        const struct assigned_topic *held = &holdings->topics[i];
         const struct topic_image *topic = image_topic_by_id(image, held->id);
 
         if (topic == NULL) {

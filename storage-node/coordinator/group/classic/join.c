@@ -27,7 +27,7 @@ static void member_wait(struct classic_group *group, struct classic_member *memb
 {
     if (member->joining != NULL) {
         /* It has given up on its last request, or there are two with the same id. */
-        classic_answer_join(group, member, ERROR_REBALANCE_IN_PROGRESS, step);
+        classic_respond_join(group, member, ERROR_REBALANCE_IN_PROGRESS, step);
     }
     member->joining = wait;
     group->joining_count++;
@@ -42,7 +42,7 @@ static void join_as_new(struct classic_group *group, struct classic_member *pend
     member->fresh = true;
     group->initial_newcomer = true;
     member_wait(group, member, wait, step);
-    classic_member_heard(group, member, step);
+    classic_member_renew_session(group, member, step);
     classic_group_changed(group, step);
 }
 
@@ -80,15 +80,15 @@ static void join_as_successor(struct classic_group *group, struct classic_member
     const bool resubscribes = subscription_changes(group, member, request);
 
     if (member->joining != NULL) {
-        classic_answer_join(group, member, ERROR_FENCED_INSTANCE_ID, step);
+        classic_respond_join(group, member, ERROR_FENCED_INSTANCE_ID, step);
     }
     if (member->syncing != NULL) {
-        classic_answer_sync(group, member, ERROR_FENCED_INSTANCE_ID, member->syncing, step);
+        classic_respond_sync(group, member, ERROR_FENCED_INSTANCE_ID, member->syncing, step);
         member->syncing = NULL;
     }
     classic_member_rename(group, member, id);
     classic_member_update(group, member, request);
-    classic_member_heard(group, member, step);
+    classic_member_renew_session(group, member, step);
     member_wait(group, member, wait, step);
     if (group->state == CLASSIC_STABLE && !resubscribes &&
         string_equal(classic_group_choose_protocol(group), group->protocol)) {
@@ -120,7 +120,7 @@ static void join_without_id(struct classic_group *group, const struct join_group
     }
     member = classic_member_add_pending(group, id);
     member->session_timeout_ms = request->session_timeout_ms;
-    classic_member_heard(group, member, step);
+    classic_member_renew_session(group, member, step);
     classic_refuse_join(wait, id, ERROR_MEMBER_ID_REQUIRED, step);
 }
 
@@ -150,7 +150,7 @@ static void join_with_id(struct classic_group *group, struct classic_member *mem
     }
     if (join_changes_nothing(group, member, request)) {
         classic_fill_join(group, member, wait);
-        group_step_answer(step, wait);
+        group_step_respond(step, wait);
         return;
     }
     join_again(group, member, request, wait, step);
@@ -213,7 +213,7 @@ static void tell_successor(struct classic_group *group, struct classic_member *m
     struct join_group_response *response = wait->response;
 
     if (error != ERROR_NONE) {
-        classic_answer_join(group, member, error, step);
+        classic_respond_join(group, member, error, step);
         return;
     }
     member->joining = NULL;
@@ -227,10 +227,11 @@ static void tell_successor(struct classic_group *group, struct classic_member *m
             response->members_count = 0;
         }
     }
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
-void classic_group_tell_successors(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step)
+void classic_group_respond_successors(struct classic_group *group, uint64_t store, int16_t error,
+                                      struct group_step *step)
 {
     LIST_EACH(link, &group->members)
     {

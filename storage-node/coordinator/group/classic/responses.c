@@ -19,7 +19,7 @@ void classic_refuse_join(struct group_wait *wait, struct string member_id, int16
     response->error_code = error;
     response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
     response->member_id = arena_copy_string(wait->arena, member_id);
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
 void classic_fill_join(const struct classic_group *group, const struct classic_member *member, struct group_wait *wait)
@@ -50,8 +50,8 @@ void classic_fill_join(const struct classic_group *group, const struct classic_m
     }
 }
 
-void classic_answer_join(struct classic_group *group, struct classic_member *member, int16_t error,
-                         struct group_step *step)
+void classic_respond_join(struct classic_group *group, struct classic_member *member, int16_t error,
+                          struct group_step *step)
 {
     struct group_wait *wait = member->joining;
 
@@ -63,11 +63,11 @@ void classic_answer_join(struct classic_group *group, struct classic_member *mem
         return;
     }
     classic_fill_join(group, member, wait);
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
-void classic_answer_sync(const struct classic_group *group, const struct classic_member *member, int16_t error,
-                         struct group_wait *wait, struct group_step *step)
+void classic_respond_sync(const struct classic_group *group, const struct classic_member *member, int16_t error,
+                          struct group_wait *wait, struct group_step *step)
 {
     struct sync_group_response *response = wait->response;
 
@@ -78,5 +78,5 @@ void classic_answer_sync(const struct classic_group *group, const struct classic
         response->protocol_name = arena_copy_string(wait->arena, group->protocol);
         response->assignment = copy_bytes(wait->arena, member->assignment);
     }
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }

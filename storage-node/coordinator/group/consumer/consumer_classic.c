@@ -11,11 +11,11 @@
 /* From this version of JoinGroup on a member gets its id first and comes back with it. */
 #define ID_FIRST_VERSION 4
 
-struct classic_words *classic_words_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
-                                         int32_t count)
+struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
+                                               int32_t count)
 {
-    size_t size = sizeof(struct classic_words) + (size_t)count * sizeof(*protocols);
-    struct classic_words *words;
+    size_t size = sizeof(struct classic_metadata) + (size_t)count * sizeof(*protocols);
+    struct classic_metadata *words;
     char *at;
 
     for (int32_t i = 0; i < count; i++) {
@@ -62,7 +62,7 @@ static void refuse_join(int16_t error, struct string member_id, struct group_wai
     response->error_code = error;
     response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
     response->member_id = member_id;
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
 static struct string new_member_id(const struct classic_client *client, struct arena *arena,
@@ -112,7 +112,7 @@ static bool update_joining(struct consumer_group *group, struct consumer_member 
         protocols[i] = (struct classic_protocol){request->protocols[i].name, request->protocols[i].metadata};
     }
     consumer_member_set_classic(group, member,
-                     classic_words_make(request->session_timeout_ms, protocols, request->protocols_count));
+                     classic_metadata_make(request->session_timeout_ms, protocols, request->protocols_count));
     (void)consumer_member_set_instance(group, member, request->group_instance_id);
     (void)set_string(&member->rack_id, subscription->rack_id);
     (void)set_string(&member->client_id, client->id);
@@ -163,7 +163,7 @@ void consumer_group_join_classic(struct consumer_group *group, const struct join
     response->generation_id = member->epoch;
     response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
     response->protocol_name = arena_copy_string(wait->arena, request->protocols[0].name);
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
 /* --- SyncGroup, Heartbeat, LeaveGroup --- */
@@ -207,18 +207,18 @@ void consumer_group_sync_classic(struct consumer_group *group, const struct sync
         member->revoke_ms = GROUP_NEVER;
         member_heard(group, member, step);
     }
-    group_step_answer(step, wait);
+    group_step_respond(step, wait);
 }
 
 /* Whether others still have some of the member's target. */
 static bool waits_for_others(const struct consumer_group *group, const struct consumer_member *member)
 {
-    for (int32_t i = 0; i < holdings_topic_count(member->target); i++) {
-        const struct held_topic *topic = &member->target->topics[i];
-        const struct held_topic *assigned = holdings_find(member->assigned, topic->id);
+    for (int32_t i = 0; i < assignment_topic_count(member->target); i++) {
+        const struct assigned_topic *topic = &member->target->topics[i];
+        const struct assigned_topic *assigned = assignment_find(member->assigned, topic->id);
 
         for (int32_t k = 0; k < topic->count; k++) {
-            if (held_topic_find(assigned, topic->partitions[k]) < 0 &&
+            if (assigned_topic_find(assigned, topic->partitions[k]) < 0 &&
                 consumer_group_owned(group, topic->id, topic->partitions[k])) {
                 return true;
             }
@@ -283,7 +283,7 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
     const struct bytes metadata = classic->protocol.data != NULL ? classic_member_metadata(from, classic->protocol)
                                                                  : from->protocols[0].metadata;
     struct classic_subscription subscription;
-    const struct holdings *assigned;
+    const struct member_assignment *assigned;
     struct consumer_member *member;
 
     if (from->protocol_count < 1 || !classic_subscription_read(metadata, step->image, arena, &subscription) ||
@@ -296,11 +296,11 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
         for (int32_t k = 0; k < assigned->topics[i].count; k++) {
             epochs[k] = classic->generation;
         }
-        ((struct held_topic *)(uintptr_t)&assigned->topics[i])->epochs = epochs;
+        ((struct assigned_topic *)(uintptr_t)&assigned->topics[i])->epochs = epochs;
     }
     member = consumer_member_add(group, from->id);
     consumer_member_set_classic(group, member,
-                     classic_words_make(from->session_timeout_ms, from->protocols, from->protocol_count));
+                     classic_metadata_make(from->session_timeout_ms, from->protocols, from->protocol_count));
     (void)consumer_member_set_instance(group, member, from->instance_id);
     (void)set_string(&member->rack_id, subscription.rack_id);
     (void)set_string(&member->client_id, from->client_id);
@@ -309,8 +309,8 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
     member->rebalance_timeout_ms = from->rebalance_timeout_ms;
     member->epoch = classic->generation;
     member->previous_epoch = classic->generation;
-    member->target = holdings_make(assigned->topics, assigned->count);
-    consumer_member_set_holdings(group, member, holdings_make(assigned->topics, assigned->count), NULL);
+    member->target = assignment_make(assigned->topics, assigned->count);
+    consumer_member_set_assignment(group, member, assignment_make(assigned->topics, assigned->count), NULL);
     consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);
     member_heard(group, member, step);
     return true;

@@ -7,14 +7,14 @@
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 
 /* What such a member told when it joined. */
-struct classic_words {
+struct classic_metadata {
     int32_t session_timeout_ms;
     int32_t protocol_count;
     struct classic_protocol protocols[]; /* in one allocation with all that they point to */
 };
 
-struct classic_words *classic_words_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
-                                         int32_t count);
+struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
+                                               int32_t count);
 
 /* JoinGroup and SyncGroup; answer in this step. */
 void consumer_group_join_classic(struct consumer_group *group, const struct join_group_request *request,

@@ -32,7 +32,7 @@ struct beat {
     struct consumer_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
-    const struct holdings *owned; /* NULL: not told */
+    const struct member_assignment *owned; /* NULL: not told */
     struct consumer_member *member;
     bool fresh;    /* the member has come with this heartbeat */
     bool replaced; /* ... in the place of another one */
@@ -104,7 +104,7 @@ static void group_maybe_assign(struct consumer_group *group, const struct consum
 }
 
 bool consumer_group_advance(struct consumer_group *group, struct consumer_member *member, bool fresh, bool replaced,
-                            bool reads_other, const struct holdings *owned, const struct group_step *step)
+                            bool reads_other, const struct member_assignment *owned, const struct group_step *step)
 {
     group_look(group, reads_other, step);
     group_maybe_assign(group, fresh ? member : NULL, replaced, step);
@@ -114,29 +114,30 @@ bool consumer_group_advance(struct consumer_group *group, struct consumer_member
 /* --- who is there --- */
 
 /* What the member says that it has, in ascending order. */
-static const struct holdings *beat_owned(const struct consumer_group_heartbeat_request *request, struct arena *arena)
+static const struct member_assignment *beat_owned(const struct consumer_group_heartbeat_request *request,
+                                                  struct arena *arena)
 {
-    struct held_topic *topics;
+    struct assigned_topic *topics;
 
     if (request->topic_partitions_count < 0) {
         return NULL;
     }
     topics = arena_need(arena, (size_t)request->topic_partitions_count, sizeof(*topics));
     for (int32_t i = 0; i < request->topic_partitions_count; i++) {
-        topics[i] = (struct held_topic){.id = request->topic_partitions[i].topic_id,
-                                        .count = request->topic_partitions[i].partitions_count,
-                                        .partitions = request->topic_partitions[i].partitions};
+        topics[i] = (struct assigned_topic){.id = request->topic_partitions[i].topic_id,
+                                            .count = request->topic_partitions[i].partitions_count,
+                                            .partitions = request->topic_partitions[i].partitions};
     }
-    return holdings_sort(topics, request->topic_partitions_count, arena);
+    return assignment_sort(topics, request->topic_partitions_count, arena);
 }
 
-static bool owns_only(const struct holdings *owned, const struct holdings *assigned)
+static bool owns_only(const struct member_assignment *owned, const struct member_assignment *assigned)
 {
-    for (int32_t i = 0; i < holdings_topic_count(owned); i++) {
-        const struct held_topic *topic = holdings_find(assigned, owned->topics[i].id);
+    for (int32_t i = 0; i < assignment_topic_count(owned); i++) {
+        const struct assigned_topic *topic = assignment_find(assigned, owned->topics[i].id);
 
         for (int32_t k = 0; k < owned->topics[i].count; k++) {
-            if (held_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
+            if (assigned_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
                 return false;
             }
         }
@@ -272,15 +273,15 @@ static bool beat_update_member(const struct beat *beat, bool *reads_other)
 
 static void beat_show_assignment(const struct beat *beat)
 {
-    const struct holdings *assigned = beat->member->assigned;
-    const int32_t count = holdings_topic_count(assigned);
+    const struct member_assignment *assigned = beat->member->assigned;
+    const int32_t count = assignment_topic_count(assigned);
     struct consumer_group_heartbeat_response_assignment *answer = arena_need(beat->arena, 1, sizeof(*answer));
 
     consumer_group_heartbeat_response_assignment_init(answer);
     answer->topic_partitions = arena_need(beat->arena, (size_t)count, sizeof(*answer->topic_partitions));
     answer->topic_partitions_count = count;
     for (int32_t i = 0; i < count; i++) {
-        const struct held_topic *topic = &assigned->topics[i];
+        const struct assigned_topic *topic = &assigned->topics[i];
         int32_t *partitions = arena_need(beat->arena, (size_t)topic->count, sizeof(*partitions));
 
         memcpy(partitions, topic->partitions, (size_t)topic->count * sizeof(*partitions));
@@ -308,16 +309,16 @@ static void member_heard(struct consumer_group *group, struct consumer_member *m
 
 static void member_leave_for_now(struct consumer_group *group, struct consumer_member *member)
 {
-    struct holdings *kept =
-        member->assigned != NULL ? holdings_make(member->assigned->topics, member->assigned->count) : NULL;
+    struct member_assignment *kept =
+        member->assigned != NULL ? assignment_make(member->assigned->topics, member->assigned->count) : NULL;
 
     /* Who comes back under this name has had them from the beginning. */
-    for (int32_t i = 0; i < holdings_topic_count(kept); i++) {
+    for (int32_t i = 0; i < assignment_topic_count(kept); i++) {
         if (kept->topics[i].epochs != NULL) {
             memset(kept->topics[i].epochs, 0, (size_t)kept->topics[i].count * sizeof(int32_t));
         }
     }
-    consumer_member_set_holdings(group, member, kept, NULL);
+    consumer_member_set_assignment(group, member, kept, NULL);
     member->epoch = MEMBER_EPOCH_AWAY;
     member->revoke_ms = GROUP_NEVER;
     consumer_member_changed(group, member, CONSUMER_CHANGE_CURRENT);
@@ -411,17 +412,17 @@ int16_t consumer_group_check_partition(const struct consumer_group *group, struc
                                        struct uuid topic, int32_t partition)
 {
     const struct consumer_member *member = consumer_member_find(group, member_id);
-    const struct held_topic *held;
+    const struct assigned_topic *held;
     int32_t at;
 
     if (member == NULL) {
         return ERROR_UNKNOWN_MEMBER_ID;
     }
-    held = holdings_find(member->assigned, topic);
-    at = held_topic_find(held, partition);
+    held = assignment_find(member->assigned, topic);
+    at = assigned_topic_find(held, partition);
     if (at < 0) {
-        held = holdings_find(member->revoking, topic);
-        at = held_topic_find(held, partition);
+        held = assignment_find(member->revoking, topic);
+        at = assigned_topic_find(held, partition);
     }
     return at >= 0 && held->epochs != NULL && epoch >= held->epochs[at] ? ERROR_NONE
                                                                            : member_is_stale(member);

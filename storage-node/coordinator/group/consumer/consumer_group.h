@@ -80,14 +80,14 @@ enum consumer_change {
     CONSUMER_CHANGE_ALL = 7,
 };
 
-struct classic_words;
+struct classic_metadata;
 
 struct consumer_member {
     struct list link;    /* in the group's members, in the order in which they came */
     struct list changed; /* in the group's `changed` */
     unsigned changes;    /* enum consumer_change */
-    struct string id;          /* owned, as all strings */
-    struct string instance_id; /* null: a dynamic member */
+    struct string id;                   /* owned, as all strings */
+    struct string instance_id;          /* null: a dynamic member */
     struct string rack_id;
     struct string client_id;
     struct string client_host;
@@ -95,17 +95,17 @@ struct consumer_member {
     struct string *topics; /* that it names; ascending, each once; one allocation */
     struct string pattern; /* null or empty: none */
     struct string assignor;
-    struct classic_words *classic; /* owned; NULL: it speaks the consumer protocol */
+    struct classic_metadata *classic; /* owned; NULL: it speaks the consumer protocol */
     int32_t rebalance_timeout_ms; /* it has so long to give partitions back */
     int32_t epoch;
     int32_t previous_epoch; /* a member that missed the answer comes with it */
     enum consumer_state state;
-    struct holdings *assigned; /* ascending, as the next */
-    struct holdings *revoking;
-    struct holdings *target;   /* in the order of the record */
-    int64_t session_ms;        /* it is out if it is not heard of before */
-    int64_t revoke_ms;         /* ... or has not given partitions back; a classic one: joined or synced */
-    uint32_t hash;             /* java_hash of the id */
+    struct member_assignment *assigned; /* ascending, as the next */
+    struct member_assignment *revoking;
+    struct member_assignment *target;   /* in the order of the record */
+    int64_t session_ms;                 /* it is out if it is not heard of before */
+    int64_t revoke_ms;                  /* ... or has not given partitions back; a classic one: joined or synced */
+    uint32_t hash;                      /* java_hash of the id */
 };
 
 /* Topics that a pattern matched. */

@@ -269,10 +269,10 @@ bool consumer_group_owned(const struct consumer_group *group, struct uuid topic,
     return owned != NULL && partition < owned->room && owned->members[partition] > 0;
 }
 
-static void owned_count(struct consumer_group *group, const struct holdings *holdings, int32_t members)
+static void owned_count(struct consumer_group *group, const struct member_assignment *holdings, int32_t members)
 {
-    for (int32_t i = 0; i < holdings_topic_count(holdings); i++) {
-        const struct held_topic *topic = &holdings->topics[i];
+    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
+        const struct assigned_topic *topic = &holdings->topics[i];
         const int32_t room = topic->partitions[topic->count - 1] + 1;
         struct owned_topic *owned = owned_topic_find(group, topic->id);
 
@@ -298,8 +298,8 @@ static void owned_count(struct consumer_group *group, const struct holdings *hol
     }
 }
 
-void consumer_member_set_holdings(struct consumer_group *group, struct consumer_member *member,
-                                  struct holdings *assigned, struct holdings *revoking)
+void consumer_member_set_assignment(struct consumer_group *group, struct consumer_member *member,
+                                    struct member_assignment *assigned, struct member_assignment *revoking)
 {
     owned_count(group, assigned, 1);
     owned_count(group, revoking, 1);
@@ -422,7 +422,7 @@ bool consumer_member_set_instance(struct consumer_group *group, struct consumer_
 }
 
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
-                                 struct classic_words *classic)
+                                 struct classic_metadata *classic)
 {
     group->classic_count += (classic != NULL ? 1 : 0) - (member->classic != NULL ? 1 : 0);
     memory_free(member->classic);
@@ -449,7 +449,7 @@ void consumer_member_remove(struct consumer_group *group, struct consumer_member
     (void)consumer_member_set_assignor(group, member, STRING_NULL);
     (void)consumer_member_set_instance(group, member, STRING_NULL);
     consumer_member_set_classic(group, member, NULL);
-    consumer_member_set_holdings(group, member, NULL, NULL);
+    consumer_member_set_assignment(group, member, NULL, NULL);
     map_remove(&group->by_id, name_hash(member->id), member);
     list_remove(&member->link);
     list_remove(&member->changed);

@@ -36,10 +36,10 @@ bool consumer_member_set_pattern(struct consumer_group *group, struct consumer_m
 bool consumer_member_set_assignor(struct consumer_group *group, struct consumer_member *member, struct string name);
 /* What a member of the classic protocol told; NULL: it is none. Takes it over. */
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
-                                 struct classic_words *classic);
+                                 struct classic_metadata *classic);
 /* Takes both over, which are in ascending order. */
-void consumer_member_set_holdings(struct consumer_group *group, struct consumer_member *member,
-                                  struct holdings *assigned, struct holdings *revoking);
+void consumer_member_set_assignment(struct consumer_group *group, struct consumer_member *member,
+                                    struct member_assignment *assigned, struct member_assignment *revoking);
 
 struct consumer_pattern *consumer_pattern_find(const struct consumer_group *group, struct string text);
 /* Made if there is none. */
@@ -63,12 +63,12 @@ void consumer_group_assign(struct consumer_group *group, const struct consumer_m
 /* consumer_reconcile.c: brings the member nearer to its target. `owned`: what it says that it has, in ascending order;
  * NULL: it says nothing. True: it has other partitions now. */
 bool consumer_member_reconcile(struct consumer_group *group, struct consumer_member *member,
-                               const struct holdings *owned, bool reads_other, const struct group_step *step);
+                               const struct member_assignment *owned, bool reads_other, const struct group_step *step);
 
 /* consumer_group.c: what follows when a member has come or told something: a new target perhaps, and its own way
  * towards it. True: it has other partitions now. */
 bool consumer_group_advance(struct consumer_group *group, struct consumer_member *member, bool fresh, bool replaced,
-                            bool reads_other, const struct holdings *owned, const struct group_step *step);
+                            bool reads_other, const struct member_assignment *owned, const struct group_step *step);
 
 /* Sorted, each once; in one allocation, for memory_free. */
 struct string *consumer_names_make(const struct string *names, int32_t *count);

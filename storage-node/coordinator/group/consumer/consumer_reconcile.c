@@ -5,14 +5,14 @@
 
 /* Topics with partitions, as they are found. */
 struct pile {
-    struct held_topic *topics;
+    struct assigned_topic *topics;
     int32_t count;
 };
 
 struct reconcile {
     struct consumer_group *group;
     struct consumer_member *member;
-    const struct holdings *owned; /* as the member tells; NULL: it does not */
+    const struct member_assignment *owned; /* as the member tells; NULL: it does not */
     const struct image *image;
     struct arena arena;
     struct pile kept;     /* what it has and keeps */
@@ -21,17 +21,17 @@ struct reconcile {
     bool unreleased;      /* others still have some of its target */
 };
 
-static struct held_topic *pile_add(struct pile *pile, struct arena *arena, struct uuid topic, int32_t room)
+static struct assigned_topic *pile_add(struct pile *pile, struct arena *arena, struct uuid topic, int32_t room)
 {
-    struct held_topic *row = &pile->topics[pile->count++];
+    struct assigned_topic *row = &pile->topics[pile->count++];
 
-    *row = (struct held_topic){.id = topic,
-                               .partitions = arena_need(arena, (size_t)room, sizeof(int32_t)),
-                               .epochs = arena_need(arena, (size_t)room, sizeof(int32_t))};
+    *row = (struct assigned_topic){.id = topic,
+                                   .partitions = arena_need(arena, (size_t)room, sizeof(int32_t)),
+                                   .epochs = arena_need(arena, (size_t)room, sizeof(int32_t))};
     return row;
 }
 
-static void held_add(struct held_topic *topic, int32_t partition, int32_t epoch)
+static void held_add(struct assigned_topic *topic, int32_t partition, int32_t epoch)
 {
     topic->partitions[topic->count] = partition;
     topic->epochs[topic->count++] = epoch;
@@ -39,20 +39,20 @@ static void held_add(struct held_topic *topic, int32_t partition, int32_t epoch)
 
 static struct pile pile_make(struct arena *arena, int32_t room)
 {
-    return (struct pile){.topics = arena_need(arena, (size_t)room, sizeof(struct held_topic))};
+    return (struct pile){.topics = arena_need(arena, (size_t)room, sizeof(struct assigned_topic))};
 }
 
 /* Whether the member may still work on any of these: also if it does not say what it has. */
-static bool still_owned(const struct holdings *owned, const struct pile *pile)
+static bool still_owned(const struct member_assignment *owned, const struct pile *pile)
 {
     if (owned == NULL) {
         return true;
     }
     for (int32_t i = 0; i < pile->count; i++) {
-        const struct held_topic *topic = holdings_find(owned, pile->topics[i].id);
+        const struct assigned_topic *topic = assignment_find(owned, pile->topics[i].id);
 
         for (int32_t k = 0; topic != NULL && k < pile->topics[i].count; k++) {
-            if (held_topic_find(topic, pile->topics[i].partitions[k]) >= 0) {
+            if (assigned_topic_find(topic, pile->topics[i].partitions[k]) >= 0) {
                 return true;
             }
         }
@@ -69,9 +69,9 @@ static bool reads_topic(const struct reconcile *reconcile, struct uuid id)
 
 /* --- the outcome --- */
 
-static bool epochs_same(const struct holdings *a, const struct holdings *b)
+static bool epochs_same(const struct member_assignment *a, const struct member_assignment *b)
 {
-    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
+    for (int32_t i = 0; i < assignment_topic_count(a); i++) {
         const int32_t *one = a->topics[i].epochs;
         const int32_t *other = b->topics[i].epochs;
 
@@ -82,11 +82,11 @@ static bool epochs_same(const struct holdings *a, const struct holdings *b)
     return true;
 }
 
-static struct holdings *pile_take(struct reconcile *reconcile, const struct pile *pile)
+static struct member_assignment *pile_take(struct reconcile *reconcile, const struct pile *pile)
 {
-    const struct holdings *sorted = holdings_sort(pile->topics, pile->count, &reconcile->arena);
+    const struct member_assignment *sorted = assignment_sort(pile->topics, pile->count, &reconcile->arena);
 
-    return holdings_make(sorted->topics, sorted->count);
+    return assignment_make(sorted->topics, sorted->count);
 }
 
 /* Returns whether the member has other partitions than before. */
@@ -94,12 +94,12 @@ static bool member_become(struct reconcile *reconcile, enum consumer_state state
                           const struct pile *assigned, const struct pile *revoking, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
-    struct holdings *now = pile_take(reconcile, assigned);
-    struct holdings *leaving = revoking != NULL ? pile_take(reconcile, revoking) : NULL;
-    const bool moved = !holdings_same(now, member->assigned);
+    struct member_assignment *now = pile_take(reconcile, assigned);
+    struct member_assignment *leaving = revoking != NULL ? pile_take(reconcile, revoking) : NULL;
+    const bool moved = !assignment_same(now, member->assigned);
 
     if (!moved && member->state == state && member->epoch == epoch && member->previous_epoch == epoch &&
-        holdings_same(leaving, member->revoking) && epochs_same(now, member->assigned) &&
+        assignment_same(leaving, member->revoking) && epochs_same(now, member->assigned) &&
         epochs_same(leaving, member->revoking)) {
         memory_free(now);
         memory_free(leaving);
@@ -108,7 +108,7 @@ static bool member_become(struct reconcile *reconcile, enum consumer_state state
     member->previous_epoch = member->epoch;
     member->epoch = epoch;
     member->state = state;
-    consumer_member_set_holdings(reconcile->group, member, now, leaving);
+    consumer_member_set_assignment(reconcile->group, member, now, leaving);
     member->revoke_ms = GROUP_NEVER;
     if (state == CONSUMER_UNREVOKED) {
         member->revoke_ms = step->now_ms + member->rebalance_timeout_ms;
@@ -122,33 +122,34 @@ static bool member_become(struct reconcile *reconcile, enum consumer_state state
 /* --- towards the target --- */
 
 /* Of what the member has: what it keeps, what it gives back. */
-static void split_assigned(struct reconcile *reconcile, const struct holdings *target)
+static void split_assigned(struct reconcile *reconcile, const struct member_assignment *target)
 {
-    const struct holdings *assigned = reconcile->member->assigned;
+    const struct member_assignment *assigned = reconcile->member->assigned;
 
-    for (int32_t i = 0; i < holdings_topic_count(assigned); i++) {
-        const struct held_topic *topic = &assigned->topics[i];
-        const struct held_topic *wanted = reads_topic(reconcile, topic->id) ? holdings_find(target, topic->id) : NULL;
-        struct held_topic *kept = pile_add(&reconcile->kept, &reconcile->arena, topic->id, topic->count);
-        struct held_topic *revoked = pile_add(&reconcile->revoked, &reconcile->arena, topic->id, topic->count);
+    for (int32_t i = 0; i < assignment_topic_count(assigned); i++) {
+        const struct assigned_topic *topic = &assigned->topics[i];
+        const struct assigned_topic *wanted =
+            reads_topic(reconcile, topic->id) ? assignment_find(target, topic->id) : NULL;
+        struct assigned_topic *kept = pile_add(&reconcile->kept, &reconcile->arena, topic->id, topic->count);
+        struct assigned_topic *revoked = pile_add(&reconcile->revoked, &reconcile->arena, topic->id, topic->count);
 
         for (int32_t k = 0; k < topic->count; k++) {
-            held_add(held_topic_find(wanted, topic->partitions[k]) >= 0 ? kept : revoked, topic->partitions[k],
+            held_add(assigned_topic_find(wanted, topic->partitions[k]) >= 0 ? kept : revoked, topic->partitions[k],
                      topic->epochs != NULL ? topic->epochs[k] : reconcile->member->epoch);
         }
     }
 }
 
 /* Of the target: what the member lacks and nobody else has. */
-static void find_gains(struct reconcile *reconcile, const struct holdings *target, int32_t epoch)
+static void find_gains(struct reconcile *reconcile, const struct member_assignment *target, int32_t epoch)
 {
     const struct consumer_member *member = reconcile->member;
 
     for (int32_t i = 0; i < target->count; i++) {
-        const struct held_topic *topic = &target->topics[i];
-        const struct held_topic *assigned = holdings_find(member->assigned, topic->id);
-        const struct held_topic *revoking = holdings_find(member->revoking, topic->id);
-        struct held_topic *gained;
+        const struct assigned_topic *topic = &target->topics[i];
+        const struct assigned_topic *assigned = assignment_find(member->assigned, topic->id);
+        const struct assigned_topic *revoking = assignment_find(member->revoking, topic->id);
+        struct assigned_topic *gained;
 
         if (!reads_topic(reconcile, topic->id)) {
             continue;
@@ -157,11 +158,11 @@ static void find_gains(struct reconcile *reconcile, const struct holdings *targe
         for (int32_t k = 0; k < topic->count; k++) {
             const int32_t partition = topic->partitions[k];
 
-            if (held_topic_find(assigned, partition) >= 0) {
+            if (assigned_topic_find(assigned, partition) >= 0) {
                 continue;
             }
             if (consumer_group_owned(reconcile->group, topic->id, partition) &&
-                held_topic_find(revoking, partition) < 0) {
+                assigned_topic_find(revoking, partition) < 0) {
                 reconcile->unreleased = true;
             } else {
                 held_add(gained, partition, epoch);
@@ -184,10 +185,9 @@ static bool member_advance(struct reconcile *reconcile, const struct group_step 
 {
     struct consumer_member *member = reconcile->member;
     const int32_t epoch = reconcile->group->assignment_epoch;
-    const struct holdings *target =
-        holdings_sort(member->target != NULL ? member->target->topics : NULL, holdings_topic_count(member->target),
-                      &reconcile->arena);
-    const int32_t had = holdings_topic_count(member->assigned);
+    const struct member_assignment *target = assignment_sort(member->target != NULL ? member->target->topics : NULL,
+                                                             assignment_topic_count(member->target), &reconcile->arena);
+    const int32_t had = assignment_topic_count(member->assigned);
 
     reconcile->kept = pile_make(&reconcile->arena, had + target->count);
     reconcile->revoked = pile_make(&reconcile->arena, had);
@@ -209,8 +209,8 @@ static bool member_advance(struct reconcile *reconcile, const struct group_step 
 static bool member_shrink(struct reconcile *reconcile, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
-    const int32_t had = holdings_topic_count(member->assigned);
-    const int32_t leaving = holdings_topic_count(member->revoking);
+    const int32_t had = assignment_topic_count(member->assigned);
+    const int32_t leaving = assignment_topic_count(member->revoking);
     struct pile kept = pile_make(&reconcile->arena, had);
     struct pile revoking = pile_make(&reconcile->arena, had + leaving);
 
@@ -218,7 +218,7 @@ static bool member_shrink(struct reconcile *reconcile, const struct group_step *
         revoking.topics[revoking.count++] = member->revoking->topics[i];
     }
     for (int32_t i = 0; i < had; i++) {
-        const struct held_topic *topic = &member->assigned->topics[i];
+        const struct assigned_topic *topic = &member->assigned->topics[i];
         struct pile *pile = reads_topic(reconcile, topic->id) ? &kept : &revoking;
 
         pile->topics[pile->count++] = *topic;
@@ -235,15 +235,15 @@ static bool member_shrink(struct reconcile *reconcile, const struct group_step *
 /* Whether the member still has what it was told to give back. */
 static bool member_holds_back(const struct reconcile *reconcile)
 {
-    const struct holdings *revoking = reconcile->member->revoking;
-    const struct pile pile = {.topics = revoking != NULL ? (struct held_topic *)(uintptr_t)revoking->topics : NULL,
-                              .count = holdings_topic_count(revoking)};
+    const struct member_assignment *revoking = reconcile->member->revoking;
+    const struct pile pile = {.topics = revoking != NULL ? (struct assigned_topic *)(uintptr_t)revoking->topics : NULL,
+                              .count = assignment_topic_count(revoking)};
 
     return still_owned(reconcile->owned, &pile);
 }
 
 bool consumer_member_reconcile(struct consumer_group *group, struct consumer_member *member,
-                               const struct holdings *owned, bool reads_other, const struct group_step *step)
+                               const struct member_assignment *owned, bool reads_other, const struct group_step *step)
 {
     struct reconcile reconcile = {.group = group, .member = member, .owned = owned, .image = step->image};
     bool moved = false;

@@ -11,9 +11,9 @@
 
 static void erase_member(struct record_writer *record, struct string id)
 {
-    record_erase(record, CONSUMER_RECORD_CURRENT, id);
-    record_erase(record, CONSUMER_RECORD_MEMBER_TARGET, id);
-    record_erase(record, CONSUMER_RECORD_MEMBER, id);
+    record_tombstone(record, CONSUMER_RECORD_CURRENT, id);
+    record_tombstone(record, CONSUMER_RECORD_MEMBER_TARGET, id);
+    record_tombstone(record, CONSUMER_RECORD_MEMBER, id);
 }
 
 static void put_member(struct record_writer *record, const struct consumer_member *member)
@@ -24,7 +24,7 @@ static void put_member(struct record_writer *record, const struct consumer_membe
     arena_reset(&record->arena);
     consumer_group_member_metadata_value_init(&value);
     if (member->classic != NULL) {
-        const struct classic_words *words = member->classic;
+        const struct classic_metadata *words = member->classic;
 
         consumer_group_member_metadata_value_classic_member_metadata_init(&classic);
         classic.session_timeout_ms = words->session_timeout_ms;
@@ -54,7 +54,7 @@ static void put_member(struct record_writer *record, const struct consumer_membe
 
 static void put_target(struct record_writer *record, const struct consumer_member *member)
 {
-    const int32_t count = holdings_topic_count(member->target);
+    const int32_t count = assignment_topic_count(member->target);
     struct consumer_group_target_assignment_member_value value;
 
     arena_reset(&record->arena);
@@ -62,7 +62,7 @@ static void put_target(struct record_writer *record, const struct consumer_membe
     value.topic_partitions_count = count;
     value.topic_partitions = arena_need(&record->arena, (size_t)count, sizeof(*value.topic_partitions));
     for (int32_t i = 0; i < count; i++) {
-        const struct held_topic *topic = &member->target->topics[i];
+        const struct assigned_topic *topic = &member->target->topics[i];
 
         value.topic_partitions[i] = (struct consumer_group_target_assignment_member_value_topic_partitions){
             .topic_id = topic->id, .partitions_count = topic->count, .partitions = topic->partitions};
@@ -74,8 +74,8 @@ static void put_target(struct record_writer *record, const struct consumer_membe
 
 static void put_current(struct record_writer *record, const struct consumer_member *member)
 {
-    const int32_t assigned = holdings_topic_count(member->assigned);
-    const int32_t revoking = holdings_topic_count(member->revoking);
+    const int32_t assigned = assignment_topic_count(member->assigned);
+    const int32_t revoking = assignment_topic_count(member->revoking);
     struct consumer_group_current_member_assignment_value value;
 
     arena_reset(&record->arena);
@@ -86,7 +86,7 @@ static void put_current(struct record_writer *record, const struct consumer_memb
     value.assigned_partitions_count = assigned;
     value.assigned_partitions = arena_need(&record->arena, (size_t)assigned, sizeof(*value.assigned_partitions));
     for (int32_t i = 0; i < assigned; i++) {
-        const struct held_topic *topic = &member->assigned->topics[i];
+        const struct assigned_topic *topic = &member->assigned->topics[i];
 
         value.assigned_partitions[i] = (struct consumer_group_current_member_assignment_value_assigned_partitions){
             .topic_id = topic->id,
@@ -99,7 +99,7 @@ static void put_current(struct record_writer *record, const struct consumer_memb
     value.partitions_pending_revocation =
         arena_need(&record->arena, (size_t)revoking, sizeof(*value.partitions_pending_revocation));
     for (int32_t i = 0; i < revoking; i++) {
-        const struct held_topic *topic = &member->revoking->topics[i];
+        const struct assigned_topic *topic = &member->revoking->topics[i];
 
         value.partitions_pending_revocation[i] =
             (struct consumer_group_current_member_assignment_value_partitions_pending_revocation){
@@ -133,7 +133,7 @@ static void put_patterns(struct record_writer *record, struct consumer_group *gr
                 &record->value, 0);
             record_put(record);
         } else if (pattern->changed) {
-            record_erase(record, CONSUMER_RECORD_PATTERN, pattern->text);
+            record_tombstone(record, CONSUMER_RECORD_PATTERN, pattern->text);
         }
         pattern->changed = false;
         if (pattern->members == 0) {
@@ -158,7 +158,7 @@ static void put_changed(struct record_writer *record, const struct consumer_grou
     }
 }
 
-bool consumer_group_has_news(const struct consumer_group *group)
+bool consumer_group_is_dirty(const struct consumer_group *group)
 {
     bool pattern_changed = false;
 
@@ -222,7 +222,7 @@ void consumer_group_unwritten(struct consumer_group *group)
     }
 }
 
-void consumer_group_erase(const struct consumer_group *group, struct string id, const struct consumer_sink *sink)
+void consumer_group_tombstone(const struct consumer_group *group, struct string id, const struct consumer_sink *sink)
 {
     struct record_writer record;
 
@@ -237,9 +237,9 @@ void consumer_group_erase(const struct consumer_group *group, struct string id, 
     }
     LIST_EACH(link, &group->patterns)
     {
-        record_erase(&record, CONSUMER_RECORD_PATTERN, LIST_ENTRY(link, struct consumer_pattern, link)->text);
+        record_tombstone(&record, CONSUMER_RECORD_PATTERN, LIST_ENTRY(link, struct consumer_pattern, link)->text);
     }
-    record_erase(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
-    record_erase(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
+    record_tombstone(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
+    record_tombstone(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
     record_end(&record);
 }

@@ -24,13 +24,13 @@ struct consumer_sink {
 };
 
 /* Whether something has changed that is not written down. */
-bool consumer_group_has_news(const struct consumer_group *group);
+bool consumer_group_is_dirty(const struct consumer_group *group);
 /* Writes that down, and forgets departed members: if the write fails, the caller must repeat its tombstones. */
 void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink);
 /* It was not written down after all: the next time all is. */
 void consumer_group_unwritten(struct consumer_group *group);
 /* Takes all back. */
-void consumer_group_erase(const struct consumer_group *group, struct string id, const struct consumer_sink *sink);
+void consumer_group_tombstone(const struct consumer_group *group, struct string id, const struct consumer_sink *sink);
 
 /* The group that a record is about, and the rest of the key. False: it is none of these records, or not understood. */
 struct consumer_record_key {

@@ -41,7 +41,7 @@ static struct consumer_member *member_need(struct consumer_group *group, struct 
     return member != NULL ? member : consumer_member_add(group, id);
 }
 
-static struct classic_words *
+static struct classic_metadata *
 replay_classic(const struct consumer_group_member_metadata_value_classic_member_metadata *value, struct arena *arena)
 {
     struct classic_protocol *protocols;
@@ -54,7 +54,7 @@ replay_classic(const struct consumer_group_member_metadata_value_classic_member_
         protocols[i] =
             (struct classic_protocol){value->supported_protocols[i].name, value->supported_protocols[i].metadata};
     }
-    return classic_words_make(value->session_timeout_ms, protocols, value->supported_protocols_count);
+    return classic_metadata_make(value->session_timeout_ms, protocols, value->supported_protocols_count);
 }
 
 static bool replay_member(struct consumer_group *group, struct string id, struct reader *reader)
@@ -89,7 +89,7 @@ static bool replay_target(struct consumer_group *group, struct string id, struct
 {
     struct consumer_group_target_assignment_member_value value;
     struct consumer_member *member;
-    struct held_topic *topics;
+    struct assigned_topic *topics;
 
     consumer_group_target_assignment_member_value_init(&value);
     consumer_group_target_assignment_member_value_read(&value, reader, 0);
@@ -98,41 +98,41 @@ static bool replay_target(struct consumer_group *group, struct string id, struct
     }
     topics = arena_need(reader->arena, (size_t)value.topic_partitions_count, sizeof(*topics));
     for (int32_t i = 0; i < value.topic_partitions_count; i++) {
-        topics[i] = (struct held_topic){.id = value.topic_partitions[i].topic_id,
-                                        .count = value.topic_partitions[i].partitions_count,
-                                        .partitions = value.topic_partitions[i].partitions};
-        if (!held_topic_possible(&topics[i])) {
+        topics[i] = (struct assigned_topic){.id = value.topic_partitions[i].topic_id,
+                                            .count = value.topic_partitions[i].partitions_count,
+                                            .partitions = value.topic_partitions[i].partitions};
+        if (!assigned_topic_possible(&topics[i])) {
             return false;
         }
     }
     member = member_need(group, id);
     memory_free(member->target);
-    member->target = holdings_make(topics, value.topic_partitions_count);
+    member->target = assignment_make(topics, value.topic_partitions_count);
     return true;
 }
 
 /* Of one list of the record, with an epoch for each partition. False: that cannot be. */
-static bool current_topic(struct held_topic *topic, struct uuid id, int32_t count, int32_t *partitions,
+static bool current_topic(struct assigned_topic *topic, struct uuid id, int32_t count, int32_t *partitions,
                           int32_t epochs_count, int32_t *epochs, int32_t member_epoch, struct arena *arena)
 {
-    *topic = (struct held_topic){.id = id, .count = count, .partitions = partitions, .epochs = epochs};
-    held_topic_complete(topic, epochs_count, member_epoch, arena);
-    return held_topic_possible(topic);
+    *topic = (struct assigned_topic){.id = id, .count = count, .partitions = partitions, .epochs = epochs};
+    assigned_topic_complete(topic, epochs_count, member_epoch, arena);
+    return assigned_topic_possible(topic);
 }
 
-static struct holdings *take_sorted(const struct held_topic *topics, int32_t count, struct arena *arena)
+static struct member_assignment *take_sorted(const struct assigned_topic *topics, int32_t count, struct arena *arena)
 {
-    const struct holdings *sorted = holdings_sort(topics, count, arena);
+    const struct member_assignment *sorted = assignment_sort(topics, count, arena);
 
-    return holdings_make(sorted->topics, sorted->count);
+    return assignment_make(sorted->topics, sorted->count);
 }
 
 static bool replay_current(struct consumer_group *group, struct string id, struct reader *reader)
 {
     struct consumer_group_current_member_assignment_value value;
     struct consumer_member *member;
-    struct held_topic *assigned;
-    struct held_topic *revoking;
+    struct assigned_topic *assigned;
+    struct assigned_topic *revoking;
     bool good = true;
 
     consumer_group_current_member_assignment_value_init(&value);
@@ -165,9 +165,8 @@ static bool replay_current(struct consumer_group *group, struct string id, struc
     member->state = value.state == CONSUMER_UNREVOKED || value.state == CONSUMER_UNRELEASED
                         ? (enum consumer_state)value.state
                         : CONSUMER_STABLE;
-    consumer_member_set_holdings(group, member,
-                                 take_sorted(assigned, value.assigned_partitions_count, reader->arena),
-                                 take_sorted(revoking, value.partitions_pending_revocation_count, reader->arena));
+    consumer_member_set_assignment(group, member, take_sorted(assigned, value.assigned_partitions_count, reader->arena),
+                                   take_sorted(revoking, value.partitions_pending_revocation_count, reader->arena));
     return true;
 }
 
@@ -228,7 +227,7 @@ static void replay_end(struct consumer_group *group, const struct consumer_recor
         break;
     case CONSUMER_RECORD_CURRENT:
         if (member != NULL) {
-            consumer_member_set_holdings(group, member, NULL, NULL);
+            consumer_member_set_assignment(group, member, NULL, NULL);
         }
         break;
     case CONSUMER_RECORD_TARGET:

@@ -38,7 +38,7 @@ void record_put(const struct record_writer *record)
     record->sink->add(record->sink->context, buffer_bytes(&record->key.buffer), buffer_bytes(&record->value.buffer));
 }
 
-void record_erase(struct record_writer *record, int16_t kind, struct string name)
+void record_tombstone(struct record_writer *record, int16_t kind, struct string name)
 {
     record_key(record, kind, name);
     record->sink->add(record->sink->context, buffer_bytes(&record->key.buffer), BYTES_NULL);

@@ -19,6 +19,6 @@ void record_end(struct record_writer *record);
 void record_key(struct record_writer *record, int16_t kind, struct string name);
 void record_put(const struct record_writer *record);
 /* Takes a record back. */
-void record_erase(struct record_writer *record, int16_t kind, struct string name);
+void record_tombstone(struct record_writer *record, int16_t kind, struct string name);
 
 #endif

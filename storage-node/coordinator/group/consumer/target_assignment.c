@@ -56,7 +56,7 @@ static void gather_names(struct target *target)
 static void gather_topics(struct target *target, const struct image *image)
 {
     const int32_t count = target->name_count;
-    const uint32_t places = java_places_of_copy((uint32_t)count, (uint32_t)count);
+    const uint32_t places = java_buckets_of_copy((uint32_t)count, (uint32_t)count);
     uint32_t *place = arena_need(&target->arena, (size_t)count, sizeof(*place));
     int32_t *order = arena_need(&target->arena, (size_t)count, sizeof(*order));
     const struct topic_image **topics = arena_need(&target->arena, (size_t)count, sizeof(void *));
@@ -64,7 +64,7 @@ static void gather_topics(struct target *target, const struct image *image)
     int32_t found = 0;
 
     for (int32_t i = 0; i < count; i++) {
-        place[i] = java_place(target->names[i].hash, places);
+        place[i] = java_bucket(target->names[i].hash, places);
     }
     java_order(place, count, places, order, &target->arena);
     for (int32_t i = 0; i < count; i++) {
@@ -73,7 +73,7 @@ static void gather_topics(struct target *target, const struct image *image)
         found += topics[found] != NULL ? 1 : 0;
     }
     for (int32_t i = 0; i < found; i++) {
-        place[i] = java_place(java_hash_uuid(topic_image_id(topics[i])), places);
+        place[i] = java_bucket(java_hash_uuid(topic_image_id(topics[i])), places);
     }
     java_order(place, found, places, order, &target->arena);
     target->assign.topics = arena_need(&target->arena, (size_t)found, sizeof(*target->assign.topics));
@@ -103,7 +103,7 @@ static void order_members(struct target *target, const struct consumer_member *n
 {
     const struct consumer_group *group = target->group;
     const int32_t count = group->member_count;
-    const uint32_t places = java_places(JAVA_PLACES_STANDARD, (uint32_t)count + (replaced ? 1 : 0));
+    const uint32_t places = java_buckets(JAVA_BUCKETS_DEFAULT, (uint32_t)count + (replaced ? 1 : 0));
     const int shift = 64 - __builtin_ctz(group->places);
     struct consumer_member **found = arena_need(&target->arena, (size_t)count, sizeof(struct consumer_member *));
     uint32_t *place = arena_need(&target->arena, (size_t)count, sizeof(*place));
@@ -121,10 +121,10 @@ static void order_members(struct target *target, const struct consumer_member *n
     }
     java_order(place, known, group->places, first, &target->arena);
     for (int32_t i = 0; i < known; i++) {
-        place[i] = java_place(found[first[i]]->hash, places);
+        place[i] = java_bucket(found[first[i]]->hash, places);
     }
     if (newest != NULL) {
-        place[known] = java_place(newest->hash, places);
+        place[known] = java_bucket(newest->hash, places);
         first[known] = known;
         found[known] = LIST_ENTRY(&newest->link, struct consumer_member, link);
     }
@@ -140,7 +140,7 @@ static void member_add_topics(struct target *target, int32_t number, int32_t *to
                               int32_t count)
 {
     const struct arena_mark mark = arena_mark(&target->arena);
-    const uint32_t places = java_places_of_copy((uint32_t)count, (uint32_t)count);
+    const uint32_t places = java_buckets_of_copy((uint32_t)count, (uint32_t)count);
     uint32_t *place = arena_need(&target->arena, (size_t)count, sizeof(*place));
     int32_t *found_topics = arena_need(&target->arena, (size_t)count, sizeof(*found_topics));
     int32_t *order = arena_need(&target->arena, (size_t)count, sizeof(*order));
@@ -154,7 +154,7 @@ static void member_add_topics(struct target *target, int32_t number, int32_t *to
 
         if (found != NULL && found->topic >= 0 && target->seen[found->topic] != number + 1) {
             target->seen[found->topic] = number + 1;
-            place[found_count] = java_place(found->hash, places);
+            place[found_count] = java_bucket(found->hash, places);
             found_topics[found_count++] = found->topic;
         }
     }
@@ -181,7 +181,7 @@ static void member_gather_topics(struct target *target, int32_t number)
 }
 
 /* Partitions that are there and that nobody else has. Others come from a log in which a write is missing. */
-static void share_take(struct target *target, int32_t number, const struct held_topic *held, int32_t topic)
+static void share_take(struct target *target, int32_t number, const struct assigned_topic *held, int32_t topic)
 {
     struct assign_member *row = &target->assign.members[number];
     const struct assign_topic *there = &target->assign.topics[topic];
@@ -210,13 +210,13 @@ static void share_take(struct target *target, int32_t number, const struct held_
 
 static void member_gather_shares(struct target *target, int32_t number)
 {
-    const struct holdings *had = target->members[number]->target;
+    const struct member_assignment *had = target->members[number]->target;
     struct assign_member *row = &target->assign.members[number];
 
-    row->had = holdings_topic_count(had);
+    row->had = assignment_topic_count(had);
     row->shares = arena_need(&target->arena, (size_t)row->had, sizeof(*row->shares));
     for (int32_t i = 0; i < row->had; i++) {
-        const struct held_topic *held = &had->topics[i];
+        const struct assigned_topic *held = &had->topics[i];
         const struct assign_topic *topic =
             map_find(&target->by_id, topic_hash(held->id), topic_has_id, &held->id);
         const int32_t at = topic != NULL ? (int32_t)(topic - target->assign.topics) : -1;
@@ -254,22 +254,22 @@ static void gather_members(struct target *target)
 
 static void take_over(struct target *target)
 {
-    struct held_topic *held = arena_need(&target->arena, (size_t)target->assign.topic_count, sizeof(*held));
+    struct assigned_topic *held = arena_need(&target->arena, (size_t)target->assign.topic_count, sizeof(*held));
 
     for (int32_t i = 0; i < target->assign.member_count; i++) {
         const struct assign_member *row = &target->assign.members[i];
         struct consumer_member *member = target->members[i];
-        struct holdings *made;
+        struct member_assignment *made;
 
         if (!row->changed) {
             continue;
         }
         for (int32_t k = 0; k < row->share_count; k++) {
-            held[k] = (struct held_topic){.id = target->assign.topics[row->shares[k].topic].id,
-                                          .count = row->shares[k].count,
-                                          .partitions = row->shares[k].partitions};
+            held[k] = (struct assigned_topic){.id = target->assign.topics[row->shares[k].topic].id,
+                                              .count = row->shares[k].count,
+                                              .partitions = row->shares[k].partitions};
         }
-        made = holdings_make(held, row->share_count);
+        made = assignment_make(held, row->share_count);
         memory_free(member->target);
         member->target = made;
         consumer_member_changed(target->group, member, CONSUMER_CHANGE_TARGET);

@@ -5,7 +5,7 @@
 
 /* The partitions of the topics that the tasks read. */
 static struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *
-endpoint_partitions(const struct streams_group *group, const struct holdings *tasks, const struct image *image,
+endpoint_partitions(const struct streams_group *group, const struct member_assignment *tasks, const struct image *image,
                     struct arena *arena, int32_t *count)
 {
     struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *rows;
@@ -20,11 +20,11 @@ endpoint_partitions(const struct streams_group *group, const struct holdings *ta
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
         const int32_t topics = part->source_topics_count + part->repartition_source_topics_count;
-        const struct held_topic *held = NULL;
+        const struct assigned_topic *held = NULL;
         struct uuid id;
 
         if (streams_id_pack(part->subtopology_id, &id)) {
-            held = holdings_find(tasks, id);
+            held = assignment_find(tasks, id);
         }
         for (int32_t k = 0; held != NULL && k < topics; k++) {
             const struct string name = k < part->source_topics_count

@@ -82,13 +82,13 @@ static bool group_maybe_assign(struct streams_group *group, const struct streams
 
 /* --- who is there --- */
 
-static bool owns_only(const struct holdings *owned, const struct holdings *assigned)
+static bool owns_only(const struct member_assignment *owned, const struct member_assignment *assigned)
 {
-    for (int32_t i = 0; i < holdings_topic_count(owned); i++) {
-        const struct held_topic *topic = holdings_find(assigned, owned->topics[i].id);
+    for (int32_t i = 0; i < assignment_topic_count(owned); i++) {
+        const struct assigned_topic *topic = assignment_find(assigned, owned->topics[i].id);
 
         for (int32_t k = 0; k < owned->topics[i].count; k++) {
-            if (held_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
+            if (assigned_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
                 return false;
             }
         }
@@ -253,15 +253,15 @@ static void beat_show_status(const struct beat *beat)
     }
 }
 
-static struct streams_group_heartbeat_response_active_tasks *show_tasks(const struct holdings *tasks,
+static struct streams_group_heartbeat_response_active_tasks *show_tasks(const struct member_assignment *tasks,
                                                                         struct arena *arena, int32_t *count)
 {
     struct streams_group_heartbeat_response_active_tasks *rows;
 
-    *count = holdings_topic_count(tasks);
+    *count = assignment_topic_count(tasks);
     rows = arena_need(arena, (size_t)*count, sizeof(*rows));
     for (int32_t i = 0; i < *count; i++) {
-        const struct held_topic *topic = &tasks->topics[i];
+        const struct assigned_topic *topic = &tasks->topics[i];
 
         rows[i].subtopology_id = arena_copy_string(arena, streams_id_text(&topic->id));
         rows[i].partitions_count = topic->count;
@@ -289,8 +289,8 @@ static bool beat_may_have_missed_tasks(const struct beat *beat)
 
     return beat->request->member_epoch != beat->member->epoch ||
            (beat->owned != NULL &&
-            (!holdings_same(beat->owned->by_role[TASK_ACTIVE], assigned->by_role[TASK_ACTIVE]) ||
-             !holdings_same(beat->owned->by_role[TASK_STANDBY], assigned->by_role[TASK_STANDBY])));
+            (!assignment_same(beat->owned->by_role[TASK_ACTIVE], assigned->by_role[TASK_ACTIVE]) ||
+             !assignment_same(beat->owned->by_role[TASK_STANDBY], assigned->by_role[TASK_STANDBY])));
 }
 
 /* --- the whole --- */
@@ -359,7 +359,7 @@ static struct streams_tasks *beat_owned(const struct streams_group_heartbeat_req
         return NULL;
     }
     for (int role = 0; role < TASK_ROLES; role++) {
-        struct held_topic *topics = arena_need(arena, (size_t)counts[role], sizeof(*topics));
+        struct assigned_topic *topics = arena_need(arena, (size_t)counts[role], sizeof(*topics));
 
         for (int32_t i = 0; i < counts[role]; i++) {
             topics[i].count = rows[role][i].partitions_count;
@@ -368,7 +368,7 @@ static struct streams_tasks *beat_owned(const struct streams_group_heartbeat_req
                 topics[i].count = 0; /* nobody was given that */
             }
         }
-        owned->by_role[role] = holdings_sort(topics, counts[role], arena);
+        owned->by_role[role] = assignment_sort(topics, counts[role], arena);
     }
     return owned;
 }
@@ -436,20 +436,20 @@ int16_t streams_group_check_commit(const struct streams_group *group, struct str
 }
 
 /* Whether the tasks have one that reads the partition, and that the member had in that epoch. */
-static bool tasks_read(const struct streams_group *group, const struct holdings *tasks, int32_t epoch,
+static bool tasks_read(const struct streams_group *group, const struct member_assignment *tasks, int32_t epoch,
                        struct string topic, int32_t partition)
 {
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
-        const struct held_topic *held;
+        const struct assigned_topic *held;
         struct uuid id;
         int32_t at;
 
         if (!streams_part_reads(part, topic) || !streams_id_pack(part->subtopology_id, &id)) {
             continue;
         }
-        held = holdings_find(tasks, id);
-        at = held_topic_find(held, partition);
+        held = assignment_find(tasks, id);
+        at = assigned_topic_find(held, partition);
         if (at >= 0 && held->epochs != NULL && epoch >= held->epochs[at]) {
             return true;
         }

@@ -7,7 +7,7 @@
  *
  * Members of one process share a directory for their state: it never has a task twice, in whatever role.
  *
- * Tasks are kept as struct holdings, with a subtopology's id in the place of a topic's (streams_id_pack). */
+ * Tasks are kept as struct member_assignment, with a subtopology's id in the place of a topic's (streams_id_pack). */
 #ifndef COORDINATOR_STREAMS_GROUP_H
 #define COORDINATOR_STREAMS_GROUP_H
 
@@ -34,7 +34,7 @@ enum streams_state { STREAMS_STABLE = 1, STREAMS_UNREVOKED = 2, STREAMS_UNRELEAS
 
 /* By role; ascending. NULL: none. */
 struct streams_tasks {
-    struct holdings *by_role[TASK_ROLES];
+    struct member_assignment *by_role[TASK_ROLES];
 };
 
 struct streams_tag {
@@ -126,7 +126,7 @@ void streams_member_changed(struct streams_group *group, struct streams_member *
 /* Copies the tags; false: they are the same as before. */
 bool streams_member_set_tags(struct streams_member *member, const struct streams_tag *tags, int32_t count);
 /* Takes over what is not in ascending order, too. */
-void streams_tasks_take(struct streams_tasks *tasks, enum task_role role, const struct held_topic *topics,
+void streams_tasks_take(struct streams_tasks *tasks, enum task_role role, const struct assigned_topic *topics,
                         int32_t count, struct arena *arena);
 void streams_tasks_free(struct streams_tasks *tasks);
 bool streams_tasks_same(const struct streams_tasks *a, const struct streams_tasks *b);

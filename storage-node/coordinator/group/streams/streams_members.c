@@ -124,13 +124,13 @@ bool streams_member_set_tags(struct streams_member *member, const struct streams
 
 /* --- tasks --- */
 
-void streams_tasks_take(struct streams_tasks *tasks, enum task_role role, const struct held_topic *topics,
+void streams_tasks_take(struct streams_tasks *tasks, enum task_role role, const struct assigned_topic *topics,
                         int32_t count, struct arena *arena)
 {
-    const struct holdings *sorted = holdings_sort(topics, count, arena);
+    const struct member_assignment *sorted = assignment_sort(topics, count, arena);
 
     memory_free(tasks->by_role[role]);
-    tasks->by_role[role] = holdings_make(sorted->topics, sorted->count);
+    tasks->by_role[role] = assignment_make(sorted->topics, sorted->count);
 }
 
 void streams_tasks_free(struct streams_tasks *tasks)
@@ -143,6 +143,6 @@ void streams_tasks_free(struct streams_tasks *tasks)
 
 bool streams_tasks_same(const struct streams_tasks *a, const struct streams_tasks *b)
 {
-    return holdings_same(a->by_role[TASK_ACTIVE], b->by_role[TASK_ACTIVE]) &&
-           holdings_same(a->by_role[TASK_STANDBY], b->by_role[TASK_STANDBY]);
+    return assignment_same(a->by_role[TASK_ACTIVE], b->by_role[TASK_ACTIVE]) &&
+           assignment_same(a->by_role[TASK_STANDBY], b->by_role[TASK_STANDBY]);
 }

@@ -16,22 +16,22 @@ struct reconcile {
 };
 
 /* Tasks of `from` that `by` has as well, or that it has not; with the epochs of `from`, or `epoch` if it has none. */
-static struct holdings *select_tasks(struct arena *arena, const struct holdings *from, const struct holdings *by,
-                                     bool common, int32_t epoch)
+static struct member_assignment *select_tasks(struct arena *arena, const struct member_assignment *from,
+                                              const struct member_assignment *by, bool common, int32_t epoch)
 {
-    struct holdings *selected =
-        arena_need(arena, 1, sizeof(*selected) + (size_t)holdings_topic_count(from) * sizeof(selected->topics[0]));
+    struct member_assignment *selected =
+        arena_need(arena, 1, sizeof(*selected) + (size_t)assignment_topic_count(from) * sizeof(selected->topics[0]));
 
-    for (int32_t i = 0; i < holdings_topic_count(from); i++) {
-        const struct held_topic *topic = &from->topics[i];
-        const struct held_topic *other = holdings_find(by, topic->id);
-        struct held_topic *row = &selected->topics[selected->count];
+    for (int32_t i = 0; i < assignment_topic_count(from); i++) {
+        const struct assigned_topic *topic = &from->topics[i];
+        const struct assigned_topic *other = assignment_find(by, topic->id);
+        struct assigned_topic *row = &selected->topics[selected->count];
 
-        *row = (struct held_topic){.id = topic->id,
-                                   .partitions = arena_need(arena, (size_t)topic->count, sizeof(int32_t)),
-                                   .epochs = arena_need(arena, (size_t)topic->count, sizeof(int32_t))};
+        *row = (struct assigned_topic){.id = topic->id,
+                                       .partitions = arena_need(arena, (size_t)topic->count, sizeof(int32_t)),
+                                       .epochs = arena_need(arena, (size_t)topic->count, sizeof(int32_t))};
         for (int32_t k = 0; k < topic->count; k++) {
-            if ((held_topic_find(other, topic->partitions[k]) >= 0) == common) {
+            if ((assigned_topic_find(other, topic->partitions[k]) >= 0) == common) {
                 row->partitions[row->count] = topic->partitions[k];
                 row->epochs[row->count++] = topic->epochs != NULL ? topic->epochs[k] : epoch;
             }
@@ -41,13 +41,13 @@ static struct holdings *select_tasks(struct arena *arena, const struct holdings 
     return selected;
 }
 
-static bool tasks_meet(const struct holdings *a, const struct holdings *b)
+static bool tasks_meet(const struct member_assignment *a, const struct member_assignment *b)
 {
-    for (int32_t i = 0; i < holdings_topic_count(a); i++) {
-        const struct held_topic *other = holdings_find(b, a->topics[i].id);
+    for (int32_t i = 0; i < assignment_topic_count(a); i++) {
+        const struct assigned_topic *other = assignment_find(b, a->topics[i].id);
 
         for (int32_t k = 0; other != NULL && k < a->topics[i].count; k++) {
-            if (held_topic_find(other, a->topics[i].partitions[k]) >= 0) {
+            if (assigned_topic_find(other, a->topics[i].partitions[k]) >= 0) {
                 return true;
             }
         }
@@ -57,8 +57,8 @@ static bool tasks_meet(const struct holdings *a, const struct holdings *b)
 
 static bool any_tasks(const struct streams_tasks *tasks)
 {
-    return holdings_topic_count(tasks->by_role[TASK_ACTIVE]) > 0 ||
-           holdings_topic_count(tasks->by_role[TASK_STANDBY]) > 0;
+    return assignment_topic_count(tasks->by_role[TASK_ACTIVE]) > 0 ||
+           assignment_topic_count(tasks->by_role[TASK_STANDBY]) > 0;
 }
 
 /* Whether the member may still work on any of these: also if it does not say what it has. */
@@ -73,10 +73,10 @@ static bool still_owned(const struct streams_tasks *owned, const struct streams_
 
 /* Of what the member is to gain, what `holder` has in its way is left for later. */
 static void leave_held(struct reconcile *reconcile, const struct streams_member *holder, enum task_role role,
-                       const struct holdings *held)
+                       const struct member_assignment *held)
 {
     const bool neighbour = string_equal(holder->process_id, reconcile->member->process_id);
-    struct holdings **gained = reconcile->gained.by_role;
+    struct member_assignment **gained = reconcile->gained.by_role;
 
     if ((neighbour || role == TASK_ACTIVE) && tasks_meet(held, gained[TASK_ACTIVE])) {
         gained[TASK_ACTIVE] = select_tasks(&reconcile->arena, gained[TASK_ACTIVE], held, false, 0);
@@ -94,8 +94,8 @@ static void find_changes(struct reconcile *reconcile)
     const int32_t epoch = reconcile->group->assignment_epoch;
 
     for (int role = 0; role < TASK_ROLES; role++) {
-        const struct holdings *has = member->assigned.by_role[role];
-        const struct holdings *target = member->target.by_role[role];
+        const struct member_assignment *has = member->assigned.by_role[role];
+        const struct member_assignment *target = member->target.by_role[role];
 
         reconcile->kept.by_role[role] = select_tasks(&reconcile->arena, has, target, true, epoch);
         reconcile->lost.by_role[role] = select_tasks(&reconcile->arena, has, target, false, epoch);
@@ -118,14 +118,14 @@ static void take_over(struct reconcile *reconcile, struct streams_tasks *into, c
                       const struct streams_tasks *other)
 {
     for (int role = 0; role < TASK_ROLES; role++) {
-        const struct holdings *parts[] = {one != NULL ? one->by_role[role] : NULL,
-                                          other != NULL ? other->by_role[role] : NULL};
-        const int32_t count = holdings_topic_count(parts[0]) + holdings_topic_count(parts[1]);
-        struct held_topic *topics = arena_need(&reconcile->arena, (size_t)count, sizeof(*topics));
+        const struct member_assignment *parts[] = {one != NULL ? one->by_role[role] : NULL,
+                                                   other != NULL ? other->by_role[role] : NULL};
+        const int32_t count = assignment_topic_count(parts[0]) + assignment_topic_count(parts[1]);
+        struct assigned_topic *topics = arena_need(&reconcile->arena, (size_t)count, sizeof(*topics));
         int32_t at = 0;
 
         for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
-            for (int32_t k = 0; k < holdings_topic_count(parts[i]); k++) {
+            for (int32_t k = 0; k < assignment_topic_count(parts[i]); k++) {
                 topics[at++] = parts[i]->topics[k];
             }
         }

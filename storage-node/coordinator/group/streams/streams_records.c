@@ -7,9 +7,9 @@
 
 static void erase_member(struct record_writer *record, struct string id)
 {
-    record_erase(record, STREAMS_RECORD_CURRENT, id);
-    record_erase(record, STREAMS_RECORD_MEMBER_TARGET, id);
-    record_erase(record, STREAMS_RECORD_MEMBER, id);
+    record_tombstone(record, STREAMS_RECORD_CURRENT, id);
+    record_tombstone(record, STREAMS_RECORD_MEMBER_TARGET, id);
+    record_tombstone(record, STREAMS_RECORD_MEMBER, id);
 }
 
 /* --- the group --- */
@@ -68,11 +68,11 @@ static void put_member(struct record_writer *record, const struct streams_member
 }
 
 static struct streams_group_target_assignment_member_value_active_tasks *
-target_rows(const struct holdings *tasks, struct arena *arena, int32_t *count)
+target_rows(const struct member_assignment *tasks, struct arena *arena, int32_t *count)
 {
     struct streams_group_target_assignment_member_value_active_tasks *rows;
 
-    *count = holdings_topic_count(tasks);
+    *count = assignment_topic_count(tasks);
     rows = arena_need(arena, (size_t)*count, sizeof(*rows));
     for (int32_t i = 0; i < *count; i++) {
         rows[i] = (struct streams_group_target_assignment_member_value_active_tasks){
@@ -98,11 +98,11 @@ static void put_target(struct record_writer *record, const struct streams_member
 
 /* Only active tasks have the epochs in which the member got them. */
 static struct streams_group_current_member_assignment_value_active_tasks *
-current_rows(const struct holdings *tasks, bool epochs, struct arena *arena, int32_t *count)
+current_rows(const struct member_assignment *tasks, bool epochs, struct arena *arena, int32_t *count)
 {
     struct streams_group_current_member_assignment_value_active_tasks *rows;
 
-    *count = holdings_topic_count(tasks);
+    *count = assignment_topic_count(tasks);
     rows = arena_need(arena, (size_t)*count, sizeof(*rows));
     for (int32_t i = 0; i < *count; i++) {
         streams_group_current_member_assignment_value_active_tasks_init(&rows[i]);
@@ -153,7 +153,7 @@ static void put_changed(struct record_writer *record, const struct streams_group
 
 /* --- all of it --- */
 
-bool streams_group_has_news(const struct streams_group *group)
+bool streams_group_is_dirty(const struct streams_group *group)
 {
     return group->topology_changed || group->epoch_changed || group->assignment_changed ||
            !list_empty(&group->changed) || !list_empty(&group->departed);
@@ -206,7 +206,7 @@ void streams_group_unwritten(struct streams_group *group)
     }
 }
 
-void streams_group_erase(const struct streams_group *group, struct string id, const struct consumer_sink *sink)
+void streams_group_tombstone(const struct streams_group *group, struct string id, const struct consumer_sink *sink)
 {
     struct record_writer record;
 
@@ -219,8 +219,8 @@ void streams_group_erase(const struct streams_group *group, struct string id, co
     {
         erase_member(&record, LIST_ENTRY(link, struct consumer_departed, link)->id);
     }
-    record_erase(&record, STREAMS_RECORD_TARGET, STRING_NULL);
-    record_erase(&record, STREAMS_RECORD_TOPOLOGY, STRING_NULL);
-    record_erase(&record, STREAMS_RECORD_GROUP, STRING_NULL);
+    record_tombstone(&record, STREAMS_RECORD_TARGET, STRING_NULL);
+    record_tombstone(&record, STREAMS_RECORD_TOPOLOGY, STRING_NULL);
+    record_tombstone(&record, STREAMS_RECORD_GROUP, STRING_NULL);
     record_end(&record);
 }

@@ -16,10 +16,10 @@ enum streams_record {
     STREAMS_RECORD_TOPOLOGY = 23,
 };
 
-bool streams_group_has_news(const struct streams_group *group);
+bool streams_group_is_dirty(const struct streams_group *group);
 void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink);
 void streams_group_unwritten(struct streams_group *group);
-void streams_group_erase(const struct streams_group *group, struct string id, const struct consumer_sink *sink);
+void streams_group_tombstone(const struct streams_group *group, struct string id, const struct consumer_sink *sink);
 
 struct streams_record_key {
     enum streams_record kind;

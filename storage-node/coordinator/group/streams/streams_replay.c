@@ -70,17 +70,17 @@ static bool replay_member(struct streams_group *group, struct string id, struct 
 }
 
 /* False: that cannot be. */
-static bool take_task(struct held_topic *topic, struct string id, int32_t count, int32_t *partitions)
+static bool take_task(struct assigned_topic *topic, struct string id, int32_t count, int32_t *partitions)
 {
-    *topic = (struct held_topic){.count = count, .partitions = partitions};
-    return held_topic_possible(topic) && streams_id_pack(id, &topic->id);
+    *topic = (struct assigned_topic){.count = count, .partitions = partitions};
+    return assigned_topic_possible(topic) && streams_id_pack(id, &topic->id);
 }
 
 static bool take_target(struct streams_tasks *tasks, enum task_role role,
                         const struct streams_group_target_assignment_member_value_active_tasks *rows, int32_t count,
                         struct arena *arena)
 {
-    struct held_topic *topics = arena_need(arena, (size_t)count, sizeof(*topics));
+    struct assigned_topic *topics = arena_need(arena, (size_t)count, sizeof(*topics));
 
     for (int32_t i = 0; i < count; i++) {
         if (!take_task(&topics[i], rows[i].subtopology_id, rows[i].partitions_count, rows[i].partitions)) {
@@ -110,14 +110,14 @@ static bool take_current(struct streams_tasks *tasks, enum task_role role,
                          const struct streams_group_current_member_assignment_value_active_tasks *rows, int32_t count,
                          int32_t member_epoch, struct arena *arena)
 {
-    struct held_topic *topics = arena_need(arena, (size_t)count, sizeof(*topics));
+    struct assigned_topic *topics = arena_need(arena, (size_t)count, sizeof(*topics));
 
     for (int32_t i = 0; i < count; i++) {
         if (!take_task(&topics[i], rows[i].subtopology_id, rows[i].partitions_count, rows[i].partitions)) {
             return false;
         }
         topics[i].epochs = rows[i].assignment_epochs;
-        held_topic_complete(&topics[i], rows[i].assignment_epochs_count, member_epoch, arena);
+        assigned_topic_complete(&topics[i], rows[i].assignment_epochs_count, member_epoch, arena);
     }
     streams_tasks_take(tasks, role, topics, count, arena);
     return true;

@@ -46,7 +46,7 @@ bool streams_topology_same(const struct streams_topology *a, const struct stream
 bool streams_topology_reads(const struct streams_topology *topology, struct string topic);
 bool streams_part_reads(const struct streams_group_topology_value_subtopologies *part, struct string topic);
 
-/* A subtopology's id in the place of a topic's, for struct holdings; false: too long. */
+/* A subtopology's id in the place of a topic's, for struct member_assignment; false: too long. */
 bool streams_id_pack(struct string text, struct uuid *id);
 /* The text lives in `*id`. */
 struct string streams_id_text(const struct uuid *id);

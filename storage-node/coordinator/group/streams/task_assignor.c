@@ -121,9 +121,9 @@ static void each_before(struct assigning *assigning, enum task_role role, struct
                         void (*each)(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota))
 {
     for (int32_t seat = 0; seat < assigning->seat_count; seat++) {
-        const struct holdings *had = assigning->seats[seat].member->target.by_role[role];
+        const struct member_assignment *had = assigning->seats[seat].member->target.by_role[role];
 
-        for (int32_t i = 0; i < holdings_topic_count(had); i++) {
+        for (int32_t i = 0; i < assignment_topic_count(had); i++) {
             const int32_t first = task_number(assigning, had->topics[i].id, 0);
 
             for (int32_t k = 0; first != NOBODY && k < had->topics[i].count; k++) {
@@ -262,14 +262,14 @@ static void deal_standby(struct assigning *assigning)
 
 /* Tasks of a role by seat and subtopology: `holders` has `width` seats for each task. The first time they are
  * counted. */
-static void fill_rows(struct assigning *assigning, const int32_t *holders, int32_t width, struct held_topic *rows,
+static void fill_rows(struct assigning *assigning, const int32_t *holders, int32_t width, struct assigned_topic *rows,
                       bool counted)
 {
     for (int32_t part = 0; part < assigning->part_count; part++) {
         const int32_t first = assigning->first[part];
 
         for (int32_t i = first * width; i < assigning->first[part + 1] * width; i++) {
-            struct held_topic *row =
+            struct assigned_topic *row =
                 holders[i] != NOBODY ? &rows[(size_t)holders[i] * (size_t)assigning->part_count + (size_t)part] : NULL;
 
             if (row != NULL && counted && row->partitions == NULL) {
@@ -291,7 +291,7 @@ static void give_role(struct assigning *assigning, enum task_role role, const in
                       struct streams_tasks *given)
 {
     const size_t parts = (size_t)assigning->part_count;
-    struct held_topic *rows = arena_need(&assigning->arena, (size_t)assigning->seat_count, sizeof(*rows) * parts);
+    struct assigned_topic *rows = arena_need(&assigning->arena, (size_t)assigning->seat_count, sizeof(*rows) * parts);
 
     fill_rows(assigning, holders, width, rows, false);
     fill_rows(assigning, holders, width, rows, true);

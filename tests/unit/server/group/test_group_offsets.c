@@ -47,7 +47,7 @@ static void change_coordinator(struct fixture *fixture)
         partition_set_role(partition, &(struct partition_role){.leader = leads == 1,
                                                                .leader_id = leads == 1 ? BOX_NODE : 7,
                                                                .leader_epoch = partition->role.leader_epoch + 1});
-        group_service_look(service(fixture), partition);
+        group_service_on_role_change(service(fixture), partition);
         world_run(&fixture->box.world);
     }
 }
@@ -373,7 +373,7 @@ static void a_deleted_topic_does_not_take_the_pending_offset_of_its_successor(vo
     commit(fixture, 0, 5);
     recreate_topic(fixture);
     hold(fixture, 0, 1, 100);
-    group_service_topic_gone(service(fixture), maker_topic_id(EVENTS));
+    group_service_topic_deleted(service(fixture), maker_topic_id(EVENTS));
     world_sleep(&fixture->box.world, HOUR_NS);
     assert_int_equal(committed(fixture, 0), -1);
     end_transaction(fixture, true);

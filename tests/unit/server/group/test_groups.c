@@ -67,7 +67,7 @@ static void lead(struct fixture *fixture, bool leader)
                                                            .leader_epoch = partition->role.leader_epoch + 1});
     for (uint32_t i = 0; i < BOX_LOOPS; i++) {
         if (partition->set == &fixture->box.shards[i].replicas) {
-            group_service_look(&fixture->box.shards[i].groups, partition);
+            group_service_on_role_change(&fixture->box.shards[i].groups, partition);
         }
     }
     world_run(&fixture->box.world);

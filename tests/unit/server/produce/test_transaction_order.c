@@ -148,7 +148,7 @@ static void load_groups(struct fixture *fixture)
 {
     const uint32_t loop = shard_of(&fixture->box.shards[0], maker_topic_id(OFFSETS), 0);
 
-    group_service_look(&fixture->box.shards[loop].groups, box_partition(&fixture->box, OFFSETS, 0));
+    group_service_on_role_change(&fixture->box.shards[loop].groups, box_partition(&fixture->box, OFFSETS, 0));
     world_run(&fixture->box.world);
 }
 
