@@ -181,7 +181,7 @@ static void shard_go_on(struct env_step *step)
         shard->image = image_ref(publication->image);
         replica_fetchers_set_image(shard->feeds, shard->image);
         marker_sender_set_image(shard->markers, shard->image);
-        transaction_gate_set_image(&shard->gate);
+        transaction_verifier_set_image(&shard->gate);
         produce_relay_set_image(shard->relay, shard->image);
     }
     round_done(shard, share->round);

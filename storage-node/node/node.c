@@ -457,7 +457,7 @@ static void node_create_shard(struct node *node, uint32_t index)
     shard->markers = marker_sender_create(shard->env, node->id, &node->service.way);
     markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, config, shard->env, &shard->replicas, &markers);
-    transaction_gate_init(&shard->gate, shard->env, node->id, &node->service.way, &shard->image);
+    transaction_verifier_init(&shard->gate, shard->env, node->id, &node->service.way, &shard->image);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
     produce_relay_init(shard->relay, shard->env, node->id, &node->service.way);
 }
@@ -818,7 +818,7 @@ static void shard_wait_for_logs(void *context)
 
     if (!replica_set_settled(&stop->shard->replicas) || !replica_fetchers_idle(stop->shard->feeds) ||
         !group_service_idle(&stop->shard->groups) || !transaction_service_idle(&stop->shard->transactions) ||
-        !marker_sender_idle(stop->shard->markers) || !transaction_gate_idle(&stop->shard->gate) ||
+        !marker_sender_idle(stop->shard->markers) || !transaction_verifier_idle(&stop->shard->gate) ||
         !produce_relay_idle(stop->shard->relay)) {
         env_timer_start(stop->shard->env, &stop->timer, 5 * NS_PER_MS);
         return;
@@ -848,7 +848,7 @@ static void shard_stop(struct shard *shard, struct round *round)
     group_service_stop(&shard->groups);
     transaction_service_stop(&shard->transactions);
     marker_sender_stop(shard->markers);
-    transaction_gate_stop(&shard->gate);
+    transaction_verifier_stop(&shard->gate);
     produce_relay_stop(shard->relay);
     fetch_session_cache_stop(shard->sessions);
     rpc_server_stop(shard->server, shard_server_stopped, stop);
@@ -951,7 +951,7 @@ void node_destroy(struct node *node)
         group_service_deinit(&shard->groups);
         transaction_service_deinit(&shard->transactions);
         marker_sender_destroy(shard->markers);
-        transaction_gate_deinit(&shard->gate);
+        transaction_verifier_deinit(&shard->gate);
         produce_relay_deinit(shard->relay);
         memory_free(shard->relay);
         replica_set_deinit(&shard->replicas);

@@ -40,7 +40,7 @@ static void next_leaders_turn(void *context)
     env_timer_start(request->env, &next->timer, PAUSE_NS);
 }
 
-void next_leaders_await(struct rpc_request *request, void (*look)(struct rpc_request *request))
+void election_wait(struct rpc_request *request, void (*look)(struct rpc_request *request))
 {
     struct next_leaders *next;
 

@@ -7,6 +7,6 @@
 
 /* Calls `look` once no node leads anything whose connection to this one broke a moment ago: mostly at once, and 150 ms
  * after the request came at the latest. On the request's own loop; `look` ends with what rpc/server/server.h wants. */
-void next_leaders_await(struct rpc_request *request, void (*look)(struct rpc_request *request));
+void election_wait(struct rpc_request *request, void (*look)(struct rpc_request *request));
 
 #endif

@@ -267,5 +267,5 @@ static void metadata_begin(struct rpc_request *request)
 
 void handle_metadata(struct rpc_request *request)
 {
-    next_leaders_await(request, metadata_begin);
+    election_wait(request, metadata_begin);
 }

@@ -182,7 +182,7 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
     struct session_partition *session = item->session;
     const struct topic_image *topic;
     const struct string rack = ((const struct fetch_request *)fetch->request->body)->rack_id;
-    const bool nearest = nearest_is_wanted(fetch->home, rack);
+    const bool nearest = replica_selector_applies(fetch->home, rack);
     struct partition_image row;
 
     item->nearest = -1;
@@ -197,8 +197,8 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
         item->real_topic_id = topic_image_id(topic);
     }
     if (nearest && item->error == ERROR_NONE) {
-        item->nearest = nearest_replica(fetch->home, image, &row, rack);
-    } else if (nearest && item->error == ERROR_NOT_LEADER_OR_FOLLOWER && nearest_is_here(fetch->home, &row)) {
+        item->nearest = replica_selector_select(fetch->home, image, &row, rack);
+    } else if (nearest && item->error == ERROR_NOT_LEADER_OR_FOLLOWER && replica_selector_is_local(fetch->home, &row)) {
         item->follows = true;
         item->error = ERROR_NONE;
     }
@@ -325,8 +325,8 @@ static void fetch_update(struct rpc_request *request)
 
     switch (fetch_session_update(fetch->home->sessions, fetch->session, request->body, &fetch->place)) {
     case SESSION_UPDATED:
-        if (!fetch->full && fetch_news_suits(request, fetch->session)) {
-            fetch_news_serve(request, fetch->session);
+        if (!fetch->full && subscribed_fetch_applies(request, fetch->session)) {
+            subscribed_fetch_serve(request, fetch->session);
             break;
         }
         fetch_session_set_news(fetch->session, NULL);

@@ -7,41 +7,41 @@
 
 #include <string.h>
 
-struct reader_feed {
-    struct partition_feed *feed; /* NULL: the reader follows nothing there */
-    struct feed_order *order;    /* the next; NULL: there is nothing to say yet */
-    uint32_t room;               /* for wishes in it */
-    bool asked;                  /* for a report that was not taken yet */
+struct subscription_slot {
+    struct fetch_subscription *subscription; /* NULL: the reader follows nothing there */
+    struct fetch_update *order;              /* the next; NULL: there is nothing to say yet */
+    uint32_t room;                           /* for wishes in it */
+    bool asked;                              /* for a report that was not taken yet */
 };
 
-void feed_reader_init(struct feed_reader *reader)
+void fetch_subscriber_init(struct fetch_subscriber *reader)
 {
     list_init(&reader->reports);
-    reader->feed_count = 0;
+    reader->subscription_count = 0;
     reader->ending = false;
-    reader->feeds = memory_alloc_zero(reader->home->count, sizeof(*reader->feeds));
+    reader->subscriptions = memory_alloc_zero(reader->home->count, sizeof(*reader->subscriptions));
 }
 
-static void reader_free_if_done(struct feed_reader *reader)
+static void reader_free_if_done(struct fetch_subscriber *reader)
 {
     struct list *link;
 
-    if (!reader->ending || reader->feed_count > 0) {
+    if (!reader->ending || reader->subscription_count > 0) {
         return;
     }
     while ((link = list_take_first(&reader->reports)) != NULL) {
-        feed_report_free(LIST_ENTRY(link, struct feed_report, link));
+        fetch_result_free(LIST_ENTRY(link, struct fetch_result, link));
     }
     for (uint32_t i = 0; i < reader->home->count; i++) {
-        memory_free(reader->feeds[i].order);
+        memory_free(reader->subscriptions[i].order);
     }
-    memory_free(reader->feeds);
+    memory_free(reader->subscriptions);
     reader->ended(reader);
 }
 
-static void reader_feed_reported(void *context, struct feed_report *report)
+static void reader_feed_reported(void *context, struct fetch_result *report)
 {
-    struct feed_reader *reader = context;
+    struct fetch_subscriber *reader = context;
 
     list_append(&reader->reports, &report->link);
     if (!reader->ending) {
@@ -49,46 +49,47 @@ static void reader_feed_reported(void *context, struct feed_report *report)
     }
 }
 
-static void reader_feed_ended(void *context, struct partition_feed *feed)
+static void reader_feed_ended(void *context, struct fetch_subscription *subscription)
 {
-    struct feed_reader *reader = context;
+    struct fetch_subscriber *reader = context;
 
-    partition_feed_destroy(feed);
-    reader->feed_count--;
+    fetch_subscription_destroy(subscription);
+    reader->subscription_count--;
     reader_free_if_done(reader);
 }
 
 /* The loop's next order, with room for another wish. */
-static struct feed_order *reader_next_order(struct reader_feed *feed)
+static struct fetch_update *reader_next_order(struct subscription_slot *subscription)
 {
-    if (feed->order == NULL) {
-        feed->room = 1;
-        feed->order = feed_order_create(feed->room);
-    } else if (feed->order->count == feed->room) {
-        struct feed_order *larger = feed_order_create(feed->room * 2);
+    if (subscription->order == NULL) {
+        subscription->room = 1;
+        subscription->order = fetch_update_create(subscription->room);
+    } else if (subscription->order->count == subscription->room) {
+        struct fetch_update *larger = fetch_update_create(subscription->room * 2);
 
-        memcpy(larger->wishes, feed->order->wishes, feed->order->count * sizeof(larger->wishes[0]));
-        larger->count = feed->order->count;
-        memory_free(feed->order);
-        feed->order = larger;
-        feed->room *= 2;
+        memcpy(larger->positions, subscription->order->positions,
+               subscription->order->count * sizeof(larger->positions[0]));
+        larger->count = subscription->order->count;
+        memory_free(subscription->order);
+        subscription->order = larger;
+        subscription->room *= 2;
     }
-    return feed->order;
+    return subscription->order;
 }
 
-void feed_reader_wish(struct feed_reader *reader, const struct feed_wish *wish)
+void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct fetch_position *fetch_position)
 {
-    struct feed_order *order =
-        reader_next_order(&reader->feeds[shard_of(reader->home, wish->topic_id, wish->partition)]);
+    struct fetch_update *order = reader_next_order(
+        &reader->subscriptions[shard_of(reader->home, fetch_position->topic_id, fetch_position->partition)]);
 
-    order->wishes[order->count++] = *wish;
+    order->positions[order->count++] = *fetch_position;
 }
 
-static void reader_send(struct feed_reader *reader, uint32_t loop)
+static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
 {
-    struct reader_feed *feed = &reader->feeds[loop];
-    struct feed_order *order = feed->order;
-    const struct partition_feed_options options = {
+    struct subscription_slot *subscription = &reader->subscriptions[loop];
+    struct fetch_update *order = subscription->order;
+    const struct fetch_subscription_options options = {
         .shard = shard_at(reader->home, loop),
         .home = reader->home->env,
         .follower_id = reader->follower_id,
@@ -98,70 +99,71 @@ static void reader_send(struct feed_reader *reader, uint32_t loop)
         .context = reader,
     };
 
-    if (feed->feed == NULL) {
-        feed->feed = partition_feed_create(&options);
-        reader->feed_count++;
+    if (subscription->subscription == NULL) {
+        subscription->subscription = fetch_subscription_create(&options);
+        reader->subscription_count++;
     }
-    feed->order = NULL;
-    partition_feed_send(feed->feed, order);
+    subscription->order = NULL;
+    fetch_subscription_send(subscription->subscription, order);
 }
 
-void feed_reader_order(struct feed_reader *reader, bool report, int64_t bytes_max)
+void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report, int64_t bytes_max)
 {
     ASSERT(!reader->ending);
     for (uint32_t i = 0; i < reader->home->count; i++) {
-        struct reader_feed *feed = &reader->feeds[i];
-        const bool ask = report && !feed->asked && (feed->order != NULL || feed->feed != NULL);
+        struct subscription_slot *subscription = &reader->subscriptions[i];
+        const bool ask =
+            report && !subscription->asked && (subscription->order != NULL || subscription->subscription != NULL);
 
-        if (ask && feed->order == NULL) {
-            feed->order = feed_order_create(0);
+        if (ask && subscription->order == NULL) {
+            subscription->order = fetch_update_create(0);
         }
-        if (feed->order != NULL) {
-            feed->order->report = ask;
-            feed->order->bytes_max = bytes_max;
-            feed->asked = feed->asked || ask;
+        if (subscription->order != NULL) {
+            subscription->order->report = ask;
+            subscription->order->bytes_max = bytes_max;
+            subscription->asked = subscription->asked || ask;
             reader_send(reader, i);
         }
     }
 }
 
-uint32_t feed_reader_count(const struct feed_reader *reader)
+uint32_t fetch_subscriber_count(const struct fetch_subscriber *reader)
 {
     uint32_t count = 0;
 
     LIST_EACH(link, &reader->reports)
     {
-        count += LIST_ENTRY(link, struct feed_report, link)->count;
+        count += LIST_ENTRY(link, struct fetch_result, link)->count;
     }
     return count;
 }
 
-struct feed_report *feed_reader_take(struct feed_reader *reader, int64_t bytes_left)
+struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int64_t bytes_left)
 {
-    struct feed_report *report;
+    struct fetch_result *report;
 
     if (list_empty(&reader->reports)) {
         return NULL;
     }
-    report = LIST_ENTRY(reader->reports.next, struct feed_report, link);
+    report = LIST_ENTRY(reader->reports.next, struct fetch_result, link);
     if (report->bytes > bytes_left) {
         return NULL;
     }
     list_remove(&report->link);
     for (uint32_t i = 0; i < reader->home->count; i++) {
-        if (reader->feeds[i].feed == report->feed) {
-            reader->feeds[i].asked = false;
+        if (reader->subscriptions[i].subscription == report->subscription) {
+            reader->subscriptions[i].asked = false;
         }
     }
     return report;
 }
 
-void feed_reader_end(struct feed_reader *reader)
+void fetch_subscriber_end(struct fetch_subscriber *reader)
 {
     reader->ending = true;
     for (uint32_t i = 0; i < reader->home->count; i++) {
-        if (reader->feeds[i].feed != NULL) {
-            partition_feed_end(reader->feeds[i].feed);
+        if (reader->subscriptions[i].subscription != NULL) {
+            fetch_subscription_end(reader->subscriptions[i].subscription);
         }
     }
     reader_free_if_done(reader);

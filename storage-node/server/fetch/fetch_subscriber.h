@@ -5,28 +5,28 @@
 
 #include "storage-node/server/fetch/fetch_subscription.h"
 
-struct feed_reader {
+struct fetch_subscriber {
     struct shard *home;
     int32_t follower_id; /* -1: a consumer */
     int64_t broker_epoch;
-    void (*reported)(struct feed_reader *reader); /* there is something in `reports` */
-    void (*ended)(struct feed_reader *reader);    /* the last call, after feed_reader_end */
-    struct list reports;                          /* of struct feed_report, as they came */
-    uint32_t feed_count;                          /* that have not ended */
+    void (*reported)(struct fetch_subscriber *reader); /* there is something in `reports` */
+    void (*ended)(struct fetch_subscriber *reader);    /* the last call, after fetch_subscriber_end */
+    struct list reports;                               /* of struct fetch_result, as they came */
+    uint32_t subscription_count;                       /* that have not ended */
     bool ending;
-    struct reader_feed *feeds; /* one for each loop */
+    struct subscription_slot *subscriptions; /* one for each loop */
 };
 
 /* The owner has filled the first five. */
-void feed_reader_init(struct feed_reader *reader);
+void fetch_subscriber_init(struct fetch_subscriber *reader);
 /* Adds to what the next orders say. */
-void feed_reader_wish(struct feed_reader *reader, const struct feed_wish *wish);
+void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct fetch_position *fetch_position);
 /* Sends the orders. If `report`, every feed whose last report was taken is asked for one, of at most `bytes_max`. */
-void feed_reader_order(struct feed_reader *reader, bool report, int64_t bytes_max);
+void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report, int64_t bytes_max);
 /* Partitions in the reports. */
-uint32_t feed_reader_count(const struct feed_reader *reader);
+uint32_t fetch_subscriber_count(const struct fetch_subscriber *reader);
 /* The oldest report, for the caller to free, if it has no more than `bytes_left` in records. NULL: none. */
-struct feed_report *feed_reader_take(struct feed_reader *reader, int64_t bytes_left);
-void feed_reader_end(struct feed_reader *reader);
+struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int64_t bytes_left);
+void fetch_subscriber_end(struct fetch_subscriber *reader);
 
 #endif

@@ -9,21 +9,21 @@
 #include "storage-node/server/shard/service.h"
 
 /* A high watermark that moved alone is told after this time, unless something else is told before. */
-#define FEED_LATE_NS (100 * NS_PER_MS)
+#define SUBSCRIPTION_LATE_NS (100 * NS_PER_MS)
 /* ... or after this, where consumers may wait for it at the follower. */
-#define FEED_LATE_SHOWN_NS (2 * NS_PER_MS)
+#define SUBSCRIPTION_LATE_SHOWN_NS (2 * NS_PER_MS)
 
 /* While a loop is busy every turn has records for a follower, and each answer costs both sides about as much as many of
  * them. So as long as more come in the next turn the answer waits for them, up to this. */
-#define FEED_GATHER_NS (300 * NS_PER_MS / 1000)
+#define SUBSCRIPTION_GATHER_NS (300 * NS_PER_MS / 1000)
 
 /* A partition that the reader follows. */
 struct followed {
     struct partition_reader reader; /* linked while `partition` is set */
     struct list link;               /* in one of the feed's lists, or in none */
-    struct partition_feed *feed;
+    struct fetch_subscription *subscription;
     struct partition *partition; /* NULL: it is not here */
-    struct feed_wish wish;
+    struct fetch_position fetch_position;
     struct warming *warming;  /* what is read for it from the disk */
     int64_t told_watermark;
     int64_t told_replicated;
@@ -39,15 +39,15 @@ struct followed {
 /* Brings into memory what a follower that is far behind needs. */
 struct warming {
     struct env_job job;
-    struct partition_feed *feed;
+    struct fetch_subscription *subscription;
     struct followed *followed; /* NULL: it does not follow any more */
     struct log_slice slice;
 };
 
-struct partition_feed {
-    struct partition_feed_options options;
+struct fetch_subscription {
+    struct fetch_subscription_options options;
     struct map partitions; /* of struct followed */
-    struct list orders;    /* of struct feed_order, that are not taken in yet */
+    struct list orders;    /* of struct fetch_update, that are not taken in yet */
     struct list news;      /* of struct followed: to be looked at */
     struct list late;      /* ... of which only the high watermark has moved */
     struct list throttled; /* ... that wait until what the node has sent is paid for */
@@ -83,31 +83,32 @@ static bool followed_is(const void *value, const void *key)
     const struct followed *followed = value;
     const struct followed_key *wanted = key;
 
-    return followed->wish.partition == wanted->partition && uuid_equal(followed->wish.topic_id, wanted->topic_id);
+    return followed->fetch_position.partition == wanted->partition &&
+           uuid_equal(followed->fetch_position.topic_id, wanted->topic_id);
 }
 
-static bool feed_is_follower(const struct partition_feed *feed)
+static bool subscription_is_follower(const struct fetch_subscription *subscription)
 {
-    return feed->options.follower_id >= 0;
+    return subscription->options.follower_id >= 0;
 }
 
-static struct env *feed_env(const struct partition_feed *feed)
+static struct env *subscription_env(const struct fetch_subscription *subscription)
 {
-    return feed->options.shard->env;
+    return subscription->options.shard->env;
 }
 
-static void feed_move(struct followed *followed, struct list *list)
+static void subscription_move(struct followed *followed, struct list *list)
 {
     list_remove(&followed->link);
     list_append(list, &followed->link);
 }
 
-static void feed_has_news(struct followed *followed)
+static void subscription_has_news(struct followed *followed)
 {
     if (followed->named && followed->warming == NULL) {
-        feed_move(followed, &followed->feed->news);
-        followed->feed->came++;
-        env_at_turn_end(feed_env(followed->feed), &followed->feed->report_hook);
+        subscription_move(followed, &followed->subscription->news);
+        followed->subscription->came++;
+        env_at_turn_end(subscription_env(followed->subscription), &followed->subscription->report_hook);
     }
 }
 
@@ -127,25 +128,27 @@ static void followed_news(struct partition_reader *reader)
     if (followed->partition->state == PARTITION_CLOSING) {
         followed_leave(followed);
     }
-    feed_has_news(followed);
+    subscription_has_news(followed);
 }
 
 static void followed_find_partition(struct followed *followed)
 {
     if (followed->partition == NULL) {
-        followed->partition = replica_set_find(&followed->feed->options.shard->replicas, followed->wish.topic_id,
-                                               followed->wish.partition);
+        followed->partition = replica_set_find(&followed->subscription->options.shard->replicas,
+                                               followed->fetch_position.topic_id, followed->fetch_position.partition);
         if (followed->partition != NULL) {
             list_append(&followed->partition->readers, &followed->reader.link);
         }
     }
 }
 
-static struct followed *feed_find(const struct partition_feed *feed, const struct feed_wish *wish)
+static struct followed *subscription_find(const struct fetch_subscription *subscription,
+                                          const struct fetch_position *fetch_position)
 {
-    const struct followed_key key = {wish->topic_id, wish->partition};
+    const struct followed_key key = {fetch_position->topic_id, fetch_position->partition};
 
-    return map_find(&feed->partitions, followed_hash(wish->topic_id, wish->partition), followed_is, &key);
+    return map_find(&subscription->partitions, followed_hash(fetch_position->topic_id, fetch_position->partition),
+                    followed_is, &key);
 }
 
 /* --- what the reader says --- */
@@ -153,15 +156,15 @@ static struct followed *feed_find(const struct partition_feed *feed, const struc
 /* KIP-320: our log differs from the reader's in front of where that ends. */
 static bool followed_diverges(const struct followed *followed, int32_t *epoch, int64_t *end)
 {
-    const struct feed_wish *wish = &followed->wish;
+    const struct fetch_position *fetch_position = &followed->fetch_position;
 
     *epoch = -1;
     *end = -1;
-    if (wish->last_fetched_epoch < 0) {
+    if (fetch_position->last_fetched_epoch < 0) {
         return false;
     }
-    partition_log_epoch_end(followed->partition->log, wish->last_fetched_epoch, epoch, end);
-    if (*epoch < 0 || (*epoch == wish->last_fetched_epoch && *end >= wish->offset)) {
+    partition_log_epoch_end(followed->partition->log, fetch_position->last_fetched_epoch, epoch, end);
+    if (*epoch < 0 || (*epoch == fetch_position->last_fetched_epoch && *end >= fetch_position->offset)) {
         *epoch = -1;
         *end = -1;
         return false;
@@ -176,10 +179,10 @@ enum followed_state {
 };
 
 /* First whether we lead it in the epoch that the reader believes in, then whether the logs agree, then the offset. */
-static enum followed_state followed_judge(struct followed *followed, struct feed_item *item)
+static enum followed_state followed_judge(struct followed *followed, struct fetch_result_item *item)
 {
-    const struct replica_set *replicas = &followed->feed->options.shard->replicas;
-    const struct feed_wish *wish = &followed->wish;
+    const struct replica_set *replicas = &followed->subscription->options.shard->replicas;
+    const struct fetch_position *fetch_position = &followed->fetch_position;
     const struct partition *partition = followed->partition;
 
     item->error = ERROR_NOT_LEADER_OR_FOLLOWER;
@@ -190,11 +193,11 @@ static enum followed_state followed_judge(struct followed *followed, struct feed
         item->error = ERROR_KAFKA_STORAGE_ERROR;
         return FOLLOWED_FAILS;
     }
-    if (partition->state != PARTITION_ONLINE ||
-        (wish->leader_epoch > partition->role.leader_epoch && feed_is_follower(followed->feed))) {
+    if (partition->state != PARTITION_ONLINE || (fetch_position->leader_epoch > partition->role.leader_epoch &&
+                                                 subscription_is_follower(followed->subscription))) {
         return FOLLOWED_WAITS;
     }
-    item->error = shard_check_epoch(partition, wish->leader_epoch);
+    item->error = shard_check_epoch(partition, fetch_position->leader_epoch);
     if (item->error == ERROR_NONE && !partition->role.leader) {
         item->error = ERROR_NOT_LEADER_OR_FOLLOWER;
     }
@@ -204,8 +207,8 @@ static enum followed_state followed_judge(struct followed *followed, struct feed
     if (followed_diverges(followed, &item->diverging_epoch, &item->diverging_end)) {
         return FOLLOWED_FAILS;
     }
-    if (wish->offset < partition_log_start_offset(partition->log) ||
-        wish->offset > partition_log_end_offset(partition->log)) {
+    if (fetch_position->offset < partition_log_start_offset(partition->log) ||
+        fetch_position->offset > partition_log_end_offset(partition->log)) {
         item->error = ERROR_OFFSET_OUT_OF_RANGE;
         item->log_start_offset = partition_log_start_offset(partition->log); /* where the follower begins anew */
         return FOLLOWED_FAILS;
@@ -222,7 +225,7 @@ static struct followed *followed_latest(const struct partition *partition, int32
         if (reader->news == followed_news) {
             struct followed *followed = CONTAINER_OF(reader, struct followed, reader);
 
-            if (followed->feed->options.follower_id == follower_id) {
+            if (followed->subscription->options.follower_id == follower_id) {
                 return followed;
             }
         }
@@ -237,20 +240,20 @@ static struct followed *followed_latest(const struct partition *partition, int32
  * connection, and the follower does not repeat its position for an idle partition. */
 static bool followed_hear(struct followed *followed)
 {
-    const struct partition_feed *feed = followed->feed;
+    const struct fetch_subscription *subscription = followed->subscription;
 
     if (!followed->heard) {
-        const struct follower_state state = {.id = feed->options.follower_id,
-                                             .broker_epoch = feed->options.broker_epoch,
-                                             .durable_end = followed->wish.offset,
-                                             .log_start = followed->wish.log_start,
-                                             .source = feed};
+        const struct follower_state state = {.id = subscription->options.follower_id,
+                                             .broker_epoch = subscription->options.broker_epoch,
+                                             .durable_end = followed->fetch_position.offset,
+                                             .log_start = followed->fetch_position.log_start,
+                                             .source = subscription};
 
-        followed->hot = followed->wish.offset + 1 >= partition_log_end_offset(followed->partition->log);
-        if (feed_is_follower(feed) && followed_latest(followed->partition, state.id) != followed) {
+        followed->hot = followed->fetch_position.offset + 1 >= partition_log_end_offset(followed->partition->log);
+        if (subscription_is_follower(subscription) && followed_latest(followed->partition, state.id) != followed) {
             return true;
         }
-        followed->heard = !feed_is_follower(feed) || partition_heard(followed->partition, &state);
+        followed->heard = !subscription_is_follower(subscription) || partition_heard(followed->partition, &state);
     }
     return followed->heard;
 }
@@ -260,17 +263,17 @@ static bool followed_hear(struct followed *followed)
 static void followed_make_way(struct followed *followed)
 {
     struct partition *partition = followed->partition;
-    const int32_t follower_id = followed->feed->options.follower_id;
+    const int32_t follower_id = followed->subscription->options.follower_id;
     struct followed *other = followed_latest(partition, follower_id);
-    struct feed_item item;
+    struct fetch_result_item item;
 
-    partition_follower_gone(partition, follower_id, followed->feed);
+    partition_follower_gone(partition, follower_id, followed->subscription);
     if (other != NULL) {
         other->heard = false;
         if (followed_judge(other, &item) == FOLLOWED_AGREES) {
             (void)followed_hear(other);
         }
-        feed_has_news(other);
+        subscription_has_news(other);
     }
 }
 
@@ -280,28 +283,29 @@ static void followed_free(struct followed *followed)
         followed->warming->followed = NULL;
     }
     list_remove(&followed->reader.link);
-    if (followed->partition != NULL && feed_is_follower(followed->feed)) {
+    if (followed->partition != NULL && subscription_is_follower(followed->subscription)) {
         followed_make_way(followed);
     }
     list_remove(&followed->link);
     memory_free(followed);
 }
 
-static void feed_forget(struct partition_feed *feed, struct followed *followed)
+static void subscription_forget(struct fetch_subscription *subscription, struct followed *followed)
 {
-    const bool removed = map_remove(&feed->partitions,
-                                    followed_hash(followed->wish.topic_id, followed->wish.partition), followed);
+    const bool removed =
+        map_remove(&subscription->partitions,
+                   followed_hash(followed->fetch_position.topic_id, followed->fetch_position.partition), followed);
 
     ASSERT(removed);
     followed_free(followed);
 }
 
 /* A follower that has come further has received what it was sent. */
-static void followed_take_back(struct followed *followed, const struct feed_wish *wish)
+static void followed_take_back(struct followed *followed, const struct fetch_position *fetch_position)
 {
     const struct partition *partition = followed->partition;
 
-    if (followed->lent >= 0 && wish->offset > followed->wish.offset && partition != NULL &&
+    if (followed->lent >= 0 && fetch_position->offset > followed->fetch_position.offset && partition != NULL &&
         partition->state == PARTITION_ONLINE && partition->role.leader &&
         partition->role.leader_epoch == followed->lent_epoch) {
         partition_log_take_back(partition->log, followed->lent);
@@ -309,78 +313,79 @@ static void followed_take_back(struct followed *followed, const struct feed_wish
     followed->lent = -1;
 }
 
-static void feed_take_wish(struct partition_feed *feed, const struct feed_wish *wish)
+static void subscription_take_wish(struct fetch_subscription *subscription, const struct fetch_position *fetch_position)
 {
-    struct followed *followed = feed_find(feed, wish);
-    struct feed_item item;
+    struct followed *followed = subscription_find(subscription, fetch_position);
+    struct fetch_result_item item;
 
-    if (wish->forget) {
+    if (fetch_position->forget) {
         if (followed != NULL) {
-            feed_forget(feed, followed);
+            subscription_forget(subscription, followed);
         }
         return;
     }
     if (followed == NULL) {
         followed = memory_alloc_zero(1, sizeof(*followed));
-        followed->feed = feed;
+        followed->subscription = subscription;
         followed->told_watermark = -1;
         followed->lent = -1;
         followed->reader.news = followed_news;
         list_init(&followed->reader.link);
         list_init(&followed->link);
-        map_insert(&feed->partitions, followed_hash(wish->topic_id, wish->partition), followed);
+        map_insert(&subscription->partitions, followed_hash(fetch_position->topic_id, fetch_position->partition),
+                   followed);
     }
-    followed->stuck = followed->lent >= 0 && wish->offset == followed->wish.offset;
-    followed_take_back(followed, wish);
-    if (wish->offset <= followed->wish.offset) {
+    followed->stuck = followed->lent >= 0 && fetch_position->offset == followed->fetch_position.offset;
+    followed_take_back(followed, fetch_position);
+    if (fetch_position->offset <= followed->fetch_position.offset) {
         /* The follower may have dropped the last response, for example while a worker had its log. */
         followed->told_watermark = -1;
     }
-    followed->wish = *wish;
+    followed->fetch_position = *fetch_position;
     followed->named = true;
     followed->heard = false;
     followed_find_partition(followed);
-    if (followed->partition != NULL && feed_is_follower(feed)) {
+    if (followed->partition != NULL && subscription_is_follower(subscription)) {
         list_remove(&followed->reader.link); /* followed_latest relies on the order of arrival */
         list_append(&followed->partition->readers, &followed->reader.link);
     }
     if (followed_judge(followed, &item) == FOLLOWED_AGREES) {
         (void)followed_hear(followed); /* now: producers wait for it, whenever the next report is due */
     }
-    feed_has_news(followed);
+    subscription_has_news(followed);
 }
 
-static void feed_take_orders(struct env_step *step)
+static void subscription_take_orders(struct env_step *step)
 {
-    struct partition_feed *feed = CONTAINER_OF(step, struct partition_feed, order_step);
+    struct fetch_subscription *subscription = CONTAINER_OF(step, struct fetch_subscription, order_step);
 
-    while (!list_empty(&feed->orders)) {
-        struct feed_order *order = LIST_ENTRY(feed->orders.next, struct feed_order, link);
+    while (!list_empty(&subscription->orders)) {
+        struct fetch_update *order = LIST_ENTRY(subscription->orders.next, struct fetch_update, link);
 
         while (order->done < order->count) {
-            feed_take_wish(feed, &order->wishes[order->done++]);
-            if (order->done < order->count && env_step_spend(feed_env(feed), step, 1)) {
+            subscription_take_wish(subscription, &order->positions[order->done++]);
+            if (order->done < order->count && env_step_spend(subscription_env(subscription), step, 1)) {
                 return;
             }
         }
         if (order->report) {
-            feed->asked = true;
-            feed->bytes_max = order->bytes_max;
-            env_at_turn_end(feed_env(feed), &feed->report_hook);
+            subscription->asked = true;
+            subscription->bytes_max = order->bytes_max;
+            env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
         }
         list_remove(&order->link);
         memory_free(order);
     }
 }
 
-static void feed_order_arrived(struct env_message *message)
+static void subscription_order_arrived(struct env_message *message)
 {
-    struct feed_order *order = CONTAINER_OF(message, struct feed_order, message);
-    struct partition_feed *feed = order->feed;
+    struct fetch_update *order = CONTAINER_OF(message, struct fetch_update, message);
+    struct fetch_subscription *subscription = order->subscription;
 
-    list_append(&feed->orders, &order->link);
-    if (list_empty(&feed->order_step.link)) {
-        feed_take_orders(&feed->order_step);
+    list_append(&subscription->orders, &order->link);
+    if (list_empty(&subscription->order_step.link)) {
+        subscription_take_orders(&subscription->order_step);
     }
 }
 
@@ -393,22 +398,22 @@ static void warming_work(struct env_job *job)
     file_warm(warming->slice.file, warming->slice.position, warming->slice.size);
 }
 
-static void feed_check_ended(struct partition_feed *feed);
+static void subscription_check_ended(struct fetch_subscription *subscription);
 
 static void warming_done(struct env_job *job)
 {
     struct warming *warming = CONTAINER_OF(job, struct warming, job);
-    struct partition_feed *feed = warming->feed;
+    struct fetch_subscription *subscription = warming->subscription;
 
     if (warming->followed != NULL) {
         warming->followed->warming = NULL;
         warming->followed->hot = true; /* if it is gone again, memory is very short: then the loop waits */
-        feed_has_news(warming->followed);
+        subscription_has_news(warming->followed);
     }
     file_unref(warming->slice.file);
     memory_free(warming);
-    feed->warmings--;
-    feed_check_ended(feed);
+    subscription->warmings--;
+    subscription_check_ended(subscription);
 }
 
 /* Others go on meanwhile. */
@@ -416,28 +421,28 @@ static void followed_warm(struct followed *followed, const struct log_slice *col
 {
     struct warming *warming = memory_alloc_zero(1, sizeof(*warming));
 
-    warming->feed = followed->feed;
+    warming->subscription = followed->subscription;
     warming->followed = followed;
     warming->slice = *cold;
     warming->job.work = warming_work;
     warming->job.done = warming_done;
     followed->warming = warming;
-    followed->feed->warmings++;
-    env_submit_to(feed_env(followed->feed), ENV_LANE_READ, cold->file->drive, &warming->job);
+    followed->subscription->warmings++;
+    env_submit_to(subscription_env(followed->subscription), ENV_LANE_READ, cold->file->drive, &warming->job);
 }
 
 /* KIP-73: of partitions that are being moved the node sends so much a second; not to those who are in sync. */
 static bool followed_is_throttled(const struct followed *followed)
 {
-    const struct partition_feed *feed = followed->feed;
-    const struct shard *shard = feed->options.shard;
+    const struct fetch_subscription *subscription = followed->subscription;
+    const struct shard *shard = subscription->options.shard;
     const struct partition_role *role = &followed->partition->role;
 
-    if (!feed_is_follower(feed) || !throttle_is_set(&shard->service->send_throttle)) {
+    if (!subscription_is_follower(subscription) || !throttle_is_set(&shard->service->send_throttle)) {
         return false;
     }
     for (int16_t i = 0; i < role->isr_count; i++) {
-        if (role->isr[i] == feed->options.follower_id) {
+        if (role->isr[i] == subscription->options.follower_id) {
             return false;
         }
     }
@@ -449,32 +454,32 @@ static bool followed_is_throttled(const struct followed *followed)
 /* True: not now, its turn comes by itself. */
 static bool followed_wait_for_throttle(struct followed *followed)
 {
-    struct partition_feed *feed = followed->feed;
+    struct fetch_subscription *subscription = followed->subscription;
     const uint64_t wait_ns =
-        throttle_wait(&feed->options.shard->service->send_throttle, env_now_ns(feed_env(feed)));
+        throttle_wait(&subscription->options.shard->service->send_throttle, env_now_ns(subscription_env(subscription)));
 
     if (wait_ns == 0) {
         return false;
     }
-    feed_move(followed, &feed->throttled);
-    if (!env_timer_active(&feed->throttle_timer)) {
-        env_timer_start(feed_env(feed), &feed->throttle_timer, wait_ns);
+    subscription_move(followed, &subscription->throttled);
+    if (!env_timer_active(&subscription->throttle_timer)) {
+        env_timer_start(subscription_env(subscription), &subscription->throttle_timer, wait_ns);
     }
     return true;
 }
 
-static void feed_is_paid_for(void *context)
+static void subscription_is_paid_for(void *context)
 {
-    struct partition_feed *feed = context;
+    struct fetch_subscription *subscription = context;
 
-    list_move_all(&feed->news, &feed->throttled);
-    env_at_turn_end(feed_env(feed), &feed->report_hook);
+    list_move_all(&subscription->news, &subscription->throttled);
+    env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
 }
 
 static int64_t followed_end(const struct followed *followed)
 {
-    return feed_is_follower(followed->feed) ? partition_log_written_end(followed->partition->log)
-                                            : followed->partition->high_watermark;
+    return subscription_is_follower(followed->subscription) ? partition_log_written_end(followed->partition->log)
+                                                            : followed->partition->high_watermark;
 }
 
 /* What the reader may have. Consumers do not tell when they have it. */
@@ -483,10 +488,11 @@ static enum status followed_slice(struct followed *followed, size_t size_max, st
     struct partition_log *log = followed->partition->log;
     enum status status;
 
-    if (!feed_is_follower(followed->feed)) {
-        return partition_log_read_records(log, followed->wish.offset, followed_end(followed), size_max, slice);
+    if (!subscription_is_follower(followed->subscription)) {
+        return partition_log_read_records(log, followed->fetch_position.offset, followed_end(followed), size_max,
+                                          slice);
     }
-    status = partition_log_lend(log, followed->wish.offset, followed_end(followed), size_max, slice);
+    status = partition_log_lend(log, followed->fetch_position.offset, followed_end(followed), size_max, slice);
     if (status == STATUS_OK && slice->size > 0) {
         followed->lent = slice->first_offset;
         followed->lent_epoch = followed->partition->role.leader_epoch;
@@ -512,10 +518,10 @@ static int32_t followed_first_epoch(const struct followed *followed, const struc
 }
 
 /* False: it has to be read from the disk first. */
-static bool followed_read(struct followed *followed, int64_t size_max, struct feed_item *item)
+static bool followed_read(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
 {
     struct partition_log *log = followed->partition->log;
-    const int64_t size = followed->wish.bytes_max < size_max ? followed->wish.bytes_max : size_max;
+    const int64_t size = followed->fetch_position.bytes_max < size_max ? followed->fetch_position.bytes_max : size_max;
     struct log_slice cold = {0};
     enum status status;
 
@@ -546,19 +552,19 @@ static bool followed_read(struct followed *followed, int64_t size_max, struct fe
 }
 
 /* Whether there is an answer for the partition now. */
-static bool followed_look(struct followed *followed, int64_t size_max, struct feed_item *item)
+static bool followed_look(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
 {
     enum followed_state state;
     bool throttled;
 
-    *item = (struct feed_item){.topic_id = followed->wish.topic_id,
-                               .partition = followed->wish.partition,
-                               .offset = followed->wish.offset,
-                               .high_watermark = -1,
-                               .last_stable_offset = -1,
-                               .log_start_offset = -1,
-                               .diverging_epoch = -1,
-                               .diverging_end = -1};
+    *item = (struct fetch_result_item){.topic_id = followed->fetch_position.topic_id,
+                                       .partition = followed->fetch_position.partition,
+                                       .offset = followed->fetch_position.offset,
+                                       .high_watermark = -1,
+                                       .last_stable_offset = -1,
+                                       .log_start_offset = -1,
+                                       .diverging_epoch = -1,
+                                       .diverging_end = -1};
     followed_find_partition(followed);
     state = followed_judge(followed, item);
     if (state != FOLLOWED_AGREES) {
@@ -568,15 +574,15 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
         return false; /* until our metadata has it */
     }
     throttled = followed_is_throttled(followed);
-    if (followed_end(followed) > followed->wish.offset &&
+    if (followed_end(followed) > followed->fetch_position.offset &&
         ((throttled && followed_wait_for_throttle(followed)) || !followed_read(followed, size_max, item))) {
         return false;
     }
     if (throttled) {
-        throttle_take(&followed->feed->options.shard->service->send_throttle, item->slice.size,
-                      env_now_ns(feed_env(followed->feed)));
+        throttle_take(&followed->subscription->options.shard->service->send_throttle, item->slice.size,
+                      env_now_ns(subscription_env(followed->subscription)));
     }
-    if (feed_is_follower(followed->feed) || partition_end_is_known(followed->partition)) {
+    if (subscription_is_follower(followed->subscription) || partition_end_is_known(followed->partition)) {
         item->high_watermark = followed->partition->high_watermark;
         item->last_stable_offset = partition_stable_end(followed->partition);
     }
@@ -584,25 +590,25 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
     item->replicated_end = followed->partition->replicated_end;
     item->purged_end = partition_log_purged_end(followed->partition->log);
     return item->error != ERROR_NONE || item->slice.size > 0 ||
-           (followed->wish.wants_watermark && item->high_watermark >= 0);
+           (followed->fetch_position.wants_watermark && item->high_watermark >= 0);
 }
 
-static void feed_reported(struct env_message *message)
+static void subscription_reported(struct env_message *message)
 {
-    struct feed_report *report = CONTAINER_OF(message, struct feed_report, message);
+    struct fetch_result *report = CONTAINER_OF(message, struct fetch_result, message);
 
-    report->feed->options.reported(report->feed->options.context, report);
+    report->subscription->options.reported(report->subscription->options.context, report);
 }
 
-static void feed_send_report(struct partition_feed *feed, struct feed_report *report)
+static void subscription_send_report(struct fetch_subscription *subscription, struct fetch_result *report)
 {
-    feed->asked = false;
-    if (feed_env(feed) == feed->options.home) {
-        feed_reported(&report->message);
+    subscription->asked = false;
+    if (subscription_env(subscription) == subscription->options.home) {
+        subscription_reported(&report->message);
         return;
     }
-    report->message.deliver = feed_reported;
-    env_post(feed->options.home, &report->message);
+    report->message.deliver = subscription_reported;
+    env_post(subscription->options.home, &report->message);
 }
 
 /* Whether we lead what the follower was heard of. A log that is being cut is away from its loop; when it is back, that
@@ -614,41 +620,42 @@ static bool followed_is_led(const struct followed *followed)
 }
 
 /* Only the high watermark may have moved: that a follower can wait for. */
-static void feed_put_off(struct partition_feed *feed, struct followed *followed)
+static void subscription_put_off(struct fetch_subscription *subscription, struct followed *followed)
 {
     int64_t start;
 
-    if (!feed_is_follower(feed) || !followed_is_led(followed) || !list_empty(&followed->link)) {
+    if (!subscription_is_follower(subscription) || !followed_is_led(followed) || !list_empty(&followed->link)) {
         return;
     }
     start = partition_log_start_offset(followed->partition->log);
-    if (followed->partition->high_watermark > followed->told_watermark || start > followed->wish.log_start ||
+    if (followed->partition->high_watermark > followed->told_watermark || start > followed->fetch_position.log_start ||
         followed->partition->replicated_end != followed->told_replicated) {
-        feed_move(followed, &feed->late);
+        subscription_move(followed, &subscription->late);
         /* Who has deleted records waits until all have, and who has led for what the next leader commits. */
-        feed->late_due = feed->late_due || start > followed->told_start ||
-                         partition_leads_newly(followed->partition);
-        if (!env_timer_active(&feed->late_timer) && !feed->late_due) {
-            env_timer_start(feed_env(feed), &feed->late_timer,
-                            feed->options.shard->service->nearest ? FEED_LATE_SHOWN_NS : FEED_LATE_NS);
+        subscription->late_due =
+            subscription->late_due || start > followed->told_start || partition_leads_newly(followed->partition);
+        if (!env_timer_active(&subscription->late_timer) && !subscription->late_due) {
+            env_timer_start(subscription_env(subscription), &subscription->late_timer,
+                            subscription->options.shard->service->nearest ? SUBSCRIPTION_LATE_SHOWN_NS
+                                                                          : SUBSCRIPTION_LATE_NS);
         }
     }
 }
 
-static void feed_add_news(struct partition_feed *feed, struct feed_report *report, uint32_t room)
+static void subscription_add_news(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
 {
     struct list *link;
 
-    while (report->count < room && (report->bytes < feed->bytes_max || report->count == 0) &&
-           (link = list_take_first(&feed->news)) != NULL) {
+    while (report->count < room && (report->bytes < subscription->bytes_max || report->count == 0) &&
+           (link = list_take_first(&subscription->news)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
-        struct feed_item *item = &report->items[report->count];
+        struct fetch_result_item *item = &report->items[report->count];
 
         if (!followed->named) {
             continue; /* its own position was news */
         }
-        if (!followed_look(followed, feed->bytes_max - report->bytes, item)) {
-            feed_put_off(feed, followed);
+        if (!followed_look(followed, subscription->bytes_max - report->bytes, item)) {
+            subscription_put_off(subscription, followed);
             continue;
         }
         followed->named = false;
@@ -661,34 +668,34 @@ static void feed_add_news(struct partition_feed *feed, struct feed_report *repor
 }
 
 /* Whatever else changes takes a partition from the list of these. */
-static void feed_add_late(struct partition_feed *feed, struct feed_report *report, uint32_t room)
+static void subscription_add_late(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
 {
     struct list *link;
 
-    while (report->count < room && (link = list_take_first(&feed->late)) != NULL) {
+    while (report->count < room && (link = list_take_first(&subscription->late)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
 
         if (!followed_is_led(followed)) {
             continue;
         }
         report->items[report->count++] =
-            (struct feed_item){.topic_id = followed->wish.topic_id,
-                               .partition = followed->wish.partition,
-                               .high_watermark = followed->partition->high_watermark,
-                               .replicated_end = followed->partition->replicated_end,
-                               .last_stable_offset = partition_stable_end(followed->partition),
-                               .log_start_offset = partition_log_start_offset(followed->partition->log),
-                               .diverging_epoch = -1,
-                               .diverging_end = -1};
+            (struct fetch_result_item){.topic_id = followed->fetch_position.topic_id,
+                                       .partition = followed->fetch_position.partition,
+                                       .high_watermark = followed->partition->high_watermark,
+                                       .replicated_end = followed->partition->replicated_end,
+                                       .last_stable_offset = partition_stable_end(followed->partition),
+                                       .log_start_offset = partition_log_start_offset(followed->partition->log),
+                                       .diverging_epoch = -1,
+                                       .diverging_end = -1};
         followed->told_watermark = followed->partition->high_watermark;
         followed->told_replicated = followed->partition->replicated_end;
         followed->told_start = partition_log_start_offset(followed->partition->log);
         /* It names the partition again when it has deleted what we have. */
-        followed->named = followed->told_start <= followed->wish.log_start;
+        followed->named = followed->told_start <= followed->fetch_position.log_start;
     }
 }
 
-static uint32_t feed_count(const struct list *list, uint32_t most)
+static uint32_t subscription_count(const struct list *list, uint32_t most)
 {
     uint32_t count = 0;
 
@@ -699,170 +706,171 @@ static uint32_t feed_count(const struct list *list, uint32_t most)
 }
 
 /* The turn's handlers come first, and may bring more. */
-static void feed_gather_on(struct env_message *message)
+static void subscription_gather_on(struct env_message *message)
 {
-    struct partition_feed *feed = CONTAINER_OF(message, struct partition_feed, gather);
+    struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, gather);
 
-    feed->gathering = false;
-    if (feed->ending) {
-        feed_check_ended(feed);
+    subscription->gathering = false;
+    if (subscription->ending) {
+        subscription_check_ended(subscription);
     } else {
-        env_at_turn_end(feed_env(feed), &feed->report_hook);
+        env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
     }
 }
 
 /* True: more may come in the next turn. */
-static bool feed_gathers(struct partition_feed *feed)
+static bool subscription_gathers(struct fetch_subscription *subscription)
 {
-    const uint64_t now_ns = env_now_ns(feed_env(feed));
-    const bool more = feed->gather_ns == 0 || feed->came != feed->gathered;
+    const uint64_t now_ns = env_now_ns(subscription_env(subscription));
+    const bool more = subscription->gather_ns == 0 || subscription->came != subscription->gathered;
 
-    if (!feed_is_follower(feed) || feed->gathering) {
-        return feed->gathering;
+    if (!subscription_is_follower(subscription) || subscription->gathering) {
+        return subscription->gathering;
     }
-    feed->gathered = feed->came;
-    feed->gather_ns = feed->gather_ns == 0 ? now_ns : feed->gather_ns;
-    if (more && now_ns - feed->gather_ns < FEED_GATHER_NS) {
-        feed->gathering = true;
-        feed->gather.deliver = feed_gather_on;
-        env_post(feed_env(feed), &feed->gather);
+    subscription->gathered = subscription->came;
+    subscription->gather_ns = subscription->gather_ns == 0 ? now_ns : subscription->gather_ns;
+    if (more && now_ns - subscription->gather_ns < SUBSCRIPTION_GATHER_NS) {
+        subscription->gathering = true;
+        subscription->gather.deliver = subscription_gather_on;
+        env_post(subscription_env(subscription), &subscription->gather);
         return true;
     }
-    feed->gather_ns = 0;
+    subscription->gather_ns = 0;
     return false;
 }
 
-static void feed_report_news(void *context)
+static void subscription_report_news(void *context)
 {
-    struct partition_feed *feed = context;
-    struct feed_report *report;
+    struct fetch_subscription *subscription = context;
+    struct fetch_result *report;
     uint32_t room;
 
-    if (!feed->asked || feed->ending || (list_empty(&feed->news) && !feed->late_due)) {
+    if (!subscription->asked || subscription->ending || (list_empty(&subscription->news) && !subscription->late_due)) {
         return;
     }
-    if (!feed->late_due && feed_gathers(feed)) {
+    if (!subscription->late_due && subscription_gathers(subscription)) {
         return;
     }
-    room = feed_count(&feed->news, FEED_ITEMS_MAX);
-    room += feed_count(&feed->late, FEED_ITEMS_MAX - room);
+    room = subscription_count(&subscription->news, FETCH_RESULT_ITEMS_MAX);
+    room += subscription_count(&subscription->late, FETCH_RESULT_ITEMS_MAX - room);
     report = memory_alloc(sizeof(*report) + room * sizeof(report->items[0]));
-    *report = (struct feed_report){.feed = feed};
+    *report = (struct fetch_result){.subscription = subscription};
     list_init(&report->link);
-    feed_add_news(feed, report, room);
-    if (report->count > 0 || feed->late_due) {
-        feed_add_late(feed, report, room);
+    subscription_add_news(subscription, report, room);
+    if (report->count > 0 || subscription->late_due) {
+        subscription_add_late(subscription, report, room);
     }
     /* High watermarks that did not fit go into the next report, unless the timer will make them due. */
-    feed->late_due = !list_empty(&feed->late) && (feed->late_due || !env_timer_active(&feed->late_timer));
+    subscription->late_due =
+        !list_empty(&subscription->late) && (subscription->late_due || !env_timer_active(&subscription->late_timer));
     if (report->count > 0) {
-        feed_send_report(feed, report);
+        subscription_send_report(subscription, report);
     } else {
         memory_free(report);
     }
-    if (!list_empty(&feed->news) && feed->asked) {
-        env_at_turn_end(feed_env(feed), &feed->report_hook);
+    if (!list_empty(&subscription->news) && subscription->asked) {
+        env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
     }
 }
 
-static void feed_late_is_due(void *context)
+static void subscription_late_is_due(void *context)
 {
-    struct partition_feed *feed = context;
+    struct fetch_subscription *subscription = context;
 
-    feed->late_due = !list_empty(&feed->late);
-    feed_report_news(feed);
+    subscription->late_due = !list_empty(&subscription->late);
+    subscription_report_news(subscription);
 }
 
 /* --- the feed --- */
 
-struct partition_feed *partition_feed_create(const struct partition_feed_options *options)
+struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options)
 {
-    struct partition_feed *feed = memory_alloc_zero(1, sizeof(*feed));
+    struct fetch_subscription *subscription = memory_alloc_zero(1, sizeof(*subscription));
 
-    feed->options = *options;
-    map_init(&feed->partitions);
-    list_init(&feed->orders);
-    list_init(&feed->news);
-    list_init(&feed->late);
-    list_init(&feed->throttled);
-    list_init(&feed->order_step.link);
-    feed->order_step.run = feed_take_orders;
-    env_hook_init(&feed->report_hook, feed_report_news, feed);
-    env_timer_init(&feed->late_timer, feed_late_is_due, feed);
-    env_timer_init(&feed->throttle_timer, feed_is_paid_for, feed);
-    return feed;
+    subscription->options = *options;
+    map_init(&subscription->partitions);
+    list_init(&subscription->orders);
+    list_init(&subscription->news);
+    list_init(&subscription->late);
+    list_init(&subscription->throttled);
+    list_init(&subscription->order_step.link);
+    subscription->order_step.run = subscription_take_orders;
+    env_hook_init(&subscription->report_hook, subscription_report_news, subscription);
+    env_timer_init(&subscription->late_timer, subscription_late_is_due, subscription);
+    env_timer_init(&subscription->throttle_timer, subscription_is_paid_for, subscription);
+    return subscription;
 }
 
-struct feed_order *feed_order_create(uint32_t room)
+struct fetch_update *fetch_update_create(uint32_t room)
 {
-    struct feed_order *order = memory_alloc(sizeof(*order) + room * sizeof(order->wishes[0]));
+    struct fetch_update *order = memory_alloc(sizeof(*order) + room * sizeof(order->positions[0]));
 
-    *order = (struct feed_order){0};
+    *order = (struct fetch_update){0};
     list_init(&order->link);
     return order;
 }
 
-void partition_feed_send(struct partition_feed *feed, struct feed_order *order)
+void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *order)
 {
-    order->feed = feed;
-    if (feed_env(feed) == feed->options.home) {
-        feed_order_arrived(&order->message);
+    order->subscription = subscription;
+    if (subscription_env(subscription) == subscription->options.home) {
+        subscription_order_arrived(&order->message);
         return;
     }
-    order->message.deliver = feed_order_arrived;
-    env_post(feed_env(feed), &order->message);
+    order->message.deliver = subscription_order_arrived;
+    env_post(subscription_env(subscription), &order->message);
 }
 
-static void feed_ended(struct env_message *message)
+static void subscription_ended(struct env_message *message)
 {
-    struct partition_feed *feed = CONTAINER_OF(message, struct partition_feed, end);
+    struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, end);
 
-    feed->options.ended(feed->options.context, feed);
+    subscription->options.ended(subscription->options.context, subscription);
 }
 
-static void feed_check_ended(struct partition_feed *feed)
+static void subscription_check_ended(struct fetch_subscription *subscription)
 {
-    if (feed->ending && feed->warmings == 0 && !feed->gathering) {
-        feed->end.deliver = feed_ended;
-        env_post(feed->options.home, &feed->end);
+    if (subscription->ending && subscription->warmings == 0 && !subscription->gathering) {
+        subscription->end.deliver = subscription_ended;
+        env_post(subscription->options.home, &subscription->end);
     }
 }
 
-static void feed_end_arrived(struct env_message *message)
+static void subscription_end_arrived(struct env_message *message)
 {
-    struct partition_feed *feed = CONTAINER_OF(message, struct partition_feed, end);
+    struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, end);
     struct followed *followed;
     struct list *link;
     size_t at = 0;
 
-    feed->ending = true;
-    env_step_cancel(&feed->order_step);
-    env_hook_cancel(&feed->report_hook);
-    env_timer_stop(feed_env(feed), &feed->late_timer);
-    env_timer_stop(feed_env(feed), &feed->throttle_timer);
-    while ((link = list_take_first(&feed->orders)) != NULL) {
-        memory_free(LIST_ENTRY(link, struct feed_order, link));
+    subscription->ending = true;
+    env_step_cancel(&subscription->order_step);
+    env_hook_cancel(&subscription->report_hook);
+    env_timer_stop(subscription_env(subscription), &subscription->late_timer);
+    env_timer_stop(subscription_env(subscription), &subscription->throttle_timer);
+    while ((link = list_take_first(&subscription->orders)) != NULL) {
+        memory_free(LIST_ENTRY(link, struct fetch_update, link));
     }
-    while ((followed = map_next(&feed->partitions, &at)) != NULL) {
+    while ((followed = map_next(&subscription->partitions, &at)) != NULL) {
         followed_free(followed);
     }
-    map_deinit(&feed->partitions);
-    map_init(&feed->partitions);
-    feed_check_ended(feed);
+    map_deinit(&subscription->partitions);
+    map_init(&subscription->partitions);
+    subscription_check_ended(subscription);
 }
 
-void partition_feed_end(struct partition_feed *feed)
+void fetch_subscription_end(struct fetch_subscription *subscription)
 {
-    feed->end.deliver = feed_end_arrived;
-    env_post(feed_env(feed), &feed->end);
+    subscription->end.deliver = subscription_end_arrived;
+    env_post(subscription_env(subscription), &subscription->end);
 }
 
-void partition_feed_destroy(struct partition_feed *feed)
+void fetch_subscription_destroy(struct fetch_subscription *subscription)
 {
-    memory_free(feed);
+    memory_free(subscription);
 }
 
-void feed_report_free(struct feed_report *report)
+void fetch_result_free(struct fetch_result *report)
 {
     for (uint32_t i = 0; i < report->count; i++) {
         file_unref(report->items[i].slice.file);

@@ -19,13 +19,13 @@
 #include "storage-node/log/partition_log.h"
 
 struct shard;
-struct partition_feed;
+struct fetch_subscription;
 
 /* Partitions in a report, and bytes of their records in one unless the first batch is larger. */
-#define FEED_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
+#define FETCH_RESULT_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
 
 /* What a fetch says of one partition. */
-struct feed_wish {
+struct fetch_position {
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch;       /* that the reader believes in; -1: it does not say */
@@ -37,18 +37,18 @@ struct feed_wish {
     bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
 };
 
-struct feed_order {
+struct fetch_update {
     struct env_message message;
-    struct partition_feed *feed;
+    struct fetch_subscription *subscription;
     struct list link;
     bool report;     /* asks for one */
     int64_t bytes_max;
     uint32_t done; /* so many wishes are taken in */
     uint32_t count;
-    struct feed_wish wishes[];
+    struct fetch_position positions[];
 };
 
-struct feed_item {
+struct fetch_result_item {
     struct uuid topic_id;
     int32_t partition;
     int64_t offset; /* as named */
@@ -64,33 +64,33 @@ struct feed_item {
     struct log_slice slice; /* whoever has the report releases the file */
 };
 
-struct feed_report {
+struct fetch_result {
     struct env_message message;
-    struct partition_feed *feed;
+    struct fetch_subscription *subscription;
     struct list link;          /* for home, and the next */
-    struct feed_report *next;
+    struct fetch_result *next;
     int64_t bytes;
     uint32_t count;
-    struct feed_item items[];
+    struct fetch_result_item items[];
 };
 
-struct partition_feed_options {
+struct fetch_subscription_options {
     struct shard *shard; /* that owns the partitions */
     struct env *home;
     int32_t follower_id;  /* -1: a consumer */
     int64_t broker_epoch; /* of the follower */
-    void (*reported)(void *context, struct feed_report *report); /* at home, who frees it */
-    void (*ended)(void *context, struct partition_feed *feed);     /* at home: the last word */
+    void (*reported)(void *context, struct fetch_result *report); /* at home, who frees it */
+    void (*ended)(void *context, struct fetch_subscription *subscription);     /* at home: the last word */
     void *context;
 };
 
 /* At home; so are the next three. */
-struct partition_feed *partition_feed_create(const struct partition_feed_options *options);
-struct feed_order *feed_order_create(uint32_t room); /* without wishes yet */
-void partition_feed_send(struct partition_feed *feed, struct feed_order *order);
+struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options);
+struct fetch_update *fetch_update_create(uint32_t room); /* without wishes yet */
+void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *order);
 /* No more orders come; what is on its way still arrives before `ended`, where the feed is destroyed. */
-void partition_feed_end(struct partition_feed *feed);
-void partition_feed_destroy(struct partition_feed *feed);
-void feed_report_free(struct feed_report *report);
+void fetch_subscription_end(struct fetch_subscription *subscription);
+void fetch_subscription_destroy(struct fetch_subscription *subscription);
+void fetch_result_free(struct fetch_result *report);
 
 #endif

@@ -21,7 +21,7 @@
 #define REPLICA_FETCHES_WAITING 2
 
 struct replica_session {
-    struct feed_reader reader;
+    struct fetch_subscriber reader;
     int32_t id;
     int32_t epoch;               /* of the next request */
     /* In the order in which they came. */
@@ -36,17 +36,17 @@ struct replica_session {
 
 static void replica_fetch_release(struct rpc_request *request)
 {
-    struct feed_report *report = request->release_context;
+    struct fetch_result *report = request->release_context;
 
     while (report != NULL) {
-        struct feed_report *next = report->next;
+        struct fetch_result *next = report->next;
 
-        feed_report_free(report);
+        fetch_result_free(report);
         report = next;
     }
 }
 
-static void answer_item(const struct feed_item *item, struct fetch_response_responses_partitions *answer)
+static void answer_item(const struct fetch_result_item *item, struct fetch_response_responses_partitions *answer)
 {
     fetch_response_responses_partitions_init(answer);
     answer->partition_index = item->partition;
@@ -68,7 +68,7 @@ static void answer_item(const struct feed_item *item, struct fetch_response_resp
 }
 
 /* Partitions of a topic that follow each other share its entry. */
-static void answer_report(struct rpc_request *request, const struct feed_report *report)
+static void answer_report(struct rpc_request *request, const struct fetch_result *report)
 {
     struct fetch_response *response = request->response;
     struct fetch_response_responses_partitions *partitions =
@@ -92,9 +92,9 @@ static void session_answer(struct replica_session *session)
 {
     struct rpc_request *request = session->waiting[0];
     struct fetch_response *response = request->response;
-    const uint32_t count = feed_reader_count(&session->reader);
-    struct feed_report *sent = NULL;
-    struct feed_report *report = feed_reader_take(&session->reader, INT64_MAX);
+    const uint32_t count = fetch_subscriber_count(&session->reader);
+    struct fetch_result *sent = NULL;
+    struct fetch_result *report = fetch_subscriber_take(&session->reader, INT64_MAX);
     int64_t left = session->bytes_max;
 
     session->waiting_count--;
@@ -106,7 +106,7 @@ static void session_answer(struct replica_session *session)
     }
     response->session_id = session->id;
     response->responses = arena_need(&request->arena, count, sizeof(*response->responses));
-    for (; report != NULL; report = feed_reader_take(&session->reader, left)) {
+    for (; report != NULL; report = fetch_subscriber_take(&session->reader, left)) {
         answer_report(request, report);
         left -= report->bytes;
         session->reader.home->traffic.copied_out += (uint64_t)report->bytes;
@@ -135,7 +135,7 @@ static void replica_fetch_cancel(struct rpc_request *request)
 
 /* --- the session --- */
 
-static void session_reported(struct feed_reader *reader)
+static void session_reported(struct fetch_subscriber *reader)
 {
     struct replica_session *session = CONTAINER_OF(reader, struct replica_session, reader);
 
@@ -143,11 +143,11 @@ static void session_reported(struct feed_reader *reader)
         session_answer(session);
     }
     if (session->waiting_count > 0) {
-        feed_reader_order(reader, true, session->bytes_max); /* for the next */
+        fetch_subscriber_send_updates(reader, true, session->bytes_max); /* for the next */
     }
 }
 
-static void session_ended(struct feed_reader *reader)
+static void session_ended(struct fetch_subscriber *reader)
 {
     memory_free(CONTAINER_OF(reader, struct replica_session, reader));
 }
@@ -163,7 +163,7 @@ static void session_gone(void *context)
     while (session->waiting_count > 0) {
         session_answer(session);
     }
-    feed_reader_end(&session->reader);
+    fetch_subscriber_end(&session->reader);
 }
 
 /* --- requests --- */
@@ -176,9 +176,9 @@ static void session_order(struct replica_session *session, const struct fetch_re
         const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
-                                                                   .partition = topic->partitions[j],
-                                                                   .forget = true});
+            fetch_subscriber_add_position(&session->reader, &(struct fetch_position){.topic_id = topic->topic_id,
+                                                                                     .partition = topic->partitions[j],
+                                                                                     .forget = true});
         }
     }
     for (int32_t i = 0; i < body->topics_count; i++) {
@@ -187,7 +187,8 @@ static void session_order(struct replica_session *session, const struct fetch_re
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             const struct fetch_request_topics_partitions *partition = &topic->partitions[j];
 
-            feed_reader_wish(&session->reader, &(struct feed_wish){.topic_id = topic->topic_id,
+            fetch_subscriber_add_position(&session->reader,
+                                          &(struct fetch_position){.topic_id = topic->topic_id,
                                                                    .partition = partition->partition,
                                                                    .leader_epoch = partition->current_leader_epoch,
                                                                    .last_fetched_epoch = partition->last_fetched_epoch,
@@ -196,7 +197,7 @@ static void session_order(struct replica_session *session, const struct fetch_re
                                                                    .log_start = partition->log_start_offset});
         }
     }
-    feed_reader_order(&session->reader, true, body->max_bytes);
+    fetch_subscriber_send_updates(&session->reader, true, body->max_bytes);
 }
 
 /* Whether this life of the node may be one of the cluster: it may have registered after what we know. */
@@ -218,12 +219,12 @@ static struct replica_session *session_create(struct rpc_request *request)
     struct shard *home = shard_of_request(request);
     struct replica_session *session = memory_alloc_zero(1, sizeof(*session));
 
-    session->reader = (struct feed_reader){.home = home,
-                                           .follower_id = body->replica_state.replica_id,
-                                           .broker_epoch = body->replica_state.replica_epoch,
-                                           .reported = session_reported,
-                                           .ended = session_ended};
-    feed_reader_init(&session->reader);
+    session->reader = (struct fetch_subscriber){.home = home,
+                                                .follower_id = body->replica_state.replica_id,
+                                                .broker_epoch = body->replica_state.replica_epoch,
+                                                .reported = session_reported,
+                                                .ended = session_ended};
+    fetch_subscriber_init(&session->reader);
     session->id = (int32_t)(env_random(home->env) % INT32_MAX) + 1;
     env_timer_init(&session->timer, session_time_is_up, session);
     return session;

@@ -27,7 +27,7 @@
 
 struct fetch_news {
     struct session_news base;
-    struct feed_reader reader;
+    struct fetch_subscriber reader;
     struct fetch_session *session;
     struct rpc_request *request; /* that waits; NULL: none */
     struct env_timer timer;      /* its time is up */
@@ -40,31 +40,31 @@ struct fetch_news {
     bool hurry;                  /* then it is to be answered at once */
 };
 
-bool fetch_news_suits(const struct rpc_request *request, const struct fetch_session *session)
+bool subscribed_fetch_applies(const struct rpc_request *request, const struct fetch_session *session)
 {
     const struct fetch_request *body = request->body;
 
     return body->session_epoch > 0 && session->by_partition.count >= NEWS_PARTITIONS_MIN && body->min_bytes <= 1 &&
            body->max_wait_ms >= NEWS_WAIT_MIN_MS && body->isolation_level == 0 &&
-           !nearest_is_wanted(shard_of_request(request), body->rack_id);
+           !replica_selector_applies(shard_of_request(request), body->rack_id);
 }
 
 /* --- the answer --- */
 
 static void news_release(struct rpc_request *request)
 {
-    struct feed_report *report = request->release_context;
+    struct fetch_result *report = request->release_context;
 
     while (report != NULL) {
-        struct feed_report *next = report->next;
+        struct fetch_result *next = report->next;
 
-        feed_report_free(report);
+        fetch_result_free(report);
         report = next;
     }
 }
 
 /* The session's partition that a report is about. A topic that is gone has no name any more. */
-static struct session_partition *news_find(const struct fetch_news *news, const struct feed_item *item)
+static struct session_partition *news_find(const struct fetch_news *news, const struct fetch_result_item *item)
 {
     const struct topic_image *topic = image_topic_by_id(news->reader.home->image, item->topic_id);
 
@@ -87,7 +87,7 @@ static struct session_partition *news_find(const struct fetch_news *news, const 
 struct news_answer {
     struct rpc_request *request;
     struct fetch_response_responses_partitions *next; /* free places */
-    struct feed_report *reports;                      /* that it shows */
+    struct fetch_result *reports;                     /* that it shows */
     bool leaderless;                                  /* it says of a partition that another node leads it */
 };
 
@@ -152,7 +152,7 @@ static int16_t news_error(const struct fetch_news *news, const struct session_pa
 }
 
 /* Adds what the client does not know yet: what was asked for before it named another offset is nothing to it. */
-static void answer_add_item(struct news_answer *answer, struct fetch_news *news, const struct feed_item *item)
+static void answer_add_item(struct news_answer *answer, struct fetch_news *news, const struct fetch_result_item *item)
 {
     struct session_partition *partition = news_find(news, item);
     struct fetch_response_responses_partitions *place;
@@ -203,8 +203,8 @@ static uint32_t news_count_unserved(const struct fetch_news *news)
 static void news_fill(struct fetch_news *news, struct news_answer *answer)
 {
     struct fetch_response *response = answer->request->response;
-    const uint32_t count = feed_reader_count(&news->reader) + news_count_unserved(news);
-    struct feed_report *report = feed_reader_take(&news->reader, INT64_MAX);
+    const uint32_t count = fetch_subscriber_count(&news->reader) + news_count_unserved(news);
+    struct fetch_result *report = fetch_subscriber_take(&news->reader, INT64_MAX);
     int64_t left = ((const struct fetch_request *)answer->request->body)->max_bytes;
 
     news->answer++;
@@ -218,7 +218,7 @@ static void news_fill(struct fetch_news *news, struct news_answer *answer)
             answer_add_error(answer, news, partition, partition->resolved_error);
         }
     }
-    for (; report != NULL; report = feed_reader_take(&news->reader, left)) {
+    for (; report != NULL; report = fetch_subscriber_take(&news->reader, left)) {
         for (uint32_t i = 0; i < report->count; i++) {
             answer_add_item(answer, news, &report->items[i]);
         }
@@ -241,7 +241,7 @@ static void news_answer(struct fetch_news *news, bool anyway)
     if (response->responses_count == 0 && !anyway) {
         news_release(request);
         request->release_context = NULL;
-        feed_reader_order(&news->reader, true, ((const struct fetch_request *)request->body)->max_bytes);
+        fetch_subscriber_send_updates(&news->reader, true, ((const struct fetch_request *)request->body)->max_bytes);
         return;
     }
     news->request = NULL;
@@ -257,7 +257,7 @@ static void news_answer(struct fetch_news *news, bool anyway)
 
 /* --- the fetch --- */
 
-static void news_reported(struct feed_reader *reader)
+static void news_reported(struct fetch_subscriber *reader)
 {
     struct fetch_news *news = CONTAINER_OF(reader, struct fetch_news, reader);
 
@@ -305,13 +305,14 @@ static void news_name(struct fetch_news *news, struct session_partition *partiti
         list_append(&news->unserved, &partition->named_link);
         return;
     }
-    feed_reader_wish(&news->reader, &(struct feed_wish){.topic_id = partition->real_topic_id,
-                                                        .partition = partition->partition,
-                                                        .leader_epoch = partition->current_leader_epoch,
-                                                        .last_fetched_epoch = partition->last_fetched_epoch,
-                                                        .bytes_max = partition->partition_max_bytes,
-                                                        .offset = partition->fetch_offset,
-                                                        .wants_watermark = lacks_watermark});
+    fetch_subscriber_add_position(&news->reader,
+                                  &(struct fetch_position){.topic_id = partition->real_topic_id,
+                                                           .partition = partition->partition,
+                                                           .leader_epoch = partition->current_leader_epoch,
+                                                           .last_fetched_epoch = partition->last_fetched_epoch,
+                                                           .bytes_max = partition->partition_max_bytes,
+                                                           .offset = partition->fetch_offset,
+                                                           .wants_watermark = lacks_watermark});
 }
 
 static void news_take_in(struct rpc_request *request)
@@ -324,12 +325,12 @@ static void news_take_in(struct rpc_request *request)
         news_name(news, LIST_ENTRY(list_take_first(&news->session->named), struct session_partition, named_link));
     }
     if (!list_empty(&news->session->named)) {
-        feed_reader_order(&news->reader, false, 0);
+        fetch_subscriber_send_updates(&news->reader, false, 0);
         rpc_request_run_later(request, news_take_in);
         return;
     }
     news->taken_in = true;
-    feed_reader_order(&news->reader, true, body->max_bytes);
+    fetch_subscriber_send_updates(&news->reader, true, body->max_bytes);
     if (news->hurry || !list_empty(&news->reader.reports) || news_count_unserved(news) > 0) {
         news_answer(news, news->hurry);
     }
@@ -342,9 +343,9 @@ static void news_forget(struct session_news *base, const struct session_partitio
     struct fetch_news *news = CONTAINER_OF(base, struct fetch_news, base);
 
     if (partition->resolved_error == ERROR_NONE) {
-        feed_reader_wish(&news->reader, &(struct feed_wish){.topic_id = partition->real_topic_id,
-                                                            .partition = partition->partition,
-                                                            .forget = true});
+        fetch_subscriber_add_position(&news->reader, &(struct fetch_position){.topic_id = partition->real_topic_id,
+                                                                              .partition = partition->partition,
+                                                                              .forget = true});
     }
 }
 
@@ -355,10 +356,10 @@ static void news_end(struct session_news *base)
     if (news->request != NULL) {
         news_answer(news, true);
     }
-    feed_reader_end(&news->reader);
+    fetch_subscriber_end(&news->reader);
 }
 
-static void news_ended(struct feed_reader *reader)
+static void news_ended(struct fetch_subscriber *reader)
 {
     memory_free(CONTAINER_OF(reader, struct fetch_news, reader));
 }
@@ -368,16 +369,16 @@ static struct fetch_news *news_create(struct shard *home, struct fetch_session *
     struct fetch_news *news = memory_alloc_zero(1, sizeof(*news));
 
     news->base = (struct session_news){.forget = news_forget, .end = news_end};
-    news->reader = (struct feed_reader){
+    news->reader = (struct fetch_subscriber){
         .home = home, .follower_id = -1, .broker_epoch = -1, .reported = news_reported, .ended = news_ended};
-    feed_reader_init(&news->reader);
+    fetch_subscriber_init(&news->reader);
     news->session = session;
     list_init(&news->unserved);
     env_timer_init(&news->timer, news_time_is_up, news);
     return news;
 }
 
-void fetch_news_serve(struct rpc_request *request, struct fetch_session *session)
+void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *session)
 {
     struct shard *home = shard_of_request(request);
     const struct fetch_request *body = request->body;

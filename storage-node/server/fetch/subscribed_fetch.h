@@ -9,8 +9,8 @@ struct rpc_request;
 
 /* Whether an incremental fetch is served from the session's news: if it follows many partitions and takes whatever
  * there is, as consumers do. */
-bool fetch_news_suits(const struct rpc_request *request, const struct fetch_session *session);
+bool subscribed_fetch_applies(const struct rpc_request *request, const struct fetch_session *session);
 /* Serves it; the session has taken in what the request says. */
-void fetch_news_serve(struct rpc_request *request, struct fetch_session *session);
+void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *session);
 
 #endif

@@ -16,7 +16,7 @@ static struct string find_node(struct rpc_request *request, struct string topic,
 {
     struct shard *shard = shard_of_request(request);
     const struct endpoint_image *endpoint;
-    const struct group_place place = coordinator_place_find(shard->image, topic, key);
+    const struct coordinator_location place = coordinator_location_find(shard->image, topic, key);
     const struct broker_image *node;
 
     answer->error_code = place.error;

@@ -18,7 +18,7 @@
 /* The same as an ordinary commit. In the request's arena. */
 struct txn_offset_commit {
     struct rpc_request *request;
-    struct gate_visitor visitor;
+    struct verification visitor;
     struct group_request *group;
     struct shard *shard; /* that has the group */
     struct offset_commit_request commit;
@@ -82,11 +82,11 @@ static int16_t commit_check_write(struct group_wait *wait)
     if (shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
         return ERROR_NOT_COORDINATOR;
     }
-    return commit_gate_error(offsets, transaction_gate_check(partition, &offsets->visitor));
+    return commit_gate_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
 }
 
 /* The coordinator of the transaction knows that the group's partition takes part. The group may have moved since. */
-static void commit_passed(struct gate_visitor *visitor, int16_t error)
+static void commit_passed(struct verification *visitor, int16_t error)
 {
     struct txn_offset_commit *offsets = CONTAINER_OF(visitor, struct txn_offset_commit, visitor);
     struct group_request *group = offsets->group;
@@ -105,7 +105,7 @@ static void commit_passed(struct gate_visitor *visitor, int16_t error)
         commit_complete(offsets, error);
         return;
     }
-    transaction_gate_admit(partition, visitor);
+    transaction_verifier_admit(partition, visitor);
     group_coordinator_commit_in(group->coordinator, &offsets->commit, visitor->producer_id, visitor->producer_epoch,
                                 &group->wait);
 }
@@ -131,15 +131,15 @@ static void commit_run(struct group_request *group, int16_t error)
     group->wait.response = &offsets->answer;
     group->wait.version = COMMIT_VERSION;
     offsets->group = group;
-    offsets->visitor = (struct gate_visitor){.transactional_id = body->transactional_id,
+    offsets->visitor = (struct verification){.transactional_id = body->transactional_id,
                                              .producer_id = body->producer_id,
                                              .producer_epoch = body->producer_epoch,
                                              .joins = group->request->version >= JOINING_VERSION,
                                              .passed = commit_passed};
-    if (transaction_gate_is_open(&offsets->shard->gate, partition, body->producer_id, body->producer_epoch)) {
+    if (transaction_verifier_is_open(&offsets->shard->gate, partition, body->producer_id, body->producer_epoch)) {
         commit_passed(&offsets->visitor, ERROR_NONE);
     } else {
-        transaction_gate_enter(&offsets->shard->gate, partition, &offsets->visitor);
+        transaction_verifier_enter(&offsets->shard->gate, partition, &offsets->visitor);
     }
 }
 

@@ -46,7 +46,7 @@ struct produce_part;
 /* One batch for one partition. Lives in the request's arena. */
 struct produce_item {
     struct append_wait wait;
-    struct gate_visitor visitor; /* of a transaction that the partition may not know yet */
+    struct verification visitor; /* of a transaction that the partition may not know yet */
     struct load_watch load;
     struct produce_part *part;
     struct produce_item *next;
@@ -534,7 +534,7 @@ static void produce_item_append(struct produce_item *item, struct partition *par
 {
     struct produce_part *part = item->part;
     struct produce_response_responses_partition_responses *answer = item->answer;
-    const int16_t error = item->admitted ? transaction_gate_check(partition, &item->visitor) : ERROR_NONE;
+    const int16_t error = item->admitted ? transaction_verifier_check(partition, &item->visitor) : ERROR_NONE;
     struct append_result result;
     enum append_verdict verdict;
 
@@ -681,7 +681,7 @@ static bool produce_item_park(struct produce_item *item)
 #define JOINING_VERSION 12
 #define ABORTABLE_VERSION 11
 
-static void produce_item_passed(struct gate_visitor *visitor, int16_t error)
+static void produce_item_passed(struct verification *visitor, int16_t error)
 {
     struct produce_item *item = CONTAINER_OF(visitor, struct produce_item, visitor);
     struct produce_part *part = item->part;
@@ -712,20 +712,20 @@ static bool produce_item_enter(struct produce_item *item, const struct partition
         return false;
     }
     if (!item->admitted) {
-        item->visitor = (struct gate_visitor){.transactional_id = body->transactional_id,
+        item->visitor = (struct verification){.transactional_id = body->transactional_id,
                                               .producer_id = header->producer_id,
                                               .producer_epoch = header->producer_epoch,
                                               .joins = part->produce->request->version >= JOINING_VERSION,
                                               .passed = produce_item_passed};
         item->admitted =
-            transaction_gate_is_open(&part->shard->gate, partition, header->producer_id, header->producer_epoch);
+            transaction_verifier_is_open(&part->shard->gate, partition, header->producer_id, header->producer_epoch);
     }
     if (item->admitted) {
-        transaction_gate_admit(partition, &item->visitor);
+        transaction_verifier_admit(partition, &item->visitor);
         return false;
     }
     part->pending++;
-    transaction_gate_enter(&part->shard->gate, partition, &item->visitor);
+    transaction_verifier_enter(&part->shard->gate, partition, &item->visitor);
     return true;
 }
 
@@ -852,7 +852,7 @@ static void produce_add(struct produce *produce, const struct image *image,
     }
     answer->error_code = shard_resolve(home, image, produce->request->version >= 13 ? STRING_NULL : topic->name,
                                        topic->topic_id, data->index, &found, &row);
-    if (answer->error_code == ERROR_NOT_LEADER_OR_FOLLOWER && nearest_is_here(home, &row)) {
+    if (answer->error_code == ERROR_NOT_LEADER_OR_FOLLOWER && replica_selector_is_local(home, &row)) {
         answer->error_code = ERROR_NONE; /* the replica hears of its election first */
     }
     if (answer->error_code == ERROR_NONE && topic_name_internal(topic_image_name(found)) &&

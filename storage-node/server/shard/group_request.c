@@ -7,15 +7,15 @@
 /* A request may name thousands. */
 #define GROUPS_PER_TURN THRESHOLD("groups.requested_per_turn", 32, 1, 2)
 
-struct group_place group_place_find(const struct image *image, struct string group_id)
+struct coordinator_location group_location_find(const struct image *image, struct string group_id)
 {
-    return coordinator_place_find(image, STRING(GROUP_TOPIC), group_id);
+    return coordinator_location_find(image, STRING(GROUP_TOPIC), group_id);
 }
 
-struct group_place coordinator_place_find(const struct image *image, struct string name, struct string key)
+struct coordinator_location coordinator_location_find(const struct image *image, struct string name, struct string key)
 {
     const struct topic_image *topic = image_topic_by_name(image, name);
-    struct group_place place = {.leader = -1, .error = ERROR_COORDINATOR_NOT_AVAILABLE};
+    struct coordinator_location place = {.leader = -1, .error = ERROR_COORDINATOR_NOT_AVAILABLE};
     struct partition_image row;
 
     if (topic == NULL || topic_image_partition_count(topic) == 0) {
@@ -67,7 +67,7 @@ static void group_request_arrive(struct rpc_request *request)
                                              &group->coordinator));
 }
 
-static void group_request_visit(struct group_request *group, const struct group_place *place)
+static void group_request_visit(struct group_request *group, const struct coordinator_location *place)
 {
     struct shard *home = shard_of_request(group->request);
 
@@ -100,7 +100,7 @@ static struct group_request *group_request_make(struct rpc_request *request, voi
 void group_request_start(struct rpc_request *request, struct string group_id, void *context,
                          void (*run)(struct group_request *group, int16_t error))
 {
-    const struct group_place place = group_place_find(shard_of_request(request)->image, group_id);
+    const struct coordinator_location place = group_location_find(shard_of_request(request)->image, group_id);
 
     group_request_visit(group_request_make(request, context, run), &place);
 }
@@ -109,11 +109,11 @@ void group_request_start_all(struct rpc_request *request, const struct string *g
                              void (*each)(struct group_request *group, int16_t error),
                              void (*finish)(struct group_request *group))
 {
-    struct group_place *places = arena_need(&request->arena, (size_t)count, sizeof(*places));
+    struct coordinator_location *places = arena_need(&request->arena, (size_t)count, sizeof(*places));
     struct group_request *group = group_request_make(request, context, each);
 
     for (int32_t i = 0; i < count; i++) {
-        places[i] = group_place_find(shard_of_request(request)->image, group_ids[i]);
+        places[i] = group_location_find(shard_of_request(request)->image, group_ids[i]);
     }
     group->count = count;
     group->places = places;

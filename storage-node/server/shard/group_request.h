@@ -6,16 +6,17 @@
 #include "storage-node/server/shard/shard.h"
 
 /* The partition of __consumer_offsets that a group belongs to. */
-struct group_place {
+struct coordinator_location {
     struct uuid topic_id;
     int32_t partition;
     int32_t leader;
     int16_t error; /* COORDINATOR_NOT_AVAILABLE: there is no such topic, or nobody leads the partition */
 };
 
-struct group_place group_place_find(const struct image *image, struct string group_id);
+struct coordinator_location group_location_find(const struct image *image, struct string group_id);
 /* The same for what another kind of coordinator knows by `key`, on the partitions of `topic`. */
-struct group_place coordinator_place_find(const struct image *image, struct string topic, struct string key);
+struct coordinator_location coordinator_location_find(const struct image *image, struct string topic,
+                                                      struct string key);
 
 /* Who sends the request, for a group that he joins; in the request's arena. */
 struct classic_client *group_request_client(struct rpc_request *request);
@@ -24,13 +25,13 @@ struct group_request {
     struct rpc_request *request;
     struct group_wait wait;                /* completes the request when it is answered */
     struct group_coordinator *coordinator; /* of the loop that is visited */
-    struct group_place place;
+    struct coordinator_location place;
     void *context; /* the handler's */
     void (*run)(struct group_request *group, int16_t error);
     /* Of a request about several groups. */
     int32_t number;
     int32_t count;
-    const struct group_place *places;
+    const struct coordinator_location *places;
     void (*finish)(struct group_request *group);
 };
 

@@ -17,7 +17,7 @@ struct producer_id_call {
 
 static void producer_id_home(struct env_message *message)
 {
-    struct producer_id_wish *wish = CONTAINER_OF(message, struct producer_id_wish, message);
+    struct producer_id_request *wish = CONTAINER_OF(message, struct producer_id_request, message);
 
     wish->taken(wish);
 }
@@ -25,8 +25,8 @@ static void producer_id_home(struct env_message *message)
 /* To the first who waits. */
 static void producer_id_give(struct shard *shard, int64_t id)
 {
-    struct producer_id_wish *wish =
-        LIST_ENTRY(list_take_first(&shard->producer_ids.waiting), struct producer_id_wish, link);
+    struct producer_id_request *wish =
+        LIST_ENTRY(list_take_first(&shard->producer_ids.waiting), struct producer_id_request, link);
 
     wish->id = id;
     wish->message.deliver = producer_id_home;
@@ -97,14 +97,14 @@ static void producer_ids_look(struct shard *shard)
 
 static void producer_id_arrive(struct env_message *message)
 {
-    struct producer_id_wish *wish = CONTAINER_OF(message, struct producer_id_wish, message);
+    struct producer_id_request *wish = CONTAINER_OF(message, struct producer_id_request, message);
     struct shard *shard = shard_at(wish->home, 0);
 
     list_append(&shard->producer_ids.waiting, &wish->link);
     producer_ids_look(shard);
 }
 
-void producer_id_take(struct shard *home, struct producer_id_wish *wish)
+void producer_id_take(struct shard *home, struct producer_id_request *wish)
 {
     wish->home = home;
     wish->message.deliver = producer_id_arrive;

@@ -6,16 +6,16 @@
 #include "storage-node/server/shard/shard.h"
 
 /* Somebody who needs an id. Embedded in its owner. */
-struct producer_id_wish {
+struct producer_id_request {
     struct env_message message;
     struct list link;
     struct shard *home;
     /* On the loop that asked; never inside the call. `id` is one that nobody has, or -1 if the controllers cannot be
      * asked now. */
-    void (*taken)(struct producer_id_wish *wish);
+    void (*taken)(struct producer_id_request *wish);
     int64_t id;
 };
 
-void producer_id_take(struct shard *home, struct producer_id_wish *wish);
+void producer_id_take(struct shard *home, struct producer_id_request *wish);
 
 #endif

@@ -4,7 +4,7 @@
 #include "storage-node/server/shard/service.h"
 #include "storage-node/server/shard/shard.h"
 
-bool nearest_is_wanted(const struct shard *home, struct string rack)
+bool replica_selector_applies(const struct shard *home, struct string rack)
 {
     return home->service->nearest && rack.size > 0;
 }
@@ -16,8 +16,8 @@ static bool broker_is_in(const struct image *image, int32_t id, struct string ra
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown && string_equal(broker->rack, rack);
 }
 
-int32_t nearest_replica(const struct shard *home, const struct image *image, const struct partition_image *row,
-                        struct string rack)
+int32_t replica_selector_select(const struct shard *home, const struct image *image, const struct partition_image *row,
+                                struct string rack)
 {
     if (broker_is_in(image, home->node_id, rack)) {
         return -1;
@@ -30,7 +30,7 @@ int32_t nearest_replica(const struct shard *home, const struct image *image, con
     return -1;
 }
 
-bool nearest_is_here(const struct shard *home, const struct partition_image *row)
+bool replica_selector_is_local(const struct shard *home, const struct partition_image *row)
 {
     for (int16_t i = 0; i < row->replica_count; i++) {
         if (row->replicas[i] == home->node_id) {

@@ -8,11 +8,11 @@
 struct shard;
 
 /* Whether the client may read from followers. `rack` is what it says, null or empty: nothing. */
-bool nearest_is_wanted(const struct shard *home, struct string rack);
+bool replica_selector_applies(const struct shard *home, struct string rack);
 /* The replica of a partition that we lead which such a client is to read from; -1: this one. */
-int32_t nearest_replica(const struct shard *home, const struct image *image, const struct partition_image *row,
-                        struct string rack);
+int32_t replica_selector_select(const struct shard *home, const struct image *image, const struct partition_image *row,
+                                struct string rack);
 /* Whether this node has a replica of the partition. */
-bool nearest_is_here(const struct shard *home, const struct partition_image *row);
+bool replica_selector_is_local(const struct shard *home, const struct partition_image *row);
 
 #endif

@@ -42,13 +42,13 @@ struct shard {
     struct group_service groups;
     struct marker_sender *markers;
     struct transaction_service transactions;
-    struct transaction_gate gate;
+    struct transaction_verifier gate;
     struct produce_relay *relay;
     struct round_visit *rounds;     /* those that wait until the first has done its share; NULL: none does */
     struct producer_id_block {
         int64_t next; /* first unused id */
         int64_t end;
-        struct list waiting; /* of struct producer_id_wish, for a new block */
+        struct list waiting; /* of struct producer_id_request, for a new block */
         bool asking;
     } producer_ids;
 };

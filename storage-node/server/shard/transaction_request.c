@@ -7,11 +7,11 @@
 #define PAUSE_NS (2 * NS_PER_MS)
 #define PAUSE_NS_MAX (64 * NS_PER_MS)
 
-static void visit_go(struct transaction_visit *visit);
+static void visit_go(struct transaction_request *visit);
 
-static void visit_has_id(struct producer_id_wish *wish)
+static void visit_has_id(struct producer_id_request *wish)
 {
-    struct transaction_visit *visit = CONTAINER_OF(wish, struct transaction_visit, wish);
+    struct transaction_request *visit = CONTAINER_OF(wish, struct transaction_request, wish);
 
     if (wish->id < 0) {
         visit->wait.error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* which clients repeat */
@@ -26,7 +26,7 @@ static void visit_depart(void *context);
 
 static void visit_home(struct env_message *message)
 {
-    struct transaction_visit *visit = CONTAINER_OF(message, struct transaction_visit, message);
+    struct transaction_request *visit = CONTAINER_OF(message, struct transaction_request, message);
 
     if (visit->wait.error == ERROR_CONCURRENT_TRANSACTIONS && visit->patient && visit->pause_ns <= PAUSE_NS_MAX) {
         env_timer_start(visit->home->env, &visit->timer, visit->pause_ns);
@@ -44,7 +44,7 @@ static void visit_home(struct env_message *message)
 
 static void visit_return(struct transaction_wait *wait)
 {
-    struct transaction_visit *visit = CONTAINER_OF(wait, struct transaction_visit, wait);
+    struct transaction_request *visit = CONTAINER_OF(wait, struct transaction_request, wait);
 
     visit->message.deliver = visit_home;
     env_post(visit->home->env, &visit->message);
@@ -52,7 +52,7 @@ static void visit_return(struct transaction_wait *wait)
 
 static void visit_arrive(struct env_message *message)
 {
-    struct transaction_visit *visit = CONTAINER_OF(message, struct transaction_visit, message);
+    struct transaction_request *visit = CONTAINER_OF(message, struct transaction_request, message);
     struct shard *shard = shard_at(visit->home, shard_of(visit->home, visit->place.topic_id, visit->place.partition));
     struct transaction_coordinator *coordinator;
 
@@ -65,7 +65,7 @@ static void visit_arrive(struct env_message *message)
     visit->ask(visit, coordinator);
 }
 
-static void visit_go(struct transaction_visit *visit)
+static void visit_go(struct transaction_request *visit)
 {
     visit->message.deliver = visit_arrive;
     env_post(shard_at(visit->home, shard_of(visit->home, visit->place.topic_id, visit->place.partition))->env,
@@ -74,9 +74,9 @@ static void visit_go(struct transaction_visit *visit)
 
 static void visit_depart(void *context)
 {
-    struct transaction_visit *visit = context;
+    struct transaction_request *visit = context;
 
-    visit->place = coordinator_place_find(visit->home->image, STRING(TRANSACTION_TOPIC), visit->id);
+    visit->place = coordinator_location_find(visit->home->image, STRING(TRANSACTION_TOPIC), visit->id);
     if (visit->place.error != ERROR_NONE || visit->place.leader != visit->home->node_id) {
         visit->wait.error = ERROR_NOT_COORDINATOR;
         visit->answered(visit);
@@ -85,7 +85,7 @@ static void visit_depart(void *context)
     visit_go(visit);
 }
 
-void transaction_visit_start(struct shard *home, struct transaction_visit *visit)
+void transaction_request_start(struct shard *home, struct transaction_request *visit)
 {
     visit->home = home;
     visit->wait = (struct transaction_wait){

@@ -7,26 +7,26 @@
 #include "storage-node/server/shard/producer_ids.h"
 
 /* Embedded in its owner, who fills what is his. */
-struct transaction_visit {
+struct transaction_request {
     struct string id; /* transactional; borrowed */
     /* While the transaction before still ends, it is asked again for a moment: clients pause for longer than that takes
      * when they are told CONCURRENT_TRANSACTIONS. */
     bool patient;
     /* At the coordinator: gives it `wait`. Called again if the answer takes a fresh producer id. */
-    void (*ask)(struct transaction_visit *visit, struct transaction_coordinator *coordinator);
-    /* At home: `wait` has the answer. May be called inside transaction_visit_start. */
-    void (*answered)(struct transaction_visit *visit);
+    void (*ask)(struct transaction_request *visit, struct transaction_coordinator *coordinator);
+    /* At home: `wait` has the answer. May be called inside transaction_request_start. */
+    void (*answered)(struct transaction_request *visit);
     struct transaction_wait wait;
     /* Private. */
     struct env_message message;
-    struct producer_id_wish wish;
+    struct producer_id_request wish;
     struct shard *home;
-    struct group_place place;
+    struct coordinator_location place;
     struct env_timer timer;
     uint64_t pause_ns; /* before it is asked again */
 };
 
 /* On the request's own loop. */
-void transaction_visit_start(struct shard *home, struct transaction_visit *visit);
+void transaction_request_start(struct shard *home, struct transaction_request *visit);
 
 #endif

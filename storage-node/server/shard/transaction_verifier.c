@@ -22,7 +22,7 @@
 /* One producer at one partition. */
 struct gate_question {
     struct peer_queue_item errand; /* at its node, or in the gate's list `again` */
-    struct list visitors;          /* of struct gate_visitor */
+    struct list visitors;          /* of struct verification */
     struct uuid topic_id;
     struct string topic; /* owned */
     int32_t partition;
@@ -46,32 +46,32 @@ static uint64_t question_hash(const struct gate_question *question)
            hash_u64((uint64_t)(uint32_t)question->partition);
 }
 
-static struct gate_question *gate_find(const struct transaction_gate *gate, const struct partition *partition,
+static struct gate_question *gate_find(const struct transaction_verifier *verifier, const struct partition *partition,
                                        int64_t producer_id)
 {
     const struct gate_question key = {
         .topic_id = partition->topic->id, .partition = partition->index, .producer_id = producer_id};
 
-    return gate->questions.count == 0 ? NULL
-                                      : map_find(&gate->questions, question_hash(&key), question_is, &key);
+    return verifier->questions.count == 0 ? NULL
+                                          : map_find(&verifier->questions, question_hash(&key), question_is, &key);
 }
 
-static struct gate_visitor *question_first(const struct gate_question *question)
+static struct verification *question_first(const struct gate_question *question)
 {
-    return LIST_ENTRY(question->visitors.next, struct gate_visitor, link);
+    return LIST_ENTRY(question->visitors.next, struct verification, link);
 }
 
 /* All who wait pass. One that is let in may come again at once, with another question. */
-static void question_answer(struct transaction_gate *gate, struct gate_question *question, int16_t error)
+static void question_answer(struct transaction_verifier *verifier, struct gate_question *question, int16_t error)
 {
     const int16_t epoch = question_first(question)->producer_epoch;
     const int64_t last_marker = question_first(question)->last_marker;
     struct list *link;
 
     list_remove(&question->errand.link);
-    map_remove(&gate->questions, question_hash(question), question);
+    map_remove(&verifier->questions, question_hash(question), question);
     while ((link = list_take_first(&question->visitors)) != NULL) {
-        struct gate_visitor *visitor = LIST_ENTRY(link, struct gate_visitor, link);
+        struct verification *visitor = LIST_ENTRY(link, struct verification, link);
         /* The question was about the transaction of the first: of its epoch, and in version 1 before any marker. */
         const bool meant = visitor->producer_epoch == epoch && (visitor->joins || visitor->last_marker == last_marker);
 
@@ -81,39 +81,40 @@ static void question_answer(struct transaction_gate *gate, struct gate_question 
     memory_free(question);
 }
 
-static void question_put_off(struct transaction_gate *gate, struct gate_question *question)
+static void question_put_off(struct transaction_verifier *verifier, struct gate_question *question)
 {
     list_remove(&question->errand.link);
-    list_append(&gate->again, &question->errand.link);
-    if (!env_timer_active(&gate->timer)) {
-        env_timer_start(gate->env, &gate->timer, AGAIN_NS);
+    list_append(&verifier->again, &question->errand.link);
+    if (!env_timer_active(&verifier->timer)) {
+        env_timer_start(verifier->env, &verifier->timer, AGAIN_NS);
     }
 }
 
-static void question_ask(struct transaction_gate *gate, struct gate_question *question)
+static void question_ask(struct transaction_verifier *verifier, struct gate_question *question)
 {
-    const struct group_place place =
-        coordinator_place_find(*gate->image, STRING(TRANSACTION_TOPIC), question_first(question)->transactional_id);
+    const struct coordinator_location place = coordinator_location_find(*verifier->image, STRING(TRANSACTION_TOPIC),
+                                                                        question_first(question)->transactional_id);
 
-    if (gate->stopping || (place.error != ERROR_NONE && env_now_ns(gate->env) - question->since_ns >= PATIENCE_NS)) {
-        question_answer(gate, question, ERROR_NOT_ENOUGH_REPLICAS);
+    if (verifier->stopping ||
+        (place.error != ERROR_NONE && env_now_ns(verifier->env) - question->since_ns >= PATIENCE_NS)) {
+        question_answer(verifier, question, ERROR_NOT_ENOUGH_REPLICAS);
     } else if (place.error != ERROR_NONE) {
-        question_put_off(gate, question);
+        question_put_off(verifier, question);
     } else {
-        peer_queue_add(gate->errands, place.leader, &question->errand);
+        peer_queue_add(verifier->errands, place.leader, &question->errand);
     }
 }
 
 static void gate_ask_again(void *context)
 {
-    struct transaction_gate *gate = context;
+    struct transaction_verifier *verifier = context;
     struct list again;
     struct list *link;
 
     list_init(&again);
-    list_move_all(&again, &gate->again);
+    list_move_all(&again, &verifier->again);
     while ((link = list_take_first(&again)) != NULL) {
-        question_ask(gate, CONTAINER_OF(link, struct gate_question, errand.link));
+        question_ask(verifier, CONTAINER_OF(link, struct gate_question, errand.link));
     }
 }
 
@@ -131,7 +132,7 @@ static const void *gate_write(void *context, struct list *errands, int16_t versi
     LIST_EACH(link, errands)
     {
         struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
-        const struct gate_visitor *visitor = question_first(question);
+        const struct verification *visitor = question_first(question);
         struct add_partitions_to_txn_request_transactions *row = &request->transactions[request->transactions_count++];
 
         add_partitions_to_txn_request_transactions_init(row);
@@ -179,7 +180,7 @@ static int16_t gate_told_error(int16_t error)
 
 static void gate_answered(void *context, struct list *errands, const void *response, int16_t version)
 {
-    struct transaction_gate *gate = context;
+    struct transaction_verifier *verifier = context;
     struct list *link;
     int32_t index = 0;
 
@@ -188,19 +189,19 @@ static void gate_answered(void *context, struct list *errands, const void *respo
         struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
         const int16_t error = gate_error(response, index++);
 
-        if ((error == ERROR_CONCURRENT_TRANSACTIONS || error == ERROR_NOT_COORDINATOR) && !gate->stopping &&
-            env_now_ns(gate->env) - question->since_ns < PATIENCE_NS) {
-            question_put_off(gate, question);
+        if ((error == ERROR_CONCURRENT_TRANSACTIONS || error == ERROR_NOT_COORDINATOR) && !verifier->stopping &&
+            env_now_ns(verifier->env) - question->since_ns < PATIENCE_NS) {
+            question_put_off(verifier, question);
         } else {
-            question_answer(gate, question, gate_told_error(error));
+            question_answer(verifier, question, gate_told_error(error));
         }
     }
 }
 
 /* --- the gate --- */
 
-void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id,
-                           const struct peer_settings *way, struct image *const *image)
+void transaction_verifier_init(struct transaction_verifier *verifier, struct env *env, int32_t node_id,
+                               const struct peer_settings *way, struct image *const *image)
 {
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
@@ -213,51 +214,51 @@ void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32
                                                .version_max = 5,
                                                .write = gate_write,
                                                .answered = gate_answered,
-                                               .context = gate};
+                                               .context = verifier};
 
-    *gate = (struct transaction_gate){.env = env, .image = image};
-    gate->errands = peer_queue_create(&options);
-    map_init(&gate->questions);
-    list_init(&gate->again);
-    env_timer_init(&gate->timer, gate_ask_again, gate);
+    *verifier = (struct transaction_verifier){.env = env, .image = image};
+    verifier->errands = peer_queue_create(&options);
+    map_init(&verifier->questions);
+    list_init(&verifier->again);
+    env_timer_init(&verifier->timer, gate_ask_again, verifier);
 }
 
-void transaction_gate_set_image(struct transaction_gate *gate)
+void transaction_verifier_set_image(struct transaction_verifier *verifier)
 {
-    peer_queue_set_image(gate->errands, *gate->image);
+    peer_queue_set_image(verifier->errands, *verifier->image);
 }
 
-void transaction_gate_stop(struct transaction_gate *gate)
+void transaction_verifier_stop(struct transaction_verifier *verifier)
 {
-    gate->stopping = true;
-    env_timer_stop(gate->env, &gate->timer);
-    gate_ask_again(gate);
-    peer_queue_stop(gate->errands);
+    verifier->stopping = true;
+    env_timer_stop(verifier->env, &verifier->timer);
+    gate_ask_again(verifier);
+    peer_queue_stop(verifier->errands);
 }
 
-bool transaction_gate_idle(const struct transaction_gate *gate)
+bool transaction_verifier_idle(const struct transaction_verifier *verifier)
 {
-    return peer_queue_idle(gate->errands);
+    return peer_queue_idle(verifier->errands);
 }
 
-void transaction_gate_deinit(struct transaction_gate *gate)
+void transaction_verifier_deinit(struct transaction_verifier *verifier)
 {
-    ASSERT(gate->questions.count == 0);
-    map_deinit(&gate->questions);
-    peer_queue_destroy(gate->errands);
+    ASSERT(verifier->questions.count == 0);
+    map_deinit(&verifier->questions);
+    peer_queue_destroy(verifier->errands);
 }
 
-bool transaction_gate_is_open(const struct transaction_gate *gate, const struct partition *partition,
-                              int64_t producer_id, int16_t producer_epoch)
+bool transaction_verifier_is_open(const struct transaction_verifier *verifier, const struct partition *partition,
+                                  int64_t producer_id, int16_t producer_epoch)
 {
-    return gate_find(gate, partition, producer_id) == NULL &&
+    return gate_find(verifier, partition, producer_id) == NULL &&
            partition_log_in_transaction(partition->log, producer_id, producer_epoch);
 }
 
-void transaction_gate_enter(struct transaction_gate *gate, const struct partition *partition,
-                            struct gate_visitor *visitor)
+void transaction_verifier_enter(struct transaction_verifier *verifier, const struct partition *partition,
+                                struct verification *visitor)
 {
-    struct gate_question *question = gate_find(gate, partition, visitor->producer_id);
+    struct gate_question *question = gate_find(verifier, partition, visitor->producer_id);
 
     list_init(&visitor->link);
     visitor->entered = true;
@@ -274,16 +275,16 @@ void transaction_gate_enter(struct transaction_gate *gate, const struct partitio
     question->topic = string_of(memory_copy_text(partition->topic->name, strlen(partition->topic->name)));
     question->partition = partition->index;
     question->producer_id = visitor->producer_id;
-    question->since_ns = env_now_ns(gate->env);
-    map_insert(&gate->questions, question_hash(question), question);
-    if (gate->stopping) {
-        question_put_off(gate, question); /* nobody passes inside this call */
+    question->since_ns = env_now_ns(verifier->env);
+    map_insert(&verifier->questions, question_hash(question), question);
+    if (verifier->stopping) {
+        question_put_off(verifier, question); /* nobody passes inside this call */
     } else {
-        question_ask(gate, question);
+        question_ask(verifier, question);
     }
 }
 
-void transaction_gate_admit(const struct partition *partition, struct gate_visitor *visitor)
+void transaction_verifier_admit(const struct partition *partition, struct verification *visitor)
 {
     /* While the coordinator only verifies, a marker can overtake its response, so markers count from the question on.
      * A partition that joins has waited for the marker of the previous transaction, which must not count. */
@@ -292,7 +293,7 @@ void transaction_gate_admit(const struct partition *partition, struct gate_visit
     }
 }
 
-int16_t transaction_gate_check(const struct partition *partition, const struct gate_visitor *visitor)
+int16_t transaction_verifier_check(const struct partition *partition, const struct verification *visitor)
 {
     const int64_t last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
 

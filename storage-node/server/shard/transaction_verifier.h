@@ -5,7 +5,7 @@
  * What comes while the coordinator is asked waits behind the first, so that batches keep their order.
  *
  * A verification holds until the producer's next marker. Records may wait after it (for a worker, for a missing batch,
- * for an earlier part of their request), so every append is preceded by transaction_gate_check:
+ * for an earlier part of their request), so every append is preceded by transaction_verifier_check:
  *
  *     is_open ------------------> admit ... check, append ... check, append
  *        '--> enter ... passed ----^ */
@@ -20,7 +20,7 @@
 struct peer_settings;
 struct peer_queue;
 
-struct transaction_gate {
+struct transaction_verifier {
     struct env *env;
     struct image *const *image; /* of the loop, as it is now */
     struct peer_queue *errands;
@@ -31,7 +31,7 @@ struct transaction_gate {
 };
 
 /* Whose records want to pass. Embedded in its owner, who fills the first part. */
-struct gate_visitor {
+struct verification {
     struct string transactional_id; /* borrowed until `passed` */
     int64_t producer_id;
     int16_t producer_epoch;
@@ -39,33 +39,33 @@ struct gate_visitor {
     /* Called once, later, in the order of coming. With an error nothing may be written: INVALID_PRODUCER_EPOCH,
      * INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE; NOT_ENOUGH_REPLICAS for what passes, since clients repeat
      * that. */
-    void (*passed)(struct gate_visitor *visitor, int16_t error);
+    void (*passed)(struct verification *visitor, int16_t error);
 
     struct list link;    /* private, as the rest; zero at first */
     int64_t last_marker; /* partition_log_last_marker when the verification began */
     bool entered;
 };
 
-void transaction_gate_init(struct transaction_gate *gate, struct env *env, int32_t node_id,
-                           const struct peer_settings *way, struct image *const *image);
+void transaction_verifier_init(struct transaction_verifier *verifier, struct env *env, int32_t node_id,
+                               const struct peer_settings *way, struct image *const *image);
 /* The loop's image has changed. */
-void transaction_gate_set_image(struct transaction_gate *gate);
+void transaction_verifier_set_image(struct transaction_verifier *verifier);
 /* Everybody passes with an error; connections are closed ... */
-void transaction_gate_stop(struct transaction_gate *gate);
+void transaction_verifier_stop(struct transaction_verifier *verifier);
 /* ... until nothing is left. */
-bool transaction_gate_idle(const struct transaction_gate *gate);
-void transaction_gate_deinit(struct transaction_gate *gate);
+bool transaction_verifier_idle(const struct transaction_verifier *verifier);
+void transaction_verifier_deinit(struct transaction_verifier *verifier);
 
 /* Whether the producer's records may be appended to this partition now. */
-bool transaction_gate_is_open(const struct transaction_gate *gate, const struct partition *partition,
-                              int64_t producer_id, int16_t producer_epoch);
-void transaction_gate_enter(struct transaction_gate *gate, const struct partition *partition,
-                            struct gate_visitor *visitor);
+bool transaction_verifier_is_open(const struct transaction_verifier *verifier, const struct partition *partition,
+                                  int64_t producer_id, int16_t producer_epoch);
+void transaction_verifier_enter(struct transaction_verifier *verifier, const struct partition *partition,
+                                struct verification *visitor);
 /* Must be called in the turn in which the gate was found open, or the visitor has passed without an error. */
-void transaction_gate_admit(const struct partition *partition, struct gate_visitor *visitor);
+void transaction_verifier_admit(const struct partition *partition, struct verification *visitor);
 /* Whether the records of an admitted visitor may be appended in this turn: 0; INVALID_PRODUCER_EPOCH or
  * INVALID_TXN_STATE if their transaction has ended in the partition; NOT_ENOUGH_REPLICAS if it may have, so that the
  * client retries and is verified again. */
-int16_t transaction_gate_check(const struct partition *partition, const struct gate_visitor *visitor);
+int16_t transaction_verifier_check(const struct partition *partition, const struct verification *visitor);
 
 #endif

@@ -5,12 +5,12 @@
 #include "wire/add_offsets_to_txn.h"
 
 struct add_offsets {
-    struct transaction_visit visit;
+    struct transaction_request visit;
     struct rpc_request *request;
     int32_t partition;
 };
 
-static void add_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+static void add_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
 {
     struct add_offsets *add = CONTAINER_OF(visit, struct add_offsets, visit);
     const struct add_offsets_to_txn_request *body = add->request->body;
@@ -21,7 +21,7 @@ static void add_ask(struct transaction_visit *visit, struct transaction_coordina
     transaction_coordinator_join(coordinator, visit->id, producer, &topic, 1, 1, &visit->wait);
 }
 
-static void add_answered(struct transaction_visit *visit)
+static void add_answered(struct transaction_request *visit)
 {
     struct rpc_request *request = CONTAINER_OF(visit, struct add_offsets, visit)->request;
     struct add_offsets_to_txn_response *response = request->response;
@@ -51,5 +51,5 @@ void handle_add_offsets_to_txn(struct rpc_request *request)
     add->visit.patient = true;
     add->visit.ask = add_ask;
     add->visit.answered = add_answered;
-    transaction_visit_start(home, &add->visit);
+    transaction_request_start(home, &add->visit);
 }

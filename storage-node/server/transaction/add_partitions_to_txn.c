@@ -15,7 +15,7 @@ struct add_partitions;
 
 /* One transaction of the request. */
 struct add_row {
-    struct transaction_visit visit;
+    struct transaction_request visit;
     struct add_partitions *add;
     struct transaction_producer producer;
     struct transaction_topic *topics;
@@ -50,7 +50,7 @@ static void row_tell(const struct add_row *row, int16_t error)
     }
 }
 
-static void row_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+static void row_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
 {
     const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
 
@@ -63,7 +63,7 @@ static void row_ask(struct transaction_visit *visit, struct transaction_coordina
     }
 }
 
-static void row_answered(struct transaction_visit *visit)
+static void row_answered(struct transaction_request *visit)
 {
     const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
     const int16_t version = row->add->request->version;
@@ -119,7 +119,7 @@ static void row_start(struct add_partitions *add, struct add_row *row)
     row->visit.ask = row_ask;
     row->visit.answered = row_answered;
     add->pending++;
-    transaction_visit_start(home, &row->visit);
+    transaction_request_start(home, &row->visit);
 }
 
 /* The same fields have another name and place in each version. */

@@ -8,7 +8,7 @@
 struct describe;
 
 struct describe_row {
-    struct transaction_visit visit;
+    struct transaction_request visit;
     struct describe *describe;
     struct describe_transactions_response_transaction_states *answer;
     struct transaction_copy copy;
@@ -30,7 +30,7 @@ static void describe_release(struct rpc_request *request)
     }
 }
 
-static void row_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+static void row_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
 {
     struct describe_row *row = CONTAINER_OF(visit, struct describe_row, visit);
 
@@ -68,7 +68,7 @@ static void describe_done(struct describe *describe)
     }
 }
 
-static void row_answered(struct transaction_visit *visit)
+static void row_answered(struct transaction_request *visit)
 {
     struct describe_row *row = CONTAINER_OF(visit, struct describe_row, visit);
 
@@ -102,7 +102,7 @@ void handle_describe_transactions(struct rpc_request *request)
         row->visit.ask = row_ask;
         row->visit.answered = row_answered;
         describe->pending++;
-        transaction_visit_start(shard_of_request(request), &row->visit);
+        transaction_request_start(shard_of_request(request), &row->visit);
     }
     describe_done(describe);
 }

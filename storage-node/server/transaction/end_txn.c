@@ -8,11 +8,11 @@
 #define NEXT_EPOCH_VERSION 5
 
 struct end_txn {
-    struct transaction_visit visit;
+    struct transaction_request visit;
     struct rpc_request *request;
 };
 
-static void end_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+static void end_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
 {
     const struct rpc_request *request = CONTAINER_OF(visit, struct end_txn, visit)->request;
     const struct end_txn_request *body = request->body;
@@ -22,7 +22,7 @@ static void end_ask(struct transaction_visit *visit, struct transaction_coordina
                                 request->version >= NEXT_EPOCH_VERSION ? 2 : 1, &visit->wait);
 }
 
-static void end_answered(struct transaction_visit *visit)
+static void end_answered(struct transaction_request *visit)
 {
     struct rpc_request *request = CONTAINER_OF(visit, struct end_txn, visit)->request;
     struct end_txn_response *response = request->response;
@@ -47,5 +47,5 @@ void handle_end_txn(struct rpc_request *request)
     end->visit.patient = true;
     end->visit.ask = end_ask;
     end->visit.answered = end_answered;
-    transaction_visit_start(shard_of_request(request), &end->visit);
+    transaction_request_start(shard_of_request(request), &end->visit);
 }

@@ -7,8 +7,8 @@
 
 struct init_producer_id {
     struct rpc_request *request;
-    struct producer_id_wish wish;
-    struct transaction_visit visit;
+    struct producer_id_request wish;
+    struct transaction_request visit;
     struct string client;
 };
 
@@ -25,7 +25,7 @@ static void init_answer(struct rpc_request *request, int16_t error, struct trans
     rpc_request_complete(request);
 }
 
-static void init_has_id(struct producer_id_wish *wish)
+static void init_has_id(struct producer_id_request *wish)
 {
     const struct init_producer_id *init = CONTAINER_OF(wish, struct init_producer_id, wish);
 
@@ -33,7 +33,7 @@ static void init_has_id(struct producer_id_wish *wish)
                 (struct transaction_producer){.id = wish->id, .epoch = 0});
 }
 
-static void init_ask(struct transaction_visit *visit, struct transaction_coordinator *coordinator)
+static void init_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
 {
     const struct init_producer_id *init = CONTAINER_OF(visit, struct init_producer_id, visit);
     const struct init_producer_id_request *body = init->request->body;
@@ -43,7 +43,7 @@ static void init_ask(struct transaction_visit *visit, struct transaction_coordin
     transaction_coordinator_begin(coordinator, visit->id, producer, body->transaction_timeout_ms, &visit->wait);
 }
 
-static void init_answered(struct transaction_visit *visit)
+static void init_answered(struct transaction_request *visit)
 {
     init_answer(CONTAINER_OF(visit, struct init_producer_id, visit)->request, visit->wait.error, visit->wait.producer);
 }
@@ -66,5 +66,5 @@ void handle_init_producer_id(struct rpc_request *request)
     init->visit.patient = true;
     init->visit.ask = init_ask;
     init->visit.answered = init_answered;
-    transaction_visit_start(shard_of_request(request), &init->visit);
+    transaction_request_start(shard_of_request(request), &init->visit);
 }

@@ -127,7 +127,7 @@ static void box_init_shard(struct box *box, uint32_t index)
     shard->markers = marker_sender_create(env, BOX_NODE, &(struct peer_settings){0});
     markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, box->config, env, &shard->replicas, &markers);
-    transaction_gate_init(&shard->gate, env, BOX_NODE, &(struct peer_settings){0}, &shard->image);
+    transaction_verifier_init(&shard->gate, env, BOX_NODE, &(struct peer_settings){0}, &shard->image);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
     produce_relay_init(shard->relay, env, BOX_NODE, &(struct peer_settings){0});
 }
@@ -195,7 +195,7 @@ void box_deinit(struct box *box)
         group_service_stop(&box->shards[i].groups);
         transaction_service_stop(&box->shards[i].transactions);
         marker_sender_stop(box->shards[i].markers);
-        transaction_gate_stop(&box->shards[i].gate);
+        transaction_verifier_stop(&box->shards[i].gate);
         produce_relay_stop(box->shards[i].relay);
         fetch_session_cache_stop(box->shards[i].sessions);
         rpc_server_stop(box->shards[i].server, on_stopped, box);
@@ -221,7 +221,7 @@ void box_deinit(struct box *box)
         transaction_service_deinit(&shard->transactions);
         traffic_deinit(&shard->traffic);
         marker_sender_destroy(shard->markers);
-        transaction_gate_deinit(&shard->gate);
+        transaction_verifier_deinit(&shard->gate);
         produce_relay_deinit(shard->relay);
         memory_free(shard->relay);
         replica_set_deinit(&shard->replicas);
@@ -277,7 +277,7 @@ void box_tell(struct box *box)
         image_unref(box->shards[i].image);
         box->shards[i].image = image_ref(box->maker.image);
         marker_sender_set_image(box->shards[i].markers, box->maker.image);
-        transaction_gate_set_image(&box->shards[i].gate);
+        transaction_verifier_set_image(&box->shards[i].gate);
         produce_relay_set_image(box->shards[i].relay, box->maker.image);
     }
 }

@@ -17,7 +17,7 @@
 #define NOT_YET (-100)
 
 struct visitor {
-    struct gate_visitor visitor;
+    struct verification visitor;
     int16_t error; /* NOT_YET: he waits */
     int place;     /* in which he passed */
 };
@@ -25,7 +25,7 @@ struct visitor {
 struct gate {
     struct fixture *fixture;
     struct image_maker maker;
-    struct transaction_gate gate;
+    struct transaction_verifier gate;
     struct peer coordinator;
     struct add_partitions_to_txn_request request; /* the last one */
     struct visitor visitors[VISITORS];
@@ -34,7 +34,7 @@ struct gate {
 
 static struct gate gate;
 
-static void visitor_passed(struct gate_visitor *visitor, int16_t error)
+static void visitor_passed(struct verification *visitor, int16_t error)
 {
     struct visitor *mine = CONTAINER_OF(visitor, struct visitor, visitor);
 
@@ -53,7 +53,7 @@ static struct visitor *enter(int number, int16_t epoch, bool joins)
                                             .joins = joins,
                                             .passed = visitor_passed},
                                 .error = NOT_YET};
-    transaction_gate_enter(&gate.gate, partition_of(gate.fixture, 1), &visitor->visitor);
+    transaction_verifier_enter(&gate.gate, partition_of(gate.fixture, 1), &visitor->visitor);
     assert_int_equal(visitor->error, NOT_YET);
     return visitor;
 }
@@ -99,19 +99,19 @@ static int setup_gate(void **state)
     maker_add_broker(&gate.maker, COORDINATOR_ID, "coordinator", false);
     maker_add_topic(&gate.maker, TRANSACTION_TOPIC, 9, 1, COORDINATOR_ID);
     maker_apply(&gate.maker);
-    transaction_gate_init(&gate.gate, world_env(&gate.fixture->world, 0), OWN_ID,
-                          &(struct peer_settings){.security = NULL}, &gate.maker.image);
-    transaction_gate_set_image(&gate.gate);
+    transaction_verifier_init(&gate.gate, world_env(&gate.fixture->world, 0), OWN_ID,
+                              &(struct peer_settings){.security = NULL}, &gate.maker.image);
+    transaction_verifier_set_image(&gate.gate);
     (void)open_leader(gate.fixture);
     return 0;
 }
 
 static int teardown_gate(void **state)
 {
-    transaction_gate_stop(&gate.gate);
+    transaction_verifier_stop(&gate.gate);
     world_run(&gate.fixture->world);
-    assert_true(transaction_gate_idle(&gate.gate));
-    transaction_gate_deinit(&gate.gate);
+    assert_true(transaction_verifier_idle(&gate.gate));
+    transaction_verifier_deinit(&gate.gate);
     peer_deinit(&gate.coordinator);
     image_maker_deinit(&gate.maker);
     return teardown(state);
@@ -132,7 +132,7 @@ static void who_comes_meanwhile_waits_behind_the_first(void **state)
     assert_false(asked->verify_only);
     assert_true(string_is(asked->topics[0].name, "events"));
     assert_int_equal(asked->topics[0].partitions[0], 3);
-    assert_false(transaction_gate_is_open(&gate.gate, partition_of(gate.fixture, 1), PRODUCER, 4));
+    assert_false(transaction_verifier_is_open(&gate.gate, partition_of(gate.fixture, 1), PRODUCER, 4));
     tell(ERROR_NONE);
     assert_int_equal(first->error, ERROR_NONE);
     assert_int_equal(second->error, ERROR_NONE);
@@ -193,8 +193,8 @@ static void who_only_asks_is_too_late_behind_a_marker(void **state)
     assert_int_equal(partition_append(partition, (struct space){marker, sizeof(marker)}, NULL, &result), APPEND_OK);
     next = enter(1, 4, false);
     tell(ERROR_NONE);
-    transaction_gate_admit(partition, &visitor->visitor);
-    assert_int_equal(transaction_gate_check(partition, &visitor->visitor), ERROR_INVALID_TXN_STATE);
+    transaction_verifier_admit(partition, &visitor->visitor);
+    assert_int_equal(transaction_verifier_check(partition, &visitor->visitor), ERROR_INVALID_TXN_STATE);
     assert_int_equal(next->error, ERROR_NOT_ENOUGH_REPLICAS); /* it may belong to the next transaction */
 }
 
@@ -204,7 +204,7 @@ static void nobody_waits_where_the_gate_closes(void **state)
 
     (void)state;
     greet();
-    transaction_gate_stop(&gate.gate);
+    transaction_verifier_stop(&gate.gate);
     world_run(&gate.fixture->world);
     assert_int_equal(visitor->error, ERROR_NOT_ENOUGH_REPLICAS);
 }
