@@ -22,7 +22,7 @@
 
 struct lag_peer {
     struct list link;
-    struct lag_asker *asker;
+    struct end_offset_client *asker;
     int32_t node_id;
     struct rpc_client *client; /* NULL: there is none */
     bool open;
@@ -74,7 +74,7 @@ static const struct rpc_client_handler PEER_HANDLER = {.opened = peer_opened, .c
 
 static void peer_connect(struct lag_peer *peer, const struct image *image)
 {
-    const struct lag_asker *asker = peer->asker;
+    const struct end_offset_client *asker = peer->asker;
     char host[PEER_HOST_MAX + 1];
     struct rpc_client_options options = {.client_id = CLIENT_ID,
                                          .connect_timeout_ms = CONNECT_TIMEOUT_MS,
@@ -85,7 +85,7 @@ static void peer_connect(struct lag_peer *peer, const struct image *image)
     }
 }
 
-static struct lag_peer *asker_peer(struct lag_asker *asker, const struct image *image, int32_t node_id)
+static struct lag_peer *asker_peer(struct end_offset_client *asker, const struct image *image, int32_t node_id)
 {
     struct lag_peer *peer = NULL;
 
@@ -110,7 +110,7 @@ static struct lag_peer *asker_peer(struct lag_asker *asker, const struct image *
 
 /* --- answers --- */
 
-static void asker_end(struct lag_asker *asker)
+static void asker_end(struct end_offset_client *asker)
 {
     env_timer_stop(asker->env, &asker->timer);
     asker->table = NULL;
@@ -124,14 +124,14 @@ static void asker_time_is_up(void *context)
 
 static void asker_ended(void *context)
 {
-    struct lag_asker *asker = context;
+    struct end_offset_client *asker = context;
 
     if (asker->table != NULL && asker->pending == 0) {
         asker_end(asker);
     }
 }
 
-static void take_answer(const struct lag_asker *asker, int32_t pass, struct string topic,
+static void take_answer(const struct end_offset_client *asker, int32_t pass, struct string topic,
                         const struct list_offsets_response_topics_partitions *answer)
 {
     size_t count;
@@ -154,7 +154,7 @@ static void take_answer(const struct lag_asker *asker, int32_t pass, struct stri
 static void call_done(struct rpc_call *base)
 {
     struct lag_call *call = CONTAINER_OF(base, struct lag_call, call);
-    struct lag_asker *asker = call->peer->asker;
+    struct end_offset_client *asker = call->peer->asker;
     const struct list_offsets_response *response = base->response;
 
     call->peer->owes--;
@@ -252,7 +252,7 @@ static int32_t leader_of(const struct image *image, const struct lag_row *row)
 }
 
 /* Asks all questions once; moves those with offsets left to the front, and returns how many they are. */
-static size_t asker_pass(struct lag_asker *asker, int32_t pass, struct lag_question *questions, size_t count)
+static size_t asker_pass(struct end_offset_client *asker, int32_t pass, struct lag_question *questions, size_t count)
 {
     size_t left = 0;
 
@@ -273,7 +273,7 @@ static size_t asker_pass(struct lag_asker *asker, int32_t pass, struct lag_quest
     return left;
 }
 
-void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct lag_table *table)
+void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table)
 {
     struct lag_question *questions = memory_alloc_zero(table->count + 1, sizeof(*questions));
     int64_t *offsets = memory_alloc_zero(table->count + 1, sizeof(*offsets));
@@ -304,14 +304,14 @@ void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct la
 
 /* --- life --- */
 
-void lag_asker_init(struct lag_asker *asker)
+void end_offset_client_init(struct end_offset_client *asker)
 {
     list_init(&asker->peers);
     env_timer_init(&asker->timer, asker_time_is_up, asker);
     env_hook_init(&asker->hook, asker_ended, asker);
 }
 
-void lag_asker_stop(struct lag_asker *asker)
+void end_offset_client_stop(struct end_offset_client *asker)
 {
     env_timer_stop(asker->env, &asker->timer);
     env_hook_cancel(&asker->hook);
@@ -326,7 +326,7 @@ void lag_asker_stop(struct lag_asker *asker)
     }
 }
 
-void lag_asker_deinit(struct lag_asker *asker)
+void end_offset_client_deinit(struct end_offset_client *asker)
 {
     struct list *link;
 

@@ -9,11 +9,11 @@
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/peer/peer_endpoint.h"
 
-struct lag_asker {
+struct end_offset_client {
     struct env *env;
     int32_t node_id;
     struct peer_settings way;
-    /* All have answered, or time is up: the table's rows are as they will be. Not inside lag_asker_ask. */
+    /* All have answered, or time is up: the table's rows are as they will be. Not inside end_offset_client_request. */
     void (*answered)(void *context);
     void *context;
     /* Private. */
@@ -26,12 +26,12 @@ struct lag_asker {
 };
 
 /* `env`, `node_id`, `way` and `answered` are set by the caller. */
-void lag_asker_init(struct lag_asker *asker);
+void end_offset_client_init(struct end_offset_client *asker);
 /* Fills the rows' ends, and the times that are not known. Borrows the table until it is answered. */
-void lag_asker_ask(struct lag_asker *asker, const struct image *image, struct lag_table *table);
+void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table);
 /* Closes all connections; `answered` comes no more. */
-void lag_asker_stop(struct lag_asker *asker);
+void end_offset_client_stop(struct end_offset_client *asker);
 /* When the loop is drained. */
-void lag_asker_deinit(struct lag_asker *asker);
+void end_offset_client_deinit(struct end_offset_client *asker);
 
 #endif

@@ -53,14 +53,14 @@ static void lag_collect(struct lag_service *lag)
     lag->draft = table;
 }
 
-static void lag_gathered(struct lag_share *share)
+static void lag_gathered(struct shard_commits *share)
 {
     struct lag_service *lag = share->context;
 
     lag->pending--;
     if (lag->pending == 0 && !lag->stopping) {
         lag_collect(lag);
-        lag_asker_ask(&lag->asker, lag->shares[0].image, lag->draft);
+        end_offset_client_request(&lag->asker, lag->shares[0].image, lag->draft);
     }
 }
 
@@ -75,7 +75,7 @@ static void lag_round(void *context)
     }
     lag->pending = lag->share_count;
     for (uint32_t i = 0; i < lag->share_count; i++) {
-        lag_share_ask(&lag->shares[i]);
+        shard_commits_gather(&lag->shares[i]);
     }
 }
 
@@ -99,7 +99,7 @@ static void lag_end(struct env_message *message)
 
     lag->stopping = true;
     env_timer_stop(lag->env, &lag->timer);
-    lag_asker_stop(&lag->asker);
+    end_offset_client_stop(&lag->asker);
     lag->stopped(lag->stopped_context);
 }
 
@@ -112,16 +112,13 @@ void lag_service_init(struct lag_service *lag, struct env *env, const struct ser
                                 .stop.deliver = lag_end};
     lag->shares = memory_alloc_zero(lag->share_count, sizeof(*lag->shares));
     for (uint32_t i = 0; i < lag->share_count; i++) {
-        lag_share_init(&lag->shares[i], &service->shards[i], env);
+        shard_commits_init(&lag->shares[i], &service->shards[i], env);
         lag->shares[i].gathered = lag_gathered;
         lag->shares[i].context = lag;
     }
-    lag->asker = (struct lag_asker){.env = env,
-                                    .node_id = service->node_id,
-                                    .way = service->way,
-                                    .answered = lag_answered,
-                                    .context = lag};
-    lag_asker_init(&lag->asker);
+    lag->asker = (struct end_offset_client){
+        .env = env, .node_id = service->node_id, .way = service->way, .answered = lag_answered, .context = lag};
+    end_offset_client_init(&lag->asker);
     env_timer_init(&lag->timer, lag_round, lag);
     env_post(env, &lag->start);
 }
@@ -136,9 +133,9 @@ void lag_service_stop(struct lag_service *lag, void (*stopped)(void *context), v
 void lag_service_deinit(struct lag_service *lag)
 {
     for (uint32_t i = 0; i < lag->share_count; i++) {
-        lag_share_deinit(&lag->shares[i]);
+        shard_commits_deinit(&lag->shares[i]);
     }
-    lag_asker_deinit(&lag->asker);
+    end_offset_client_deinit(&lag->asker);
     lag_table_unref(lag->shown);
     lag_table_unref(lag->last);
     lag_table_unref(lag->draft);

@@ -1,7 +1,7 @@
 /* How far the groups of this node are behind, known anew each second, on a loop of its own that serves nobody: a
  * hundred thousand offsets delay no client.
  *
- *     loops: what groups have committed --lag_share--> order --lag_ask--> leaders: where logs end --> table
+ *     loops: what groups have committed --shard_commits--> order --lag_ask--> leaders: where logs end --> table
  */
 #ifndef LAG_LAG_SERVICE_H
 #define LAG_LAG_SERVICE_H
@@ -15,10 +15,10 @@ struct lag_service {
     struct lag_table *shown; /* or NULL; the asker's who has taken the handout */
     /* Private. */
     struct env *env;
-    struct lag_share *shares;
+    struct shard_commits *shares;
     uint32_t share_count;
     uint32_t pending;        /* shares */
-    struct lag_asker asker;
+    struct end_offset_client asker;
     struct lag_table *last;  /* the newest that is complete; or NULL */
     struct lag_table *draft; /* in the making; or NULL */
     struct env_timer timer;

@@ -10,12 +10,12 @@
 
 static void share_back(struct env_message *message)
 {
-    struct lag_share *share = CONTAINER_OF(message, struct lag_share, message);
+    struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
     share->gathered(share);
 }
 
-static void share_end(struct lag_share *share)
+static void share_end(struct shard_commits *share)
 {
     share->image = image_ref(share->shard->image);
     share->message = (struct env_message){.deliver = share_back};
@@ -25,7 +25,7 @@ static void share_end(struct lag_share *share)
 static void share_add(void *context, struct string group, const struct committed_topic *topic,
                       const struct committed_offset *offset)
 {
-    struct lag_share *share = context;
+    struct shard_commits *share = context;
     const struct lag_row *last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     const struct topic_image *present = image_topic_by_name(share->shard->image, topic->name);
 
@@ -54,7 +54,7 @@ static void share_add(void *context, struct string group, const struct committed
 
 static void share_go_on(struct env_step *step)
 {
-    struct lag_share *share = CONTAINER_OF(step, struct lag_share, step);
+    struct shard_commits *share = CONTAINER_OF(step, struct shard_commits, step);
     const struct offset_scan survey = {.offset = share_add, .context = share};
     struct group_service *groups = &share->shard->groups;
     bool loading;
@@ -83,28 +83,28 @@ static void share_go_on(struct env_step *step)
 
 static void share_begin(struct env_message *message)
 {
-    struct lag_share *share = CONTAINER_OF(message, struct lag_share, message);
+    struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
     share->groups = NULL;
     share->coordinator = 0;
     share_go_on(&share->step);
 }
 
-void lag_share_init(struct lag_share *share, struct shard *shard, struct env *asker)
+void shard_commits_init(struct shard_commits *share, struct shard *shard, struct env *asker)
 {
-    *share = (struct lag_share){.shard = shard, .asker = asker, .step.run = share_go_on};
+    *share = (struct shard_commits){.shard = shard, .asker = asker, .step.run = share_go_on};
     list_init(&share->step.link);
     arena_init(&share->arena, SIZE_MAX / 2);
 }
 
-void lag_share_deinit(struct lag_share *share)
+void shard_commits_deinit(struct shard_commits *share)
 {
     image_unref(share->image);
     memory_free(share->rows);
     arena_deinit(&share->arena);
 }
 
-void lag_share_ask(struct lag_share *share)
+void shard_commits_gather(struct shard_commits *share)
 {
     image_unref(share->image);
     share->image = NULL;

@@ -5,10 +5,10 @@
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/server/shard/shard.h"
 
-struct lag_share {
+struct shard_commits {
     struct shard *shard;
     struct env *asker;
-    void (*gathered)(struct lag_share *share); /* on the asker's loop */
+    void (*gathered)(struct shard_commits *share); /* on the asker's loop */
     void *context;
     /* The asker's when it was gathered. */
     struct arena arena;  /* names */
@@ -25,10 +25,10 @@ struct lag_share {
 };
 
 /* Borrows the shard; `gathered` and `context` are set by the caller. */
-void lag_share_init(struct lag_share *share, struct shard *shard, struct env *asker);
+void shard_commits_init(struct shard_commits *share, struct shard *shard, struct env *asker);
 /* Not while it is asked. */
-void lag_share_deinit(struct lag_share *share);
+void shard_commits_deinit(struct shard_commits *share);
 /* On the asker's loop. Not again before it was gathered. */
-void lag_share_ask(struct lag_share *share);
+void shard_commits_gather(struct shard_commits *share);
 
 #endif

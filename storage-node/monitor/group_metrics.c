@@ -99,11 +99,11 @@ static size_t choose_groups(struct lag_sums *sums)
             for (size_t j = 0; j < group->count; j++) {
                 bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
             }
-            if (bytes > GROUP_LINES_BYTES && again == 1) {
+            if (bytes > GROUP_METRICS_BYTES && again == 1) {
                 return i;
             }
         }
-        if (bytes <= GROUP_LINES_BYTES) {
+        if (bytes <= GROUP_METRICS_BYTES) {
             break;
         }
         qsort(sums->groups, sums->group_count, sizeof(*sums->groups), compare_by_lag);
@@ -111,7 +111,7 @@ static size_t choose_groups(struct lag_sums *sums)
     return sums->group_count;
 }
 
-void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exposition *out)
+void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct exposition *out)
 {
     struct lag_sums sums = {.group_count = 0};
     struct arena arena;
@@ -205,7 +205,7 @@ static void write_seconds(const struct lag_row *row, int64_t now_ms, const struc
     }
 }
 
-void group_lines_write_partitions(const struct lag_table *table, int64_t now_ms, struct exposition *out)
+void group_metrics_write_partitions(const struct lag_table *table, int64_t now_ms, struct exposition *out)
 {
     if (table == NULL || table->count == 0) {
         return;

@@ -7,10 +7,10 @@
 #include "storage-node/lag/lag_table.h"
 
 /* Bytes of /metrics that groups may take together: beyond that those that are behind the most have lines. */
-#define GROUP_LINES_BYTES ((size_t)300 << 10)
+#define GROUP_METRICS_BYTES ((size_t)300 << 10)
 
 /* `table` may be NULL: nothing is known. */
-void group_lines_write(const struct lag_table *table, int64_t now_ms, struct exposition *out);
-void group_lines_write_partitions(const struct lag_table *table, int64_t now_ms, struct exposition *out);
+void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct exposition *out);
+void group_metrics_write_partitions(const struct lag_table *table, int64_t now_ms, struct exposition *out);
 
 #endif

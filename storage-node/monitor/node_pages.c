@@ -101,7 +101,7 @@ static void write_directories(const struct node_view *view, struct exposition *o
     exposition_count(out, NULL, 0, failed);
 }
 
-void node_pages_metrics(const struct node_view *view, struct topic_lines *lines, struct exposition *out)
+void node_pages_metrics(const struct node_view *view, struct topic_metrics *lines, struct exposition *out)
 {
     struct node_sums sums;
     struct arena arena;
@@ -110,9 +110,9 @@ void node_pages_metrics(const struct node_view *view, struct topic_lines *lines,
     node_sums_make(view, &arena, &sums);
     write_replicas(&sums, out);
     write_loops(view, out);
-    topic_lines_write(lines, &sums, out);
+    topic_metrics_write(lines, &sums, out);
     write_directories(view, out);
-    group_lines_write(view->lag, view->now_ms, out);
+    group_metrics_write(view->lag, view->now_ms, out);
     write_connections(view, &sums.server, out);
     rpc_stats_write(out, &sums.server);
     rpc_counters_write(out, sums.routes, sums.route_count, sums.tallies);

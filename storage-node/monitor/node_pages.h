@@ -9,7 +9,7 @@
 #include "storage-node/monitor/shard_metrics.h"
 
 /* A log directory. */
-struct directory_fact {
+struct directory_metrics {
     const char *path;
     bool failed;
     bool measured; /* its file system told of its room */
@@ -30,13 +30,13 @@ struct node_view {
     int64_t now_ms;              /* wall clock */
     const struct string *listener_names;
     size_t listener_count;
-    const struct directory_fact *directories;
+    const struct directory_metrics *directories;
     size_t directory_count;
 };
 
-struct topic_lines;
+struct topic_metrics;
 /* `lines` is kept from one page to the next. */
-void node_pages_metrics(const struct node_view *view, struct topic_lines *lines, struct exposition *out);
+void node_pages_metrics(const struct node_view *view, struct topic_metrics *lines, struct exposition *out);
 void node_pages_partitions(const struct node_view *view, struct exposition *out);
 
 #endif

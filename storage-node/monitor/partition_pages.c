@@ -10,7 +10,7 @@
 #define NUMBER_SIZE 12
 
 struct partition_line {
-    const struct partition_fact *fact;
+    const struct partition_metrics *fact;
     struct metric_label labels[2]; /* topic, partition */
     char number[NUMBER_SIZE];
 };
@@ -30,7 +30,7 @@ static void collect(const struct node_view *view, struct arena *arena, struct pa
     *lines = (struct partition_lines){.each = arena_need(arena, room, sizeof(*lines->each))};
     for (uint32_t i = 0; i < view->shard_count && view->image != NULL; i++) {
         for (size_t j = 0; j < view->shards[i]->partition_count; j++) {
-            const struct partition_fact *fact = &view->shards[i]->partitions[j];
+            const struct partition_metrics *fact = &view->shards[i]->partitions[j];
             const struct topic_image *topic = image_topic_by_id(view->image, fact->topic_id);
             struct partition_line *line = &lines->each[lines->count];
 
@@ -46,47 +46,47 @@ static void collect(const struct node_view *view, struct arena *arena, struct pa
     }
 }
 
-static int64_t value_end(const struct partition_fact *fact)
+static int64_t value_end(const struct partition_metrics *fact)
 {
     return fact->high_watermark;
 }
 
-static int64_t value_start(const struct partition_fact *fact)
+static int64_t value_start(const struct partition_metrics *fact)
 {
     return fact->start;
 }
 
-static int64_t value_in_sync(const struct partition_fact *fact)
+static int64_t value_in_sync(const struct partition_metrics *fact)
 {
     return fact->in_sync;
 }
 
-static int64_t value_leader(const struct partition_fact *fact)
+static int64_t value_leader(const struct partition_metrics *fact)
 {
     return fact->leader_id;
 }
 
-static int64_t value_preferred(const struct partition_fact *fact)
+static int64_t value_preferred(const struct partition_metrics *fact)
 {
     return fact->preferred ? 1 : 0;
 }
 
-static int64_t value_replicas(const struct partition_fact *fact)
+static int64_t value_replicas(const struct partition_metrics *fact)
 {
     return fact->replicas;
 }
 
-static int64_t value_under_replicated(const struct partition_fact *fact)
+static int64_t value_under_replicated(const struct partition_metrics *fact)
 {
     return fact->in_sync < fact->replicas ? 1 : 0;
 }
 
-static int64_t value_size(const struct partition_fact *fact)
+static int64_t value_size(const struct partition_metrics *fact)
 {
     return (int64_t)fact->size;
 }
 
-static int64_t value_unsynced(const struct partition_fact *fact)
+static int64_t value_unsynced(const struct partition_metrics *fact)
 {
     return (int64_t)fact->unsynced;
 }
@@ -96,7 +96,7 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
     static const struct {
         const char *name;
         const char *help;
-        int64_t (*value)(const struct partition_fact *fact);
+        int64_t (*value)(const struct partition_metrics *fact);
         bool measured; /* not known while the log is not open */
         bool all;      /* replicas that this node does not lead, too */
     } families[] = {
@@ -124,7 +124,7 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
     for (size_t i = 0; i < ARRAY_COUNT(families); i++) {
         exposition_family(out, METRIC_GAUGE, families[i].name, families[i].help);
         for (size_t j = 0; j < lines.count; j++) {
-            const struct partition_fact *fact = lines.each[j].fact;
+            const struct partition_metrics *fact = lines.each[j].fact;
 
             if ((fact->leads || families[i].all) && (fact->online || !families[i].measured)) {
                 exposition_integer(out, lines.each[j].labels, 2, families[i].value(fact));
@@ -132,5 +132,5 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
         }
     }
     arena_deinit(&arena);
-    group_lines_write_partitions(view->lag, view->now_ms, out);
+    group_metrics_write_partitions(view->lag, view->now_ms, out);
 }

@@ -9,15 +9,15 @@
 /* What comes while the walk is under way is not visited, so there is room for all from the start. */
 static void report_make_room(struct shard_report *report, size_t count)
 {
-    if (count > report->partition_room) {
+    if (count > report->partition_capacity) {
         memory_free(report->partitions);
-        report->partition_room = count + count / 4;
-        report->partitions = memory_alloc_zero(report->partition_room, sizeof(*report->partitions));
+        report->partition_capacity = count + count / 4;
+        report->partitions = memory_alloc_zero(report->partition_capacity, sizeof(*report->partitions));
     }
     report->partition_count = 0;
 }
 
-static void fact_measure(struct partition_fact *fact, const struct partition *partition)
+static void fact_measure(struct partition_metrics *fact, const struct partition *partition)
 {
     const int64_t durable = partition_log_durable_end(partition->log);
 
@@ -33,14 +33,14 @@ static void fact_measure(struct partition_fact *fact, const struct partition *pa
 static uint32_t facts_visit(struct replica_walk *walk, struct partition *partition)
 {
     const struct partition_role *role = &partition->role;
-    struct shard_report *report = CONTAINER_OF(walk, struct shard_facts, walk)->draft;
-    struct partition_fact *fact;
+    struct shard_report *report = CONTAINER_OF(walk, struct shard_metrics, walk)->draft;
+    struct partition_metrics *fact;
 
-    if (partition->state == PARTITION_CLOSING || report->partition_count == report->partition_room) {
+    if (partition->state == PARTITION_CLOSING || report->partition_count == report->partition_capacity) {
         return 1;
     }
     fact = &report->partitions[report->partition_count++];
-    *fact = (struct partition_fact){
+    *fact = (struct partition_metrics){
         .topic_id = partition->topic->id,
         .index = partition->index,
         .min_isr = partition->topic->config.min_insync_replicas,
@@ -59,7 +59,7 @@ static uint32_t facts_visit(struct replica_walk *walk, struct partition *partiti
     return 1;
 }
 
-static void facts_end(struct shard_facts *facts)
+static void facts_end(struct shard_metrics *facts)
 {
     const struct shard *shard = facts->shard;
     struct shard_report *report = facts->draft;
@@ -72,7 +72,7 @@ static void facts_end(struct shard_facts *facts)
     rpc_server_stats_get(shard->server, &report->server);
     memcpy(report->tallies, rpc_server_tallies(shard->server), facts->route_count * sizeof(*report->tallies));
     image_unref(report->node.image);
-    report->node = (struct node_facts){0};
+    report->node = (struct node_metrics){0};
     if (facts->look != NULL) {
         facts->look(facts->look_context, &report->node);
     }
@@ -82,16 +82,16 @@ static void facts_end(struct shard_facts *facts)
 
 static void report_add_traffic(struct shard_report *report, const struct topic_traffic *traffic)
 {
-    if (report->traffic_count == report->traffic_room) {
-        report->traffic_room = report->traffic_room > 0 ? 2 * report->traffic_room : 64;
-        report->traffic = memory_resize(report->traffic, report->traffic_room, sizeof(*report->traffic));
+    if (report->traffic_count == report->traffic_capacity) {
+        report->traffic_capacity = report->traffic_capacity > 0 ? 2 * report->traffic_capacity : 64;
+        report->traffic = memory_resize(report->traffic, report->traffic_capacity, sizeof(*report->traffic));
     }
     report->traffic[report->traffic_count++] = *traffic;
 }
 
 static void facts_copy_traffic(struct env_step *step)
 {
-    struct shard_facts *facts = CONTAINER_OF(step, struct shard_facts, step);
+    struct shard_metrics *facts = CONTAINER_OF(step, struct shard_metrics, step);
     struct shard *shard = facts->shard;
     const struct topic_traffic *traffic;
 
@@ -106,7 +106,7 @@ static void facts_copy_traffic(struct env_step *step)
 
 static void facts_walked(struct replica_walk *walk)
 {
-    struct shard_facts *facts = CONTAINER_OF(walk, struct shard_facts, walk);
+    struct shard_metrics *facts = CONTAINER_OF(walk, struct shard_metrics, walk);
 
     facts->traffic_at = 0;
     facts->draft->traffic_count = 0;
@@ -115,15 +115,15 @@ static void facts_walked(struct replica_walk *walk)
 
 static void facts_gather(struct handoff *handoff)
 {
-    struct shard_facts *facts = CONTAINER_OF(handoff, struct shard_facts, handoff);
+    struct shard_metrics *facts = CONTAINER_OF(handoff, struct shard_metrics, handoff);
 
     report_make_room(facts->draft, facts->shard->replicas.partitions.count);
     replica_walk_start(&facts->walk);
 }
 
-void shard_facts_init(struct shard_facts *facts, struct shard *shard)
+void shard_metrics_init(struct shard_metrics *facts, struct shard *shard)
 {
-    *facts = (struct shard_facts){.handoff = {.env = shard->env, .gather = facts_gather}, .shard = shard};
+    *facts = (struct shard_metrics){.handoff = {.env = shard->env, .gather = facts_gather}, .shard = shard};
     facts->last = &facts->reports[0];
     facts->draft = &facts->reports[1];
     facts->routes = rpc_server_routes(shard->server, &facts->route_count);
@@ -135,7 +135,7 @@ void shard_facts_init(struct shard_facts *facts, struct shard *shard)
     list_init(&facts->step.link);
 }
 
-void shard_facts_deinit(struct shard_facts *facts)
+void shard_metrics_deinit(struct shard_metrics *facts)
 {
     for (int i = 0; i < 2; i++) {
         memory_free(facts->reports[i].tallies);
@@ -145,7 +145,7 @@ void shard_facts_deinit(struct shard_facts *facts)
     }
 }
 
-void shard_facts_take(struct shard_facts *facts)
+void shard_metrics_take(struct shard_metrics *facts)
 {
     if (handoff_take(&facts->handoff)) {
         struct shard_report *given = facts->draft;

@@ -9,7 +9,7 @@
 #include "storage-node/server/shard/shard.h"
 
 /* A replica that this node has. */
-struct partition_fact {
+struct partition_metrics {
     struct uuid topic_id;
     int32_t index;
     int32_t min_isr;
@@ -28,7 +28,7 @@ struct partition_fact {
 };
 
 /* What the first loop knows of the node. */
-struct node_facts {
+struct node_metrics {
     struct image *image; /* a reference, or NULL */
     bool ready;          /* it has been registered, caught up and in service */
     bool fenced;
@@ -44,22 +44,22 @@ struct shard_report {
     struct rpc_server_stats server;
     struct rpc_counters *tallies; /* one for each route */
     size_t producers;
-    struct partition_fact *partitions;
+    struct partition_metrics *partitions;
     size_t partition_count;
-    size_t partition_room;
+    size_t partition_capacity;
     struct topic_traffic *traffic;
     size_t traffic_count;
-    size_t traffic_room;
+    size_t traffic_capacity;
     uint64_t copied_out; /* to followers */
     struct replica_tally replicas;
-    struct node_facts node; /* of the first loop only */
+    struct node_metrics node; /* of the first loop only */
 };
 
-struct shard_facts {
+struct shard_metrics {
     struct handoff handoff;
     struct shard *shard;
     /* On the first loop, else NULL: fills what is zero. */
-    void (*look)(void *context, struct node_facts *node);
+    void (*look)(void *context, struct node_metrics *node);
     void *look_context;
     const struct rpc_route *routes;
     size_t route_count;
@@ -72,10 +72,10 @@ struct shard_facts {
 };
 
 /* Ready to be asked. Borrows the shard for the facts' life. */
-void shard_facts_init(struct shard_facts *facts, struct shard *shard);
+void shard_metrics_init(struct shard_metrics *facts, struct shard *shard);
 /* When the loop has ended. */
-void shard_facts_deinit(struct shard_facts *facts);
+void shard_metrics_deinit(struct shard_metrics *facts);
 /* For the asker, before he asks again and before he reads `last`: what the loop has given since is `last` now. */
-void shard_facts_take(struct shard_facts *facts);
+void shard_metrics_take(struct shard_metrics *facts);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-static void sum_partition(struct partition_sums *sums, const struct partition_fact *fact)
+static void sum_partition(struct partition_sums *sums, const struct partition_metrics *fact)
 {
     sums->replicas++;
     sums->online += fact->online ? 1 : 0;

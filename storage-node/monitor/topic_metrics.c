@@ -48,13 +48,13 @@ static const struct topic_family families[] = {
     {METRIC_GAUGE, "millrace_topic_bytes", "Size of the topic's logs on this node.", PARTITIONS(bytes)},
 };
 
-void topic_lines_init(struct topic_lines *lines)
+void topic_metrics_init(struct topic_metrics *lines)
 {
-    *lines = (struct topic_lines){.bytes = 0};
+    *lines = (struct topic_metrics){.bytes = 0};
     map_init(&lines->chosen);
 }
 
-void topic_lines_deinit(struct topic_lines *lines)
+void topic_metrics_deinit(struct topic_metrics *lines)
 {
     struct chosen_topic *topic;
     size_t at = 0;
@@ -70,14 +70,14 @@ static bool topic_is(const void *value, const void *key)
     return uuid_equal(((const struct chosen_topic *)value)->id, *(const struct uuid *)key);
 }
 
-static bool lines_choose(struct topic_lines *lines, const struct topic_sums *topic)
+static bool lines_choose(struct topic_metrics *lines, const struct topic_sums *topic)
 {
     const uint64_t hash = hash_keyed(topic->id.data, sizeof(topic->id.data));
     const size_t bytes = LINES_BYTES + ARRAY_COUNT(families) * topic->name.size;
     struct chosen_topic *chosen = map_find(&lines->chosen, hash, topic_is, &topic->id);
 
     if (chosen == NULL) {
-        if (lines->bytes + bytes > TOPIC_LINES_BYTES) {
+        if (lines->bytes + bytes > TOPIC_METRICS_BYTES) {
             return false;
         }
         chosen = memory_alloc_zero(1, sizeof(*chosen));
@@ -91,7 +91,7 @@ static bool lines_choose(struct topic_lines *lines, const struct topic_sums *top
 }
 
 /* Topics that are gone leave their place to others. */
-static void lines_forget(struct topic_lines *lines)
+static void lines_forget(struct topic_metrics *lines)
 {
     struct chosen_topic *topic;
     struct map kept;
@@ -158,7 +158,7 @@ static void write_family(const struct topic_family *family, const struct node_su
     }
 }
 
-void topic_lines_write(struct topic_lines *lines, const struct node_sums *sums, struct exposition *out)
+void topic_metrics_write(struct topic_metrics *lines, const struct node_sums *sums, struct exposition *out)
 {
     const struct metric_label others_label = {"topic", STRING("(others)")};
     struct topic_sums others = {.traffic.id = UUID_ZERO};

@@ -7,7 +7,7 @@
 #include "storage-node/monitor/sums.h"
 
 /* Bytes of the page that topics may take together. */
-#define TOPIC_LINES_BYTES ((size_t)1400 << 10)
+#define TOPIC_METRICS_BYTES ((size_t)1400 << 10)
 
 /* A sum over topics that come and go, which is told as one that only grows. */
 struct steady_sum {
@@ -15,7 +15,7 @@ struct steady_sum {
     struct topic_traffic before; /* the sum itself, last time */
 };
 
-struct topic_lines {
+struct topic_metrics {
     struct map chosen; /* of struct chosen_topic, by id */
     size_t bytes;      /* that their lines take, roughly */
     uint64_t round;
@@ -23,8 +23,8 @@ struct topic_lines {
     struct steady_sum all;
 };
 
-void topic_lines_init(struct topic_lines *lines);
-void topic_lines_deinit(struct topic_lines *lines);
-void topic_lines_write(struct topic_lines *lines, const struct node_sums *sums, struct exposition *out);
+void topic_metrics_init(struct topic_metrics *lines);
+void topic_metrics_deinit(struct topic_metrics *lines);
+void topic_metrics_write(struct topic_metrics *lines, const struct node_sums *sums, struct exposition *out);
 
 #endif

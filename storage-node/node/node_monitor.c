@@ -31,17 +31,17 @@ struct node_monitor {
     struct node *node;
     struct monitor *pages;
     struct handoffs handoffs;
-    struct shard_facts *shards;
+    struct shard_metrics *shards;
     uint32_t shard_count;
     struct loop_idle idles[NODE_LOOPS_MAX];
-    struct topic_lines topics;
+    struct topic_metrics topics;
     struct env *lag_env;
     struct lag_service lag;
     struct lag_table *lag_table; /* as told last; or NULL */
 };
 
 /* On the first loop. */
-static void node_look(void *context, struct node_facts *facts)
+static void node_look(void *context, struct node_metrics *facts)
 {
     const struct node *node = context;
 
@@ -59,7 +59,7 @@ static void node_look(void *context, struct node_facts *facts)
 static void monitor_take(struct node_monitor *monitor)
 {
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        shard_facts_take(&monitor->shards[i]);
+        shard_metrics_take(&monitor->shards[i]);
     }
     if (handoff_take(&monitor->lag.handoff)) {
         lag_table_unref(monitor->lag_table);
@@ -93,7 +93,7 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     }
 }
 
-static void check_replicas(const struct node_facts *facts, int32_t node_id, struct health *health)
+static void check_replicas(const struct node_metrics *facts, int32_t node_id, struct health *health)
 {
     const size_t lagging = facts->image != NULL ? node_replicas_out_of_sync(facts->image, node_id) : 0;
 
@@ -108,7 +108,7 @@ static void check_replicas(const struct node_facts *facts, int32_t node_id, stru
 static void node_health(void *context, enum health_question question, struct health *health)
 {
     struct node_monitor *monitor = context;
-    const struct node_facts *facts;
+    const struct node_metrics *facts;
 
     monitor_ask(monitor);
     facts = &monitor->shards[0].last->node;
@@ -148,7 +148,7 @@ static double idle_share(struct loop_idle *idle, const struct shard_report *repo
     return idle->share;
 }
 
-static void look_at_directories(const struct node_monitor *monitor, struct directory_fact *directories, size_t count)
+static void look_at_directories(const struct node_monitor *monitor, struct directory_metrics *directories, size_t count)
 {
     const struct node *node = monitor->node;
 
@@ -156,7 +156,7 @@ static void look_at_directories(const struct node_monitor *monitor, struct direc
         const char *path = directories_path(node->service.directories, i);
         struct disk_space space;
 
-        directories[i] = (struct directory_fact){
+        directories[i] = (struct directory_metrics){
             .path = path, .failed = (monitor->shards[0].last->node.failed >> i & 1) != 0};
         if (!directories[i].failed && disk_space(node->env->disk, path, &space) == STATUS_OK) {
             directories[i].measured = true;
@@ -188,7 +188,7 @@ static bool monitor_knows(const struct node_monitor *monitor)
 static void write_page(struct node_monitor *monitor, bool partitions, struct exposition *out)
 {
     const struct shard_report *reports[NODE_LOOPS_MAX];
-    struct directory_fact directories[REPLICA_DIRECTORIES_MAX];
+    struct directory_metrics directories[REPLICA_DIRECTORIES_MAX];
     double idle[NODE_LOOPS_MAX];
     struct node_view view = {
         .node_id = monitor->node->id,
@@ -247,9 +247,9 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     monitor->shard_count = node->service.shard_count;
     monitor->shards = memory_alloc_zero(monitor->shard_count, sizeof(*monitor->shards));
     handoffs_init(&monitor->handoffs);
-    topic_lines_init(&monitor->topics);
+    topic_metrics_init(&monitor->topics);
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        shard_facts_init(&monitor->shards[i], &node->service.shards[i]);
+        shard_metrics_init(&monitor->shards[i], &node->service.shards[i]);
         handoffs_add(&monitor->handoffs, &monitor->shards[i].handoff);
         monitor->idles[i].now_ns = env_now_ns(node->service.shards[i].env);
     }
@@ -278,12 +278,12 @@ void node_monitor_stop(struct node_monitor *monitor)
 void node_monitor_destroy(struct node_monitor *monitor)
 {
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        shard_facts_deinit(&monitor->shards[i]);
+        shard_metrics_deinit(&monitor->shards[i]);
     }
     lag_table_unref(monitor->lag_table);
     lag_service_deinit(&monitor->lag);
     handoffs_deinit(&monitor->handoffs);
-    topic_lines_deinit(&monitor->topics);
+    topic_metrics_deinit(&monitor->topics);
     memory_free(monitor->shards);
     memory_free(monitor);
 }

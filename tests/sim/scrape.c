@@ -15,14 +15,14 @@ struct scrape {
     struct node *node;
     struct env *env;
     struct handoffs handoffs;
-    struct shard_facts shards[SIM_LOOPS_MAX];
+    struct shard_metrics shards[SIM_LOOPS_MAX];
     struct lag_service lag;
-    struct topic_lines topics;
+    struct topic_metrics topics;
     const char *const *lines;
     const char *missing; /* the first of them that the last pages lacked; NULL: none */
 };
 
-static void scrape_look(void *context, struct node_facts *facts)
+static void scrape_look(void *context, struct node_metrics *facts)
 {
     const struct scrape *scrape = context;
 
@@ -35,9 +35,9 @@ static void scrape_begin(void *context)
     struct service *service = &scrape->node->service;
 
     handoffs_init(&scrape->handoffs);
-    topic_lines_init(&scrape->topics);
+    topic_metrics_init(&scrape->topics);
     for (uint32_t i = 0; i < service->shard_count; i++) {
-        shard_facts_init(&scrape->shards[i], &service->shards[i]);
+        shard_metrics_init(&scrape->shards[i], &service->shards[i]);
         handoffs_add(&scrape->handoffs, &scrape->shards[i].handoff);
     }
     scrape->shards[0].look = scrape_look;
@@ -57,7 +57,7 @@ static void scrape_ask(void *context)
 static void scrape_write(struct scrape *scrape, const struct shard_report *const *reports, struct exposition *out)
 {
     const struct service *service = &scrape->node->service;
-    const struct directory_fact directory = {.path = "/data", .measured = true};
+    const struct directory_metrics directory = {.path = "/data", .measured = true};
     const double idle[SIM_LOOPS_MAX] = {0};
     const struct node_view view = {.node_id = service->node_id,
                                    .image = reports[0]->node.image,
@@ -86,7 +86,7 @@ static void scrape_read(void *context)
     struct exposition out;
 
     for (uint32_t i = 0; i < scrape->node->service.shard_count; i++) {
-        shard_facts_take(&scrape->shards[i]);
+        shard_metrics_take(&scrape->shards[i]);
         reports[i] = scrape->shards[i].last;
         if (!reports[i]->known) {
             return;
@@ -118,11 +118,11 @@ static void scrape_end(void *context)
     struct scrape *scrape = context;
 
     for (uint32_t i = 0; i < scrape->node->service.shard_count; i++) {
-        shard_facts_deinit(&scrape->shards[i]);
+        shard_metrics_deinit(&scrape->shards[i]);
     }
     lag_service_deinit(&scrape->lag);
     handoffs_deinit(&scrape->handoffs);
-    topic_lines_deinit(&scrape->topics);
+    topic_metrics_deinit(&scrape->topics);
 }
 
 /* Runs `step` in the node, then lets the loops work. False if the world has failed: then the scrape is left as it is,

@@ -17,7 +17,7 @@
 #define TOPICS 3000
 
 struct fixture {
-    struct topic_lines lines;
+    struct topic_metrics lines;
     struct node_sums sums;
     char names[TOPICS][16];
 };
@@ -26,7 +26,7 @@ static int setup(void **state)
 {
     struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
 
-    topic_lines_init(&fixture->lines);
+    topic_metrics_init(&fixture->lines);
     fixture->sums.topics = memory_alloc_zero(TOPICS, sizeof(*fixture->sums.topics));
     for (int i = 0; i < TOPICS; i++) {
         struct topic_sums *topic = &fixture->sums.topics[i];
@@ -45,7 +45,7 @@ static int teardown(void **state)
 {
     struct fixture *fixture = *state;
 
-    topic_lines_deinit(&fixture->lines);
+    topic_metrics_deinit(&fixture->lines);
     memory_free(fixture->sums.topics);
     memory_free(fixture);
     return 0;
@@ -63,7 +63,7 @@ static void write_topics(struct fixture *fixture, size_t count, struct expositio
 {
     fixture->sums.topic_count = count;
     exposition_init(page, false);
-    topic_lines_write(&fixture->lines, &fixture->sums, page);
+    topic_metrics_write(&fixture->lines, &fixture->sums, page);
     buffer_append(&page->text, "", 1);
 }
 
@@ -119,7 +119,7 @@ static void groups_that_are_behind_come_first(void **state)
     }
     lag_table_order(table, NULL);
     exposition_init(&page, false);
-    group_lines_write(table, 0, &page);
+    group_metrics_write(table, 0, &page);
     buffer_append(&page.text, "", 1);
     assert_in_range(page.text.size, 100000, 400000);
     assert_int_equal(sample(&page, "\nkafka_consumergroup_group_sum_lag{group=\"group-4999\"} "), 4999);
