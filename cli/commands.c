@@ -149,12 +149,12 @@ static const struct example leader_prefer_examples[] = {
     {"leader prefer", "rebalance leaders now, without waiting for leader.imbalance.check.interval.seconds"},
     NO_EXAMPLE,
 };
-static const struct option move_plan_options[] = {
+static const struct option reassignment_plan_options[] = {
     {"from", 0, "NODE", "move all replicas off this node"},
     {"replicas", 'r', "N", "change the replication factor to N"},
     NO_OPTION,
 };
-static const struct example move_plan_examples[] = {
+static const struct example reassignment_plan_examples[] = {
     {"move plan > plan.json", "plan to balance replicas across nodes with few moves; then: move apply plan.json"},
     {"move plan orders --replicas 3 | millrace move apply -", "set the replication factor of orders to 3"},
     NO_EXAMPLE,
@@ -359,7 +359,8 @@ const struct command command_table[] = {
     {"consume", "TOPIC", 1, 1, "Read records from a topic",
      "Reads all partitions in parallel from their leaders and verifies the checksum of every batch.\n"
      "Records of aborted or open transactions are omitted unless -X isolation.level=read_uncommitted is\n"
-     "given. The options follow those of kcat.", consume_options, consume_examples, consume_command},
+     "given. The options follow those of kcat.",
+     consume_options, consume_examples, consume_command},
     {"status", "", 0, 0, "Show the health of the cluster", NULL, status_options, status_examples, status_command},
     {"quorum", "", 0, 0, "Show the controller quorum: its leader and each voter's progress", NULL, NULL, NULL,
      quorum_command},
@@ -376,8 +377,8 @@ const struct command command_table[] = {
     {"leader prefer", "[TOPIC...]", 0, ARGUMENTS_ANY, "Elect the preferred leaders of partitions", NULL, NULL,
      leader_prefer_examples, leader_prefer_command},
     {"move plan", "[TOPIC...]", 0, ARGUMENTS_ANY, "Print a partition reassignment plan",
-     "The plan has the JSON format of kafka-reassign-partitions.sh. This command changes nothing.", move_plan_options,
-     move_plan_examples, move_plan_command},
+     "The plan has the JSON format of kafka-reassign-partitions.sh. This command changes nothing.",
+     reassignment_plan_options, reassignment_plan_examples, move_plan_command},
     {"move apply", "FILE", 1, 1, "Start the reassignments of a plan (- for standard input)",
      "If the plan has log_dirs, each replica also moves to the named log directory of its node.", NULL, NULL,
      move_apply_command},
@@ -387,12 +388,14 @@ const struct command command_table[] = {
     {"user create", "NAME", 1, 1, "Create a user or change a password",
      "Users authenticate on SASL listeners. The password is prompted for on a terminal, or read from the\n"
      "first line of standard input or of a file. It is not accepted as an argument, because other users\n"
-     "of the machine can read arguments.", user_create_options, user_create_examples, user_create_command},
+     "of the machine can read arguments.",
+     user_create_options, user_create_examples, user_create_command},
     {"user ls", "", 0, 0, "List users with passwords", NULL, NULL, NULL, user_ls_command},
     {"user delete", "NAME...", 1, ARGUMENTS_ANY, "Delete users", NULL, user_delete_options, NULL, user_delete_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
-     "no longer join the cluster.", upgrade_options, upgrade_examples, upgrade_command},
+     "no longer join the cluster.",
+     upgrade_options, upgrade_examples, upgrade_command},
     {"disk", "", 0, 0, "Show the state, size and free space of all log directories", NULL, NULL, NULL, disk_command},
     {"config get", "topic NAME | node ID | cluster [KEY...] | group NAME [KEY...]", 1, ARGUMENTS_ANY,
      "Show settings and their sources", NULL, config_get_options, config_get_examples, config_get_command},
@@ -408,8 +411,8 @@ const struct command command_table[] = {
      generate_prometheus_options, generate_examples, generate_prometheus_command},
     {"generate grafana", "", 0, 0, "Print a Grafana dashboard", NULL, NULL, generate_examples,
      generate_grafana_command},
-    {"generate alerts", "", 0, 0, "Print Prometheus alerting rules", NULL, NULL,
-     generate_examples, generate_alerts_command},
+    {"generate alerts", "", 0, 0, "Print Prometheus alerting rules", NULL, NULL, generate_examples,
+     generate_alerts_command},
     {"explain", "[ERROR]", 0, 1, "Explain a Kafka error and what to do about it", NULL, NULL, explain_examples,
      explain_command},
     {"api", "[HOST:PORT]", 0, 1, "List the APIs and versions that a server supports", NULL, NULL, api_examples,
@@ -417,7 +420,8 @@ const struct command command_table[] = {
     {"version", "", 0, 0, "Print the version of this program", NULL, NULL, NULL, version_command},
     {"dev up", "", 0, 0, "Start a local cluster of plain processes",
      "The processes keep running when the terminal closes. Commands run in this directory find the\n"
-     "cluster automatically.", dev_up_options, dev_up_examples, dev_up_command},
+     "cluster automatically.",
+     dev_up_options, dev_up_examples, dev_up_command},
     {"dev run", "", 0, 0, "Run a cluster for a test, and remove it when standard input ends",
      "The cluster uses free ports, so several can run in parallel. It is removed however the test ends.",
      dev_run_options, dev_run_examples, dev_run_command},

@@ -149,7 +149,7 @@ static bool take_globals(struct cli *cli)
         timeout_ms = seconds * 1000;
     }
     cli->timeout_ms = (uint32_t)timeout_ms;
-    return given_properties_read(&cli->arguments, &cli->given) &&
+    return property_options_read(&cli->arguments, &cli->given) &&
            (works_alone(cli->arguments.command) || cli_find_servers(cli));
 }
 
@@ -205,7 +205,7 @@ int cli_main(const struct command *table, int argc, char *const *argv)
         session_destroy(cli.session);
     }
     cli_messages_begin(NULL);
-    given_properties_deinit(&cli.given);
+    property_options_deinit(&cli.given);
     buffer_deinit(&cli.text);
     buffer_deinit(&error);
     arguments_deinit(&cli.arguments);

@@ -25,7 +25,7 @@ struct cli {
     bool json;  /* results as JSON */
     bool trace;
     uint32_t timeout_ms;
-    struct given_properties given; /* -X */
+    struct property_options given; /* -X */
     struct address_list nodes;       /* may be empty */
     struct address_list controllers; /* may be empty */
     const char *servers_from;        /* where the two come from, for error texts */

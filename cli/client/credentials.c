@@ -10,10 +10,10 @@
 _Static_assert(CONFIG_PROBLEM_MAX >= TLS_PROBLEM_MAX, "one text holds either problem");
 
 /* The first of some properties that is given, by Kafka's name or librdkafka's. */
-static const char *first_given(const struct given_properties *given, const char *const *names, const char **name)
+static const char *first_given(const struct property_options *given, const char *const *names, const char **name)
 {
     for (; *names != NULL; names++) {
-        const char *value = given_property(given, *names);
+        const char *value = property_options_get(given, *names);
 
         if (value != NULL && value[0] != '\0') {
             *name = *names;
@@ -23,7 +23,7 @@ static const char *first_given(const struct given_properties *given, const char 
     return NULL;
 }
 
-static struct tls_source source_of(const struct given_properties *given, const char *const *texts,
+static struct tls_source source_of(const struct property_options *given, const char *const *texts,
                                    const char *const *files)
 {
     struct tls_source source = {.name = files[0]};
@@ -38,11 +38,11 @@ static struct tls_source source_of(const struct given_properties *given, const c
 }
 
 /* Creates the credentials with the versions and suites that the properties allow. False after an error line. */
-static bool create_restricted(const struct given_properties *given, struct disk *disk, struct tls_settings *settings,
+static bool create_restricted(const struct property_options *given, struct disk *disk, struct tls_settings *settings,
                               struct tls **tls)
 {
     static const struct config_definition list = {.name = "ssl.cipher.suites", .type = CONFIG_TYPE_LIST};
-    const char *versions = given_property(given, "ssl.enabled.protocols");
+    const char *versions = property_options_get(given, "ssl.enabled.protocols");
     struct config_problem problem;
     struct config_value suites;
     struct arena arena;
@@ -53,7 +53,7 @@ static bool create_restricted(const struct given_properties *given, struct disk 
         settings->new_version = strcasestr(versions, "TLSv1.3") != NULL;
     }
     arena_init(&arena, SIZE_MAX / 2);
-    created = config_value_parse(&list, string_of(given_property(given, list.name)), &arena, &suites, &problem) ==
+    created = config_value_parse(&list, string_of(property_options_get(given, list.name)), &arena, &suites, &problem) ==
               STATUS_OK;
     settings->ciphers = suites.items;
     settings->cipher_count = suites.item_count;
@@ -65,9 +65,9 @@ static bool create_restricted(const struct given_properties *given, struct disk 
     return created;
 }
 
-bool credentials_protocol(const struct given_properties *given, enum security_protocol *protocol)
+bool credentials_protocol(const struct property_options *given, enum security_protocol *protocol)
 {
-    const char *text = given_property(given, "security.protocol");
+    const char *text = property_options_get(given, "security.protocol");
 
     *protocol = SECURITY_PLAINTEXT;
     if (text == NULL || security_protocol_parse(string_of(text), protocol)) {
@@ -77,7 +77,7 @@ bool credentials_protocol(const struct given_properties *given, enum security_pr
     return false;
 }
 
-bool credentials_read(const struct given_properties *given, struct disk *disk, struct tls **tls)
+bool credentials_read(const struct property_options *given, struct disk *disk, struct tls **tls)
 {
     static const char *const authority_texts[] = {"ssl.truststore.certificates", "ssl.ca.pem", NULL};
     static const char *const authority_files[] = {"ssl.truststore.location", "ssl.ca.location", NULL};
@@ -85,7 +85,7 @@ bool credentials_read(const struct given_properties *given, struct disk *disk, s
     static const char *const certificate_files[] = {"ssl.keystore.location", "ssl.certificate.location", NULL};
     static const char *const key_texts[] = {"ssl.keystore.key", "ssl.key.pem", NULL};
     static const char *const key_files[] = {"ssl.keystore.location", "ssl.key.location", NULL};
-    const char *check = given_property(given, "ssl.endpoint.identification.algorithm");
+    const char *check = property_options_get(given, "ssl.endpoint.identification.algorithm");
     struct tls_settings settings = {.old_version = true, .new_version = true};
     enum security_protocol protocol;
 
@@ -99,9 +99,9 @@ bool credentials_read(const struct given_properties *given, struct disk *disk, s
     settings.authorities = source_of(given, authority_texts, authority_files);
     settings.certificates = source_of(given, certificate_texts, certificate_files);
     settings.key = source_of(given, key_texts, key_files);
-    settings.key_password = given_property(given, "ssl.key.password");
-    settings.authorities.password = given_property(given, "ssl.truststore.password");
-    settings.certificates.password = given_property(given, "ssl.keystore.password");
+    settings.key_password = property_options_get(given, "ssl.key.password");
+    settings.authorities.password = property_options_get(given, "ssl.truststore.password");
+    settings.certificates.password = property_options_get(given, "ssl.keystore.password");
     settings.key.password = settings.certificates.password;
     settings.no_kernel = true; /* a command sends no files */
     settings.any_host = check != NULL && (check[0] == '\0' || strcasecmp(check, "none") == 0);

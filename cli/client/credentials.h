@@ -11,8 +11,8 @@
 struct tls;
 
 /* What security.protocol says; PLAINTEXT if it is not given. False after an error line. */
-MUST_USE bool credentials_protocol(const struct given_properties *given, enum security_protocol *protocol);
+MUST_USE bool credentials_protocol(const struct property_options *given, enum security_protocol *protocol);
 /* `*tls` is for tls_destroy, or NULL if connections are plain. False after an error line. Borrows `given`. */
-MUST_USE bool credentials_read(const struct given_properties *given, struct disk *disk, struct tls **tls);
+MUST_USE bool credentials_read(const struct property_options *given, struct disk *disk, struct tls **tls);
 
 #endif

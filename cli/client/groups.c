@@ -322,8 +322,8 @@ static bool batch_ask(struct session *session, struct group_batch *batch)
     return done;
 }
 
-bool group_positions_ask_many(struct session *session, const struct string *groups, size_t count, bool times,
-                              struct group_positions *positions)
+bool group_positions_fetch_many(struct session *session, const struct string *groups, size_t count, bool times,
+                                struct group_positions *positions)
 {
     bool done = true;
 
@@ -343,9 +343,9 @@ bool group_positions_ask_many(struct session *session, const struct string *grou
     return done;
 }
 
-bool group_positions_ask(struct session *session, struct string group, bool times, struct group_positions *positions)
+bool group_positions_fetch(struct session *session, struct string group, bool times, struct group_positions *positions)
 {
-    return group_positions_ask_many(session, &group, 1, times, positions);
+    return group_positions_fetch_many(session, &group, 1, times, positions);
 }
 
 void group_positions_free(struct group_positions *positions)

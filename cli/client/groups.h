@@ -38,11 +38,11 @@ struct group_positions {
 
 /* What the group has committed, and how far its topics have come. `times`: lag_ms too, which costs further
  * requests. False after an error line. */
-bool group_positions_ask(struct session *session, struct string group, bool times, struct group_positions *positions);
+bool group_positions_fetch(struct session *session, struct string group, bool times, struct group_positions *positions);
 /* The positions of `count` groups, one struct group_positions each, in requests that cover hundreds of groups. After an
  * error line all are empty. */
-bool group_positions_ask_many(struct session *session, const struct string *groups, size_t count, bool times,
-                              struct group_positions *positions);
+bool group_positions_fetch_many(struct session *session, const struct string *groups, size_t count, bool times,
+                                struct group_positions *positions);
 void group_positions_free(struct group_positions *positions);
 
 #endif

@@ -11,11 +11,11 @@
 
 #define ARENA_MAX ((size_t)1024 * 1024)
 
-static bool take_mechanism(const struct given_properties *given, bool plain, enum sasl_mechanism *mechanism)
+static bool take_mechanism(const struct property_options *given, bool plain, enum sasl_mechanism *mechanism)
 {
-    const char *name = given_property(given, "sasl.mechanism");
+    const char *name = property_options_get(given, "sasl.mechanism");
 
-    name = name != NULL ? name : given_property(given, "sasl.mechanisms");
+    name = name != NULL ? name : property_options_get(given, "sasl.mechanisms");
     *mechanism = plain ? SASL_PLAIN : SASL_SCRAM_SHA_512;
     if (name == NULL || sasl_mechanism_find(string_of(name), mechanism)) {
         return true;
@@ -25,9 +25,9 @@ static bool take_mechanism(const struct given_properties *given, bool plain, enu
 }
 
 /* False after an error line; else `jaas` has what the text says, nothing if there is none. */
-static bool take_jaas(const struct given_properties *given, struct arena *arena, struct jaas *jaas)
+static bool take_jaas(const struct property_options *given, struct arena *arena, struct jaas *jaas)
 {
-    const char *text = given_property(given, "sasl.jaas.config");
+    const char *text = property_options_get(given, "sasl.jaas.config");
     const char *why;
 
     *jaas = (struct jaas){.scram = true};
@@ -42,10 +42,10 @@ static bool take_jaas(const struct given_properties *given, struct arena *arena,
     return false;
 }
 
-static bool take_user(const struct given_properties *given, struct identity *identity)
+static bool take_user(const struct property_options *given, struct identity *identity)
 {
-    const char *name = given_property(given, "sasl.username");
-    const char *password = given_property(given, "sasl.password");
+    const char *name = property_options_get(given, "sasl.username");
+    const char *password = property_options_get(given, "sasl.password");
     struct jaas jaas;
 
     if (!take_jaas(given, &identity->arena, &jaas) ||
@@ -63,7 +63,7 @@ static bool take_user(const struct given_properties *given, struct identity *ide
     return false;
 }
 
-bool identity_read(const struct given_properties *given, struct identity **out)
+bool identity_read(const struct property_options *given, struct identity **out)
 {
     enum security_protocol protocol;
     struct identity *identity;

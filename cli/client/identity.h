@@ -13,7 +13,7 @@ struct identity {
 };
 
 /* `*identity` is for identity_destroy, or NULL if nobody has to sign in. False after an error line. Borrows `given`. */
-MUST_USE bool identity_read(const struct given_properties *given, struct identity **identity);
+MUST_USE bool identity_read(const struct property_options *given, struct identity **identity);
 void identity_destroy(struct identity *identity); /* NULL is allowed */
 
 /* A line of warning if the file at `path`, which holds `text`, has a password and others can read it. */

@@ -255,7 +255,7 @@ enum status client_property_set(struct client_properties *properties, const char
     return status;
 }
 
-static bool take_property(struct client_properties *properties, const struct given_property *given,
+static bool take_property(struct client_properties *properties, const struct property_option *given,
                           struct buffer *unused)
 {
     const char *why = "";

@@ -9,13 +9,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-static void add(struct given_properties *given, const struct given_property *property)
+static void add(struct property_options *given, const struct property_option *property)
 {
     given->items = memory_resize(given->items, given->count + 1, sizeof(*given->items));
     given->items[given->count++] = *property;
 }
 
-static const char *copy_text(struct given_properties *given, const char *text, size_t size)
+static const char *copy_text(struct property_options *given, const char *text, size_t size)
 {
     return arena_copy_string(&given->arena, (struct string){text, size}).data;
 }
@@ -40,7 +40,7 @@ static int read_file(const char *path, struct buffer *text)
     return failed;
 }
 
-static bool add_file(struct given_properties *given, const char *path)
+static bool add_file(struct property_options *given, const char *path)
 {
     struct config_problem problem;
     struct properties properties;
@@ -59,8 +59,8 @@ static bool add_file(struct given_properties *given, const char *path)
             char place[512];
             const int size = snprintf(place, sizeof(place), "%.400s, line %d", path, properties.items[i].line);
 
-            add(given, &(struct given_property){properties.items[i].key.data, properties.items[i].value.data,
-                                                copy_text(given, place, (size_t)size)});
+            add(given, &(struct property_option){properties.items[i].key.data, properties.items[i].value.data,
+                                                 copy_text(given, place, (size_t)size)});
         }
         identity_check_file(path, (struct string){(const char *)text.data, text.size});
         ok = true;
@@ -69,11 +69,11 @@ static bool add_file(struct given_properties *given, const char *path)
     return ok;
 }
 
-bool given_properties_read(const struct arguments *arguments, struct given_properties *given)
+bool property_options_read(const struct arguments *arguments, struct property_options *given)
 {
     size_t at = 0;
 
-    *given = (struct given_properties){0};
+    *given = (struct property_options){0};
     arena_init(&given->arena, SIZE_MAX / 2); /* files are bounded one by one */
     for (const char *text; (text = arguments_next(arguments, "property", &at)) != NULL;) {
         const char *equals = strchr(text, '=');
@@ -89,30 +89,30 @@ bool given_properties_read(const struct arguments *arguments, struct given_prope
             cli_hint("for example -X linger.ms=50, or -X @FILE for a properties file");
             return false;
         }
-        add(given, &(struct given_property){copy_text(given, text, (size_t)(equals - text)), equals + 1, "-X"});
+        add(given, &(struct property_option){copy_text(given, text, (size_t)(equals - text)), equals + 1, "-X"});
     }
     return true;
 }
 
-void given_properties_add_weak(struct given_properties *given, struct string name, struct string value,
+void property_options_add_weak(struct property_options *given, struct string name, struct string value,
                                const char *place)
 {
-    const struct given_property property = {copy_text(given, name.data, name.size),
-                                            copy_text(given, value.data, value.size), place};
+    const struct property_option property = {copy_text(given, name.data, name.size),
+                                             copy_text(given, value.data, value.size), place};
 
     add(given, &property);
     memmove(given->items + 1, given->items, (given->count - 1) * sizeof(*given->items));
     given->items[0] = property;
 }
 
-void given_properties_deinit(struct given_properties *given)
+void property_options_deinit(struct property_options *given)
 {
     arena_deinit(&given->arena);
     memory_free(given->items);
-    *given = (struct given_properties){0};
+    *given = (struct property_options){0};
 }
 
-const char *given_property(const struct given_properties *given, const char *name)
+const char *property_options_get(const struct property_options *given, const char *name)
 {
     const char *value = NULL;
 

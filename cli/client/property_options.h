@@ -6,25 +6,25 @@
 #include "cli/text/command.h"
 #include "common/base/arena.h"
 
-struct given_property {
+struct property_option {
     const char *name;
     const char *value;
     const char *place; /* for messages: "-X", or "FILE, line 3" */
 };
 
-struct given_properties {
+struct property_options {
     struct arena arena; /* of all below */
-    struct given_property *items;
+    struct property_option *items;
     size_t count;
 };
 
-/* False after an error line: no KEY=VALUE, or a file that cannot be read. For given_properties_deinit in any case. */
-MUST_USE bool given_properties_read(const struct arguments *arguments, struct given_properties *given);
+/* False after an error line: no KEY=VALUE, or a file that cannot be read. For property_options_deinit in any case. */
+MUST_USE bool property_options_read(const struct arguments *arguments, struct property_options *given);
 /* Adds a property that is weaker than those of the command line; both texts are copied. */
-void given_properties_add_weak(struct given_properties *given, struct string name, struct string value,
+void property_options_add_weak(struct property_options *given, struct string name, struct string value,
                                const char *place);
-void given_properties_deinit(struct given_properties *given);
+void property_options_deinit(struct property_options *given);
 /* The value that counts, or NULL. */
-const char *given_property(const struct given_properties *given, const char *name);
+const char *property_options_get(const struct property_options *given, const char *name);
 
 #endif

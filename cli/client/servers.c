@@ -100,7 +100,7 @@ static void take_credentials(struct cli *cli, struct string lines)
         const struct string value = properties_find(lines, names[i]);
 
         if (value.size > 0) {
-            given_properties_add_weak(&cli->given, string_of(names[i]), value, cli->servers_from);
+            property_options_add_weak(&cli->given, string_of(names[i]), value, cli->servers_from);
         }
     }
 }
@@ -144,14 +144,15 @@ bool cli_find_servers(struct cli *cli)
 {
     struct server_names names = {string_of(arguments_global(&cli->arguments, "bootstrap")),
                                  string_of(arguments_global(&cli->arguments, "controllers"))};
-    const char *property = given_property(&cli->given, "bootstrap.servers");
+    const char *property = property_options_get(&cli->given, "bootstrap.servers");
     struct buffer profile;
     enum status status = STATUS_OK;
 
     buffer_init(&profile);
     cli->servers_from = "the options";
     if (names.nodes.data == NULL && names.controllers.data == NULL) {
-        names.nodes = string_of(property != NULL ? property : given_property(&cli->given, "metadata.broker.list"));
+        names.nodes =
+            string_of(property != NULL ? property : property_options_get(&cli->given, "metadata.broker.list"));
     }
     if (names.nodes.data == NULL && names.controllers.data == NULL) {
         names = (struct server_names){string_of(getenv("MILLRACE_BOOTSTRAP")),

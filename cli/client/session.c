@@ -82,7 +82,7 @@ static const struct rpc_client_handler server_handler = {.opened = server_opened
 
 static void server_connect(struct server *server)
 {
-    const char *client_id = given_property(&server->session->cli->given, "client.id");
+    const char *client_id = property_options_get(&server->session->cli->given, "client.id");
     const struct rpc_client_options options = {
         .host = server->address.host,
         .port = server->address.port,

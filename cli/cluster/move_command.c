@@ -16,7 +16,7 @@
 
 #define PLAN_BYTES_MAX ((size_t)256 * 1024 * 1024)
 
-static void print_plan(struct cli *cli, const struct move_plan *plan)
+static void print_plan(struct cli *cli, const struct reassignment_plan *plan)
 {
     struct json_writer *json = cli_json_begin(cli);
 
@@ -24,7 +24,7 @@ static void print_plan(struct cli *cli, const struct move_plan *plan)
     json_name(json, "partitions");
     json_begin_array(json);
     for (size_t i = 0; i < plan->row_count; i++) {
-        const struct move_row *row = &plan->rows[i];
+        const struct reassignment_row *row = &plan->rows[i];
 
         if (row->changed) {
             json_begin_object(json);
@@ -44,31 +44,31 @@ static void print_plan(struct cli *cli, const struct move_plan *plan)
 }
 
 /* What the options ask for; false after an error line. */
-static bool fill_plan(struct cli *cli, struct move_plan *plan, int64_t from, int64_t replicas)
+static bool fill_plan(struct cli *cli, struct reassignment_plan *plan, int64_t from, int64_t replicas)
 {
     bool complete = true;
 
-    if (from >= 0 && !move_plan_knows(plan, (int32_t)from)) {
+    if (from >= 0 && !reassignment_plan_knows(plan, (int32_t)from)) {
         cli_error("the cluster has no node %" PRId64, from);
         cli_hint("list the nodes: millrace node ls");
         return false;
     }
     if (from >= 0) {
-        complete = move_plan_empty(plan, (int32_t)from);
+        complete = reassignment_plan_empty(plan, (int32_t)from);
     }
     if (replicas > 0) {
-        complete = move_plan_replicas(plan, (int32_t)replicas) && complete;
+        complete = reassignment_plan_replicas(plan, (int32_t)replicas) && complete;
     }
     if (from < 0 && replicas <= 0) {
-        move_plan_balance(plan);
+        reassignment_plan_balance(plan);
     }
     if (!complete) {
         cli_error("not enough available nodes for the replication factor");
         cli_hint("add nodes, or lower the replication factor with --replicas");
         return false;
     }
-    cli_note("%zu of %zu partitions would change%s", move_plan_changes(plan), plan->row_count,
-             move_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
+    cli_note("%zu of %zu partitions would change%s", reassignment_plan_changes(plan), plan->row_count,
+             reassignment_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
     (void)cli;
     return true;
 }
@@ -77,13 +77,13 @@ int move_plan_command(struct cli *cli)
 {
     struct reply cluster_reply = {.done = false};
     struct reply topics_reply = {.done = false};
-    struct move_plan plan;
+    struct reassignment_plan plan;
     int64_t from;
     int64_t replicas;
     int code = EXIT_FAILED;
 
     if (!cli_option_integer(cli, "from", 0, INT32_MAX, -1, &from) ||
-        !cli_option_integer(cli, "replicas", 1, MOVE_REPLICAS_MAX, 0, &replicas)) {
+        !cli_option_integer(cli, "replicas", 1, REASSIGNMENT_REPLICAS_MAX, 0, &replicas)) {
         return EXIT_USAGE;
     }
     struct session *session = cli_session(cli);
@@ -98,12 +98,12 @@ int move_plan_command(struct cli *cli)
         cluster != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
 
     if (topics != NULL) {
-        move_plan_init(&plan, cluster, topics);
-        if (moves_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
+        reassignment_plan_init(&plan, cluster, topics);
+        if (reassignments_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;
         }
-        move_plan_deinit(&plan);
+        reassignment_plan_deinit(&plan);
     }
     reply_deinit(&cluster_reply);
     reply_deinit(&topics_reply);
@@ -111,7 +111,7 @@ int move_plan_command(struct cli *cli)
 }
 
 /* One partition of a plan; false if it is none. */
-static bool read_row(const struct json_value *item, struct move_row *row)
+static bool read_row(const struct json_value *item, struct reassignment_row *row)
 {
     const struct json_value *topic = item->kind == JSON_OBJECT ? json_find(item, "topic") : NULL;
     const struct json_value *partition = topic != NULL ? json_find(item, "partition") : NULL;
@@ -122,9 +122,9 @@ static bool read_row(const struct json_value *item, struct move_row *row)
         json_integer(partition, &number) != STATUS_OK || number < 0 || number > INT32_MAX) {
         return false;
     }
-    *row = (struct move_row){.topic = topic->text, .partition = (int32_t)number, .changed = true};
+    *row = (struct reassignment_row){.topic = topic->text, .partition = (int32_t)number, .changed = true};
     for (const struct json_value *id = replicas->first; id != NULL; id = id->next) {
-        if (row->count == MOVE_REPLICAS_MAX || json_integer(id, &number) != STATUS_OK || number < 0 ||
+        if (row->count == REASSIGNMENT_REPLICAS_MAX || json_integer(id, &number) != STATUS_OK || number < 0 ||
             number > INT32_MAX) {
             return false;
         }
@@ -135,7 +135,7 @@ static bool read_row(const struct json_value *item, struct move_row *row)
 
 /* Appends a struct log_dir_move to `moves` for each directory that a partition of a plan names. False if its "log_dirs"
  * is not a list of "any" or an absolute path for each replica. */
-static bool read_log_dirs(const struct json_value *item, const struct move_row *row, struct buffer *moves)
+static bool read_log_dirs(const struct json_value *item, const struct reassignment_row *row, struct buffer *moves)
 {
     const struct json_value *paths = json_find(item, "log_dirs");
     int32_t count = 0;
@@ -160,12 +160,12 @@ static bool read_log_dirs(const struct json_value *item, const struct move_row *
 }
 
 /* The rows of a plan, in `arena`; NULL after an error line. `log_dirs`: as `moves` of read_log_dirs. */
-static struct move_row *read_plan(const char *name, struct string text, struct arena *arena, size_t *count,
-                                  struct buffer *log_dirs)
+static struct reassignment_row *read_plan(const char *name, struct string text, struct arena *arena, size_t *count,
+                                          struct buffer *log_dirs)
 {
     struct json_value *plan;
     const struct json_value *partitions = NULL;
-    struct move_row *rows;
+    struct reassignment_row *rows;
     size_t error_at;
 
     if (json_read(text, arena, &plan, &error_at) != STATUS_OK) {
@@ -189,7 +189,7 @@ static struct move_row *read_plan(const char *name, struct string text, struct a
     for (const struct json_value *item = partitions->first; item != NULL; item = item->next) {
         if (!read_row(item, &rows[(*count)++])) {
             cli_error("%s: partition %zu of the plan needs a topic, a partition and 1 to %d replicas", name, *count,
-                      MOVE_REPLICAS_MAX);
+                      REASSIGNMENT_REPLICAS_MAX);
             return NULL;
         }
         if (!read_log_dirs(item, &rows[*count - 1], log_dirs)) {
@@ -224,11 +224,11 @@ static bool read_file(const char *name, struct buffer *text)
     return true;
 }
 
-static int apply_plan(struct cli *cli, struct server *server, const struct move_row *rows, size_t count,
+static int apply_plan(struct cli *cli, struct server *server, const struct reassignment_row *rows, size_t count,
                       struct buffer *log_dirs)
 {
     const size_t dir_count = log_dirs->size / sizeof(struct log_dir_move);
-    const int64_t accepted = moves_apply(cli, server, rows, count);
+    const int64_t accepted = reassignments_apply(cli, server, rows, count);
     size_t dirs_accepted = 0;
 
     if (accepted < 0) {
@@ -239,7 +239,8 @@ static int apply_plan(struct cli *cli, struct server *server, const struct move_
     if (dir_count > 0 && accepted < (int64_t)count) {
         cli_error("the plan's log_dirs were not applied, because part of the plan was rejected");
     } else if (dir_count > 0) {
-        dirs_accepted = moves_apply_log_dirs(cli, server, (struct log_dir_move *)(void *)log_dirs->data, dir_count);
+        dirs_accepted =
+            reassignments_apply_log_dirs(cli, server, (struct log_dir_move *)(void *)log_dirs->data, dir_count);
         cli_note("%zu of %zu replicas assigned to the log directories in the plan", dirs_accepted, dir_count);
     }
     if (cli->json) {
@@ -258,7 +259,7 @@ int move_apply_command(struct cli *cli)
     struct buffer text;
     struct buffer log_dirs;
     struct arena arena;
-    struct move_row *rows = NULL;
+    struct reassignment_row *rows = NULL;
     size_t count = 0;
 
     buffer_init(&text);
@@ -278,7 +279,7 @@ int move_apply_command(struct cli *cli)
 }
 
 static void status_rows(struct cli *cli, struct table *table, const struct list_partition_reassignments_response *body,
-                        const struct move_progress *progress)
+                        const struct reassignment_progress *progress)
 {
     for (int32_t i = 0; i < body->topics_count; i++) {
         for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
@@ -307,9 +308,9 @@ static void status_rows(struct cli *cli, struct table *table, const struct list_
     }
 }
 
-static struct move_progress sum_up(const struct move_progress *rows, size_t count)
+static struct reassignment_progress sum_up(const struct reassignment_progress *rows, size_t count)
 {
-    struct move_progress sum = {0};
+    struct reassignment_progress sum = {0};
 
     for (size_t i = 0; i < count; i++) {
         sum.copied += rows[i].copied;
@@ -322,14 +323,15 @@ static struct move_progress sum_up(const struct move_progress *rows, size_t coun
 #define RATE_MS 1000
 
 static void tell_time_left(struct cli *cli, const struct describe_cluster_response *cluster,
-                           const struct list_partition_reassignments_response *body, struct move_progress before)
+                           const struct list_partition_reassignments_response *body,
+                           struct reassignment_progress before)
 {
-    struct move_progress *rows;
-    struct move_progress now;
+    struct reassignment_progress *rows;
+    struct reassignment_progress now;
     size_t count;
 
     session_sleep(cli->session, RATE_MS);
-    rows = moves_measure(cli, cluster, body, &count);
+    rows = reassignments_measure(cli, cluster, body, &count);
     now = sum_up(rows, count);
     memory_free(rows);
     if (now.copied >= now.total) {
@@ -347,7 +349,7 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
                         const struct list_partition_reassignments_response *body)
 {
     size_t count;
-    struct move_progress *progress = moves_measure(cli, cluster, body, &count);
+    struct reassignment_progress *progress = reassignments_measure(cli, cluster, body, &count);
     struct table table;
 
     table_init(&table, "TOPIC PARTITION> REPLICAS JOINING LEAVING COPIED>");
@@ -383,7 +385,7 @@ int move_status_command(struct cli *cli)
     const struct describe_cluster_response *cluster =
         cluster_nodes_or_complain(server, "list reassignments", &cluster_reply);
     const struct list_partition_reassignments_response *body =
-        cluster != NULL ? moves_list(cli, server, &reply) : NULL;
+        cluster != NULL ? reassignments_list(cli, server, &reply) : NULL;
 
     if (body != NULL) {
         print_moves(cli, cluster, body);
@@ -419,7 +421,7 @@ int move_cancel_command(struct cli *cli)
     struct session *session = cli_session(cli);
     struct server *server = session != NULL ? session_admin(session) : NULL;
     struct reply reply = {.done = false};
-    struct move_row *rows = NULL;
+    struct reassignment_row *rows = NULL;
     size_t capacity = 0;
     size_t count = 0;
     int64_t accepted = -1;
@@ -427,7 +429,7 @@ int move_cancel_command(struct cli *cli)
     if (server == NULL || (cli->arguments.value_count > 0 && !named_topics_exist(cli))) {
         return EXIT_FAILED;
     }
-    const struct list_partition_reassignments_response *body = moves_list(cli, server, &reply);
+    const struct list_partition_reassignments_response *body = reassignments_list(cli, server, &reply);
 
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
         capacity += (size_t)body->topics[i].partitions_count;
@@ -435,13 +437,13 @@ int move_cancel_command(struct cli *cli)
     rows = memory_alloc_zero(capacity + 1, sizeof(*rows));
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
         for (int32_t j = 0; is_named(cli, body->topics[i].name) && j < body->topics[i].partitions_count; j++) {
-            rows[count++] = (struct move_row){.topic = body->topics[i].name,
-                                              .partition = body->topics[i].partitions[j].partition_index,
-                                              .changed = true};
+            rows[count++] = (struct reassignment_row){.topic = body->topics[i].name,
+                                                      .partition = body->topics[i].partitions[j].partition_index,
+                                                      .changed = true};
         }
     }
     if (body != NULL) {
-        accepted = moves_apply(cli, server, rows, count);
+        accepted = reassignments_apply(cli, server, rows, count);
     }
     if (accepted >= 0 && cli->json) {
         json_member_number(cli_json_begin(cli), "cancelled", accepted);

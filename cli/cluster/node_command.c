@@ -101,16 +101,16 @@ static int64_t count_replicas(struct server *server, int32_t id)
 }
 
 /* Plans and applies the moves that empty the node; false after an error line. */
-static bool move_replicas_off(struct cli *cli, struct server *server, struct move_plan *plan, int32_t id)
+static bool move_replicas_off(struct cli *cli, struct server *server, struct reassignment_plan *plan, int32_t id)
 {
-    if (!move_plan_empty(plan, id)) {
+    if (!reassignment_plan_empty(plan, id)) {
         cli_error("not enough other nodes for the replication factor of some topics");
         cli_hint("add or undrain a node, or lower their replication factor: millrace move plan --replicas N");
         cli_note("  internal topics grow back to offsets.topic.replication.factor and "
                  "transaction.state.log.replication.factor: lower these in the nodes' configuration files first");
         return false;
     }
-    return moves_apply(cli, server, plan->rows, plan->row_count) == (int64_t)move_plan_changes(plan);
+    return reassignments_apply(cli, server, plan->rows, plan->row_count) == (int64_t)reassignment_plan_changes(plan);
 }
 
 /* Begins the moves; false after an error line. */
@@ -121,18 +121,18 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
     const struct describe_cluster_response *cluster =
         cluster_nodes_or_complain(teller, "drain the node", &cluster_reply);
     const struct metadata_response *topics = cluster != NULL ? cluster_topics(teller, NULL, 0, &topics_reply) : NULL;
-    struct move_plan plan;
+    struct reassignment_plan plan;
     bool begun = false;
 
     if (topics != NULL) {
-        move_plan_init(&plan, cluster, topics);
-        if (!move_plan_knows(&plan, id)) {
+        reassignment_plan_init(&plan, cluster, topics);
+        if (!reassignment_plan_knows(&plan, id)) {
             cli_error("the cluster has no node %d", id);
             cli_hint("list the nodes: millrace node ls");
         } else {
-            begun = moves_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
+            begun = reassignments_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
         }
-        move_plan_deinit(&plan);
+        reassignment_plan_deinit(&plan);
     }
     reply_deinit(&topics_reply);
     reply_deinit(&cluster_reply);
@@ -206,8 +206,8 @@ static bool leaves(const struct list_partition_reassignments_response_topics_par
 static bool keep_replicas(const struct cli *cli, struct server *server, int32_t id)
 {
     struct reply reply = {.done = false};
-    const struct list_partition_reassignments_response *body = moves_list(cli, server, &reply);
-    struct move_row *rows;
+    const struct list_partition_reassignments_response *body = reassignments_list(cli, server, &reply);
+    struct reassignment_row *rows;
     size_t count = 0;
     bool kept;
 
@@ -219,13 +219,13 @@ static bool keep_replicas(const struct cli *cli, struct server *server, int32_t 
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
         for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
             if (leaves(&body->topics[i].partitions[j], id)) {
-                rows[count++] = (struct move_row){.topic = body->topics[i].name,
-                                                  .partition = body->topics[i].partitions[j].partition_index,
-                                                  .changed = true};
+                rows[count++] = (struct reassignment_row){.topic = body->topics[i].name,
+                                                          .partition = body->topics[i].partitions[j].partition_index,
+                                                          .changed = true};
             }
         }
     }
-    kept = body != NULL && moves_apply(cli, server, rows, count) == (int64_t)count;
+    kept = body != NULL && reassignments_apply(cli, server, rows, count) == (int64_t)count;
     memory_free(rows);
     reply_deinit(&reply);
     return kept;

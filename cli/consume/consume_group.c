@@ -243,7 +243,7 @@ bool consume_group_resume(struct consume *consume)
 {
     struct group_positions positions;
 
-    if (!group_positions_ask(consume->session, consume->group->name, false, &positions)) {
+    if (!group_positions_fetch(consume->session, consume->group->name, false, &positions)) {
         return false;
     }
     for (size_t i = 0; i < positions.count; i++) {

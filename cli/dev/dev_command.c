@@ -76,8 +76,8 @@ static bool plan_cluster(const struct cli *cli, struct dev_cluster *cluster)
         cli_hint("choose other ports with --port, or start fewer nodes or controllers");
         return false;
     }
-    dev_tell_ports(cluster, &layout);
-    return dev_make(cli, cluster, NULL, 0);
+    dev_report_ports(cluster, &layout);
+    return dev_create(cli, cluster, NULL, 0);
 }
 
 /* An existing cluster keeps its size; asking for another one is an error rather than a surprise. */
@@ -109,7 +109,7 @@ static bool sizes_fit(const struct cli *cli, const struct dev_cluster *cluster)
                  cluster->option);
         return false;
     }
-    dev_tell_kept(cli, cluster);
+    dev_report_ignored(cli, cluster);
     return true;
 }
 

@@ -58,7 +58,7 @@ static void add_default(struct buffer *lines, const struct dev_default *line)
 }
 
 /* Settings are read first: a wrong one leaves nothing behind. */
-bool dev_make(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count)
+bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count)
 {
     struct buffer extra[2];
     bool ok;

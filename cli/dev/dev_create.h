@@ -16,7 +16,7 @@ struct dev_default {
 /* Sets cluster->option: what commands about the cluster in `path`, NULL for the default, are given. */
 void dev_set_option(struct dev_cluster *cluster, const char *path);
 /* Draws the cluster's id and writes its files, with the lines of --set and --set-controller. */
-bool dev_make(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count);
+bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count);
 /* Starts all members that do not run. */
 bool dev_start_all(const struct dev_cluster *cluster);
 

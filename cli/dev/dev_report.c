@@ -7,7 +7,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-void dev_tell_ports(const struct dev_cluster *cluster, const struct dev_layout *layout)
+void dev_report_ports(const struct dev_cluster *cluster, const struct dev_layout *layout)
 {
     for (size_t i = 0; i < cluster->member_count; i++) {
         const struct dev_member *member = &cluster->members[i];
@@ -20,7 +20,7 @@ void dev_tell_ports(const struct dev_cluster *cluster, const struct dev_layout *
     }
 }
 
-void dev_tell_kept(const struct cli *cli, const struct dev_cluster *cluster)
+void dev_report_ignored(const struct cli *cli, const struct dev_cluster *cluster)
 {
     static const char *const options[2] = {[DEV_CONTROLLER] = "set-controller", [DEV_NODE] = "set"};
     const char *port = arguments_value(&cli->arguments, "port");

@@ -174,7 +174,7 @@ int dev_run_command(struct cli *cli)
     }
     memset(expected, true, sizeof(expected));
     cluster.secure = arguments_has(&cli->arguments, "secure");
-    ok = dev_make(cli, &cluster, run_defaults, ARRAY_COUNT(run_defaults));
+    ok = dev_create(cli, &cluster, run_defaults, ARRAY_COUNT(run_defaults));
     if (ok) {
         ok = dev_start_all(&cluster) && dev_wait_ready(cli, &cluster, expected);
         if (ok) {

@@ -136,7 +136,7 @@ void dev_secure_use(struct cli *cli, const struct dev_cluster *cluster)
     buffer_init(&lines);
     dev_secure_client_lines(cluster, &lines);
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        given_properties_add_weak(&cli->given, string_of(names[i]),
+        property_options_add_weak(&cli->given, string_of(names[i]),
                                   properties_find((struct string){(const char *)lines.data, lines.size}, names[i]),
                                   "the local cluster");
     }

@@ -159,7 +159,7 @@ static bool show_lag(struct cli *cli, const char *const *names, size_t count, bo
     for (size_t i = 0; i < count; i++) {
         groups[i] = string_of(names[i]);
     }
-    done = group_positions_ask_many(cli_session(cli), groups, count, true, positions);
+    done = group_positions_fetch_many(cli_session(cli), groups, count, true, positions);
     cli_rows_begin(cli, "groups",
                    sums ? "GROUP PARTITIONS> LAG> BEHIND>"
                         : "GROUP TOPIC PARTITION> COMMITTED> END> LAG> BEHIND>",

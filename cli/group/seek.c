@@ -69,7 +69,7 @@ static bool seek_find_present(struct seek *seek)
 {
     struct group_positions positions;
 
-    if (!group_positions_ask(seek->session, string_of(seek->group), false, &positions)) {
+    if (!group_positions_fetch(seek->session, string_of(seek->group), false, &positions)) {
         return false;
     }
     for (size_t i = 0; i < seek->count; i++) {

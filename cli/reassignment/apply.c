@@ -19,7 +19,7 @@ struct request_rows {
 };
 
 /* Rows of one topic that follow each other share its name. */
-static void add_row(struct request_rows *all, const struct move_row *row)
+static void add_row(struct request_rows *all, const struct reassignment_row *row)
 {
     struct alter_partition_reassignments_request_topics_partitions *partition =
         &all->partitions[all->partition_count++];
@@ -84,7 +84,8 @@ static int64_t send_rows(const struct cli *cli, struct server *server, struct re
     return accepted;
 }
 
-int64_t moves_apply(const struct cli *cli, struct server *server, const struct move_row *rows, size_t count)
+int64_t reassignments_apply(const struct cli *cli, struct server *server, const struct reassignment_row *rows,
+                            size_t count)
 {
     struct request_rows *all = memory_alloc_zero(1, sizeof(*all));
     int64_t accepted = 0;
@@ -104,8 +105,8 @@ int64_t moves_apply(const struct cli *cli, struct server *server, const struct m
     return accepted;
 }
 
-const struct list_partition_reassignments_response *moves_list(const struct cli *cli, struct server *server,
-                                                               struct reply *reply)
+const struct list_partition_reassignments_response *reassignments_list(const struct cli *cli, struct server *server,
+                                                                       struct reply *reply)
 {
     struct list_partition_reassignments_request request;
     const struct list_partition_reassignments_response *body;
@@ -126,7 +127,7 @@ const struct list_partition_reassignments_response *moves_list(const struct cli 
 }
 
 /* False after an error line. */
-static bool exclude_drained(struct server *server, struct move_plan *plan)
+static bool exclude_drained(struct server *server, struct reassignment_plan *plan)
 {
     struct describe_configs_request request;
     struct arena arena;
@@ -148,13 +149,13 @@ static bool exclude_drained(struct server *server, struct move_plan *plan)
     return described;
 }
 
-bool moves_prepare_plan(const struct cli *cli, struct server *server, struct move_plan *plan)
+bool reassignments_prepare_plan(const struct cli *cli, struct server *server, struct reassignment_plan *plan)
 {
     struct reply reply = {.done = false};
-    const struct list_partition_reassignments_response *moves = moves_list(cli, server, &reply);
+    const struct list_partition_reassignments_response *moves = reassignments_list(cli, server, &reply);
 
     if (moves != NULL) {
-        move_plan_assume_finished(plan, moves);
+        reassignment_plan_assume_finished(plan, moves);
     }
     reply_deinit(&reply);
     /* Only nodes describe the settings of nodes. */

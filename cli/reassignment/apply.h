@@ -8,12 +8,13 @@
 
 /* Asks for the changed rows of a plan, or to go back to what was before for rows with no replicas. Says on standard
  * error what was refused. Returns how many were accepted, -1 if the server did not answer. */
-int64_t moves_apply(const struct cli *cli, struct server *server, const struct move_row *rows, size_t count);
+int64_t reassignments_apply(const struct cli *cli, struct server *server, const struct reassignment_row *rows,
+                            size_t count);
 /* The moves under way, or NULL after an error line. The reply is for reply_deinit in any case. */
-const struct list_partition_reassignments_response *moves_list(const struct cli *cli, struct server *server,
-                                                               struct reply *reply);
+const struct list_partition_reassignments_response *reassignments_list(const struct cli *cli, struct server *server,
+                                                                       struct reply *reply);
 /* Tells a new plan what Metadata does not show: nodes that are drained get no replicas, and partitions that are being
  * moved count with their target replicas. False after an error line. */
-bool moves_prepare_plan(const struct cli *cli, struct server *server, struct move_plan *plan);
+bool reassignments_prepare_plan(const struct cli *cli, struct server *server, struct reassignment_plan *plan);
 
 #endif

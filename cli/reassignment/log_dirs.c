@@ -112,7 +112,7 @@ static struct server *connect_to_node(struct cli *cli, const struct describe_clu
     return NULL;
 }
 
-size_t moves_apply_log_dirs(struct cli *cli, struct server *server, struct log_dir_move *moves, size_t count)
+size_t reassignments_apply_log_dirs(struct cli *cli, struct server *server, struct log_dir_move *moves, size_t count)
 {
     const uint64_t deadline_ns = env_now_ns(cli->session->env) + cli->timeout_ms * NS_PER_MS;
     struct reply reply = {.done = false};

@@ -15,6 +15,6 @@ struct log_dir_move {
 /* Sends AlterReplicaLogDirs to the nodes, whose addresses `server` provides. A replica that a reassignment has yet to
  * create is retried until the command's timeout. Prints an error line for each failure, and returns the number of moves
  * that were accepted. Overwrites the contents of `moves`. */
-size_t moves_apply_log_dirs(struct cli *cli, struct server *server, struct log_dir_move *moves, size_t count);
+size_t reassignments_apply_log_dirs(struct cli *cli, struct server *server, struct log_dir_move *moves, size_t count);
 
 #endif

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-static struct move_node *find_node(const struct move_plan *plan, int32_t id)
+static struct reassignment_node *find_node(const struct reassignment_plan *plan, int32_t id)
 {
     for (size_t i = 0; i < plan->node_count; i++) {
         if (plan->nodes[i].id == id) {
@@ -15,7 +15,7 @@ static struct move_node *find_node(const struct move_plan *plan, int32_t id)
     return NULL;
 }
 
-static bool row_has(const struct move_row *row, int32_t id)
+static bool row_has(const struct reassignment_row *row, int32_t id)
 {
     for (int32_t i = 0; i < row->count; i++) {
         if (row->replicas[i] == id) {
@@ -25,15 +25,15 @@ static bool row_has(const struct move_row *row, int32_t id)
     return false;
 }
 
-static void add_row(struct move_plan *plan, const struct metadata_response_topics *topic,
+static void add_row(struct reassignment_plan *plan, const struct metadata_response_topics *topic,
                     const struct metadata_response_topics_partitions *partition)
 {
-    struct move_row *row = &plan->rows[plan->row_count++];
+    struct reassignment_row *row = &plan->rows[plan->row_count++];
 
     row->topic = topic->name;
     row->partition = partition->partition_index;
-    for (int32_t i = 0; i < partition->replica_nodes_count && i < MOVE_REPLICAS_MAX; i++) {
-        struct move_node *node = find_node(plan, partition->replica_nodes[i]);
+    for (int32_t i = 0; i < partition->replica_nodes_count && i < REASSIGNMENT_REPLICAS_MAX; i++) {
+        struct reassignment_node *node = find_node(plan, partition->replica_nodes[i]);
 
         row->replicas[row->count++] = partition->replica_nodes[i];
         if (node != NULL) {
@@ -42,16 +42,17 @@ static void add_row(struct move_plan *plan, const struct metadata_response_topic
     }
 }
 
-void move_plan_init(struct move_plan *plan, const struct describe_cluster_response *cluster,
-                    const struct metadata_response *topics)
+void reassignment_plan_init(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
+                            const struct metadata_response *topics)
 {
     size_t rows = 0;
 
-    *plan = (struct move_plan){.nodes = memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*plan->nodes))};
+    *plan = (struct reassignment_plan){.nodes =
+                                           memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*plan->nodes))};
     for (int32_t i = 0; i < cluster->brokers_count; i++) {
-        plan->nodes[plan->node_count++] = (struct move_node){.id = cluster->brokers[i].broker_id,
-                                                             .rack = cluster->brokers[i].rack,
-                                                             .usable = !cluster->brokers[i].is_fenced};
+        plan->nodes[plan->node_count++] = (struct reassignment_node){.id = cluster->brokers[i].broker_id,
+                                                                     .rack = cluster->brokers[i].rack,
+                                                                     .usable = !cluster->brokers[i].is_fenced};
     }
     for (int32_t i = 0; i < topics->topics_count; i++) {
         rows += (size_t)topics->topics[i].partitions_count;
@@ -64,14 +65,14 @@ void move_plan_init(struct move_plan *plan, const struct describe_cluster_respon
     }
 }
 
-void move_plan_deinit(struct move_plan *plan)
+void reassignment_plan_deinit(struct reassignment_plan *plan)
 {
     memory_free(plan->nodes);
     memory_free(plan->rows);
-    *plan = (struct move_plan){0};
+    *plan = (struct reassignment_plan){0};
 }
 
-bool move_plan_knows(const struct move_plan *plan, int32_t node)
+bool reassignment_plan_knows(const struct reassignment_plan *plan, int32_t node)
 {
     for (size_t i = 0; i < plan->row_count; i++) {
         if (row_has(&plan->rows[i], node)) {
@@ -82,11 +83,11 @@ bool move_plan_knows(const struct move_plan *plan, int32_t node)
 }
 
 /* True if another replica than number `except` lies in the node's rack. */
-static bool rack_taken(const struct move_plan *plan, const struct move_row *row, int32_t except,
-                       const struct move_node *node)
+static bool rack_taken(const struct reassignment_plan *plan, const struct reassignment_row *row, int32_t except,
+                       const struct reassignment_node *node)
 {
     for (int32_t i = 0; node->rack.size > 0 && i < row->count; i++) {
-        const struct move_node *other = i != except ? find_node(plan, row->replicas[i]) : NULL;
+        const struct reassignment_node *other = i != except ? find_node(plan, row->replicas[i]) : NULL;
 
         if (other != NULL && string_equal(other->rack, node->rack)) {
             return true;
@@ -96,13 +97,14 @@ static bool rack_taken(const struct move_plan *plan, const struct move_row *row,
 }
 
 /* The best node for one more replica, or for number `except` instead of where it is; NULL: there is none. */
-static struct move_node *choose_node(const struct move_plan *plan, const struct move_row *row, int32_t except)
+static struct reassignment_node *choose_node(const struct reassignment_plan *plan, const struct reassignment_row *row,
+                                             int32_t except)
 {
-    struct move_node *best = NULL;
+    struct reassignment_node *best = NULL;
     bool best_taken = false;
 
     for (size_t i = 0; i < plan->node_count; i++) {
-        struct move_node *node = &plan->nodes[i];
+        struct reassignment_node *node = &plan->nodes[i];
         bool taken;
 
         if (!node->usable || row_has(row, node->id)) {
@@ -117,9 +119,10 @@ static struct move_node *choose_node(const struct move_plan *plan, const struct 
     return best;
 }
 
-static void replace(const struct move_plan *plan, struct move_row *row, int32_t at, struct move_node *node)
+static void replace(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at,
+                    struct reassignment_node *node)
 {
-    struct move_node *before = find_node(plan, row->replicas[at]);
+    struct reassignment_node *before = find_node(plan, row->replicas[at]);
 
     if (before != NULL) {
         before->replicas--;
@@ -129,19 +132,19 @@ static void replace(const struct move_plan *plan, struct move_row *row, int32_t 
     node->replicas++;
 }
 
-bool move_plan_empty(struct move_plan *plan, int32_t id)
+bool reassignment_plan_empty(struct reassignment_plan *plan, int32_t id)
 {
-    struct move_node *emptied = find_node(plan, id);
+    struct reassignment_node *emptied = find_node(plan, id);
     bool complete = true;
 
     if (emptied != NULL) {
         emptied->usable = false;
     }
     for (size_t i = 0; i < plan->row_count; i++) {
-        struct move_row *row = &plan->rows[i];
+        struct reassignment_row *row = &plan->rows[i];
 
         for (int32_t j = 0; j < row->count; j++) {
-            struct move_node *node = row->replicas[j] == id ? choose_node(plan, row, j) : NULL;
+            struct reassignment_node *node = row->replicas[j] == id ? choose_node(plan, row, j) : NULL;
 
             if (node != NULL) {
                 replace(plan, row, j, node);
@@ -154,13 +157,13 @@ bool move_plan_empty(struct move_plan *plan, int32_t id)
 }
 
 /* The replica to give up: one on a node that is not there, else one on the fullest; the preferred leader stays. */
-static int32_t choose_surplus(const struct move_plan *plan, const struct move_row *row)
+static int32_t choose_surplus(const struct reassignment_plan *plan, const struct reassignment_row *row)
 {
     int32_t worst = row->count - 1;
     int64_t most = -1;
 
     for (int32_t i = 1; i < row->count; i++) {
-        const struct move_node *node = find_node(plan, row->replicas[i]);
+        const struct reassignment_node *node = find_node(plan, row->replicas[i]);
         const int64_t replicas = node != NULL && node->usable ? node->replicas : INT64_MAX;
 
         if (replicas > most) {
@@ -171,9 +174,9 @@ static int32_t choose_surplus(const struct move_plan *plan, const struct move_ro
     return worst;
 }
 
-static void drop(const struct move_plan *plan, struct move_row *row, int32_t at)
+static void drop(const struct reassignment_plan *plan, struct reassignment_row *row, int32_t at)
 {
-    struct move_node *node = find_node(plan, row->replicas[at]);
+    struct reassignment_node *node = find_node(plan, row->replicas[at]);
 
     if (node != NULL) {
         node->replicas--;
@@ -183,7 +186,7 @@ static void drop(const struct move_plan *plan, struct move_row *row, int32_t at)
     row->changed = true;
 }
 
-static void drop_leaving(const struct move_plan *plan, struct move_row *row,
+static void drop_leaving(const struct reassignment_plan *plan, struct reassignment_row *row,
                          const struct list_partition_reassignments_response_topics_partitions *move)
 {
     for (int32_t i = 0; i < move->removing_replicas_count; i++) {
@@ -198,8 +201,8 @@ static void drop_leaving(const struct move_plan *plan, struct move_row *row,
 
 static int compare_rows(const void *left, const void *right)
 {
-    const struct move_row *a = *(const struct move_row *const *)left;
-    const struct move_row *b = *(const struct move_row *const *)right;
+    const struct reassignment_row *a = *(const struct reassignment_row *const *)left;
+    const struct reassignment_row *b = *(const struct reassignment_row *const *)right;
 
     if (a->partition != b->partition) {
         return a->partition < b->partition ? -1 : 1;
@@ -207,21 +210,24 @@ static int compare_rows(const void *left, const void *right)
     return string_compare(a->topic, b->topic);
 }
 
-void move_plan_assume_finished(struct move_plan *plan, const struct list_partition_reassignments_response *moves)
+void reassignment_plan_assume_finished(struct reassignment_plan *plan,
+                                       const struct list_partition_reassignments_response *moves)
 {
-    struct move_row **sorted = memory_alloc_zero(plan->row_count + 1, sizeof(struct move_row *));
+    struct reassignment_row **sorted = memory_alloc_zero(plan->row_count + 1, sizeof(struct reassignment_row *));
 
     for (size_t i = 0; i < plan->row_count; i++) {
         sorted[i] = &plan->rows[i];
     }
-    qsort(sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
+    qsort(sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
     for (int32_t i = 0; i < moves->topics_count; i++) {
         const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            const struct move_row wanted = {.topic = topic->name, .partition = topic->partitions[j].partition_index};
-            const struct move_row *key = &wanted;
-            struct move_row **found = bsearch(&key, sorted, plan->row_count, sizeof(struct move_row *), compare_rows);
+            const struct reassignment_row wanted = {.topic = topic->name,
+                                                    .partition = topic->partitions[j].partition_index};
+            const struct reassignment_row *key = &wanted;
+            struct reassignment_row **found =
+                bsearch(&key, sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
 
             if (found != NULL) {
                 drop_leaving(plan, *found, &topic->partitions[j]);
@@ -231,18 +237,18 @@ void move_plan_assume_finished(struct move_plan *plan, const struct list_partiti
     memory_free(sorted);
 }
 
-bool move_plan_replicas(struct move_plan *plan, int32_t count)
+bool reassignment_plan_replicas(struct reassignment_plan *plan, int32_t count)
 {
     bool complete = true;
 
     for (size_t i = 0; i < plan->row_count; i++) {
-        struct move_row *row = &plan->rows[i];
+        struct reassignment_row *row = &plan->rows[i];
 
         while (row->count > count) {
             drop(plan, row, choose_surplus(plan, row));
         }
-        while (row->count < count && row->count < MOVE_REPLICAS_MAX) {
-            struct move_node *node = choose_node(plan, row, -1);
+        while (row->count < count && row->count < REASSIGNMENT_REPLICAS_MAX) {
+            struct reassignment_node *node = choose_node(plan, row, -1);
 
             if (node == NULL) {
                 complete = false;
@@ -256,7 +262,7 @@ bool move_plan_replicas(struct move_plan *plan, int32_t count)
     return complete;
 }
 
-void move_plan_balance(struct move_plan *plan)
+void reassignment_plan_balance(struct reassignment_plan *plan)
 {
     bool moved = true;
 
@@ -264,11 +270,11 @@ void move_plan_balance(struct move_plan *plan)
     while (moved) {
         moved = false;
         for (size_t i = 0; i < plan->row_count; i++) {
-            struct move_row *row = &plan->rows[i];
+            struct reassignment_row *row = &plan->rows[i];
 
             for (int32_t j = 0; j < row->count; j++) {
-                const struct move_node *from = find_node(plan, row->replicas[j]);
-                struct move_node *to = choose_node(plan, row, j);
+                const struct reassignment_node *from = find_node(plan, row->replicas[j]);
+                struct reassignment_node *to = choose_node(plan, row, j);
 
                 if (from != NULL && from->usable && to != NULL && from->replicas > to->replicas + 1 &&
                     (!rack_taken(plan, row, j, to) || rack_taken(plan, row, j, from))) {
@@ -280,7 +286,7 @@ void move_plan_balance(struct move_plan *plan)
     }
 }
 
-size_t move_plan_changes(const struct move_plan *plan)
+size_t reassignment_plan_changes(const struct reassignment_plan *plan)
 {
     size_t changes = 0;
 

@@ -93,11 +93,12 @@ static void ask_node(struct cli *cli, const struct describe_cluster_response_bro
     reply_deinit(&reply);
 }
 
-struct move_progress *moves_measure(struct cli *cli, const struct describe_cluster_response *cluster,
-                                    const struct list_partition_reassignments_response *moves, size_t *count)
+struct reassignment_progress *reassignments_measure(struct cli *cli, const struct describe_cluster_response *cluster,
+                                                    const struct list_partition_reassignments_response *moves,
+                                                    size_t *count)
 {
     struct describe_log_dirs_request request;
-    struct move_progress *rows;
+    struct reassignment_progress *rows;
     struct sizes *sizes;
     size_t at = 0;
 

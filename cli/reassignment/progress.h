@@ -7,13 +7,14 @@
 #include "wire/list_partition_reassignments.h"
 
 /* Of one partition; in the order of the moves, topic by topic. */
-struct move_progress {
+struct reassignment_progress {
     int64_t copied; /* bytes, by all joining replicas together */
     int64_t total;  /* that they will have */
 };
 
 /* Rows for all partitions of `moves`, for memory_free. Nodes that do not answer have copied nothing. */
-struct move_progress *moves_measure(struct cli *cli, const struct describe_cluster_response *cluster,
-                                    const struct list_partition_reassignments_response *moves, size_t *count);
+struct reassignment_progress *reassignments_measure(struct cli *cli, const struct describe_cluster_response *cluster,
+                                                    const struct list_partition_reassignments_response *moves,
+                                                    size_t *count);
 
 #endif

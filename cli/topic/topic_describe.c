@@ -231,7 +231,7 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
     char id[UUID_TEXT_SIZE + 1];
     struct table table;
 
-    topic_health_ask(cli, topic, &health);
+    topic_health_fetch(cli, topic, &health);
     snprintf(headings, sizeof(headings), "PARTITION> LEADER> EPOCH> REPLICAS IN-SYNC %sOFFLINE%s",
              health.any_eligible ? "ELIGIBLE " : "", range.start != NULL ? " START> END>" : "");
     table_init(&table, headings);

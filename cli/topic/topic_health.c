@@ -83,7 +83,7 @@ static int32_t ask_page(struct server *server, struct string name, int32_t first
     return next;
 }
 
-void topic_health_ask(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health)
+void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health)
 {
     struct server *server = session_find_node(cli->session);
     int32_t first = 0;

@@ -21,7 +21,7 @@ struct topic_health {
 };
 
 /* Asks a node; what it does not tell stays empty, and nothing is printed. */
-void topic_health_ask(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health);
+void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health);
 void topic_health_deinit(struct topic_health *health);
 /* Never NULL. */
 const struct eligible_ids *topic_health_eligible(const struct topic_health *health, int32_t partition);

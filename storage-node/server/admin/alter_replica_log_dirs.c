@@ -38,10 +38,10 @@ static void move_visit(struct shard *shard, struct tour *tour, struct tour_stop 
     }
 }
 
-static void move_plan_topic(struct rpc_request *request, const struct image *image, struct tour_stops *stops,
-                            const struct target *target,
-                            const struct alter_replica_log_dirs_request_dirs_topics *topic,
-                            struct alter_replica_log_dirs_response_results *result)
+static void reassignment_plan_topic(struct rpc_request *request, const struct image *image, struct tour_stops *stops,
+                                    const struct target *target,
+                                    const struct alter_replica_log_dirs_request_dirs_topics *topic,
+                                    struct alter_replica_log_dirs_response_results *result)
 {
     const struct topic_image *known = image_topic_by_name(image, topic->name);
     struct wanted_move *wanted = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*wanted));
@@ -80,8 +80,8 @@ static void move_plan(struct rpc_request *request, const struct image *image)
     response->results = arena_need(&request->arena, topics, sizeof(*response->results));
     for (int32_t i = 0; i < body->dirs_count; i++) {
         for (int32_t j = 0; j < body->dirs[i].topics_count; j++) {
-            move_plan_topic(request, image, stops, &targets[i], &body->dirs[i].topics[j],
-                            &response->results[response->results_count++]);
+            reassignment_plan_topic(request, image, stops, &targets[i], &body->dirs[i].topics[j],
+                                    &response->results[response->results_count++]);
         }
     }
     tour_begin(request, stops);

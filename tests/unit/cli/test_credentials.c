@@ -15,7 +15,7 @@
 /* Whether working properties still work with one more, which replaces an earlier one of its name. */
 static bool accepts(const char *name, const char *value)
 {
-    struct given_property items[] = {
+    struct property_option items[] = {
         {.name = "security.protocol", .value = "SSL"},
         {.name = "ssl.keystore.location", .value = STORES "keys.p12"},
         {.name = "ssl.keystore.password", .value = "store-secret"},
@@ -24,7 +24,7 @@ static bool accepts(const char *name, const char *value)
         {.name = "ssl.enabled.protocols", .value = "TLSv1.3"},
         {.name = name, .value = value},
     };
-    const struct given_properties given = {.items = items, .count = ARRAY_COUNT(items)};
+    const struct property_options given = {.items = items, .count = ARRAY_COUNT(items)};
     struct runtime_workers *workers = runtime_workers_create(NULL);
     struct runtime_loop *loop = runtime_loop_create(&(struct runtime_options){.workers = workers});
     struct tls *tls;

@@ -10,7 +10,7 @@
 struct fixture {
     char path[64]; /* "@" and the file */
     struct arguments arguments;
-    struct given_properties given;
+    struct property_options given;
 };
 
 /* Reads -X linger.ms=1 -X @FILE with `text` in the file. */
@@ -27,7 +27,7 @@ static bool read_text(struct fixture *fixture, struct string text)
     assert_int_equal(close(file), 0);
     buffer_init(&error);
     assert_int_equal(arguments_parse(command_table, 7, argv, &fixture->arguments, &error), STATUS_OK);
-    const bool ok = given_properties_read(&fixture->arguments, &fixture->given);
+    const bool ok = property_options_read(&fixture->arguments, &fixture->given);
 
     assert_int_equal(unlink(fixture->path + 1), 0);
     buffer_deinit(&error);
@@ -36,7 +36,7 @@ static bool read_text(struct fixture *fixture, struct string text)
 
 static void end(struct fixture *fixture)
 {
-    given_properties_deinit(&fixture->given);
+    property_options_deinit(&fixture->given);
     arguments_deinit(&fixture->arguments);
 }
 
@@ -53,9 +53,9 @@ static void a_file_is_read_as_people_save_it(void **state)
     for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
         assert_true(read_text(&fixture, texts[i]));
         assert_int_equal(fixture.given.count, 3);
-        assert_string_equal(given_property(&fixture.given, "linger.ms"), "50");
-        assert_string_equal(given_property(&fixture.given, "acks"), "all");
-        assert_null(given_property(&fixture.given, "linger"));
+        assert_string_equal(property_options_get(&fixture.given, "linger.ms"), "50");
+        assert_string_equal(property_options_get(&fixture.given, "acks"), "all");
+        assert_null(property_options_get(&fixture.given, "linger"));
         end(&fixture);
     }
 }

@@ -12,7 +12,7 @@ struct world {
     struct metadata_response_topics_partitions partitions[PARTITIONS];
     struct metadata_response_topics topic;
     struct metadata_response topics;
-    struct move_plan plan;
+    struct reassignment_plan plan;
     int32_t replicas[2];
 };
 
@@ -35,7 +35,7 @@ static void prepare(struct world *world, int32_t replica_count)
     world->topic.partitions_count = PARTITIONS;
     world->topics.topics = &world->topic;
     world->topics.topics_count = 1;
-    move_plan_init(&world->plan, &world->cluster, &world->topics);
+    reassignment_plan_init(&world->plan, &world->cluster, &world->topics);
 }
 
 static bool in_rack_a(int32_t id)
@@ -44,10 +44,10 @@ static bool in_rack_a(int32_t id)
 }
 
 /* No partition has a node twice, or two replicas in one rack. */
-static void check_rows(const struct move_plan *plan, int32_t count)
+static void check_rows(const struct reassignment_plan *plan, int32_t count)
 {
     for (size_t i = 0; i < plan->row_count; i++) {
-        const struct move_row *row = &plan->rows[i];
+        const struct reassignment_row *row = &plan->rows[i];
 
         assert_int_equal(row->count, count);
         assert_true(count != 2 || in_rack_a(row->replicas[0]) != in_rack_a(row->replicas[1]));
@@ -60,13 +60,13 @@ static void a_node_is_emptied_and_the_others_share(void **state)
 
     (void)state;
     prepare(&world, 2);
-    assert_true(move_plan_empty(&world.plan, 1));
-    assert_int_equal(move_plan_changes(&world.plan), PARTITIONS);
+    assert_true(reassignment_plan_empty(&world.plan, 1));
+    assert_int_equal(reassignment_plan_changes(&world.plan), PARTITIONS);
     check_rows(&world.plan, 2);
     assert_int_equal(world.plan.nodes[0].replicas, 0);
     assert_int_equal(world.plan.nodes[1].replicas, PARTITIONS);
     assert_int_equal(world.plan.nodes[2].replicas, PARTITIONS); /* the only other one of the rack */
-    move_plan_deinit(&world.plan);
+    reassignment_plan_deinit(&world.plan);
 }
 
 static void nodes_come_to_hold_equally_much(void **state)
@@ -75,12 +75,12 @@ static void nodes_come_to_hold_equally_much(void **state)
 
     (void)state;
     prepare(&world, 2);
-    move_plan_balance(&world.plan);
+    reassignment_plan_balance(&world.plan);
     check_rows(&world.plan, 2);
     for (int32_t i = 0; i < NODES; i++) {
         assert_int_equal(world.plan.nodes[i].replicas, 2 * PARTITIONS / NODES);
     }
-    move_plan_deinit(&world.plan);
+    reassignment_plan_deinit(&world.plan);
 }
 
 static void a_partition_gets_more_replicas_or_fewer(void **state)
@@ -89,15 +89,15 @@ static void a_partition_gets_more_replicas_or_fewer(void **state)
 
     (void)state;
     prepare(&world, 1);
-    assert_true(move_plan_replicas(&world.plan, 2));
+    assert_true(reassignment_plan_replicas(&world.plan, 2));
     check_rows(&world.plan, 2);
     assert_int_equal(world.plan.rows[0].replicas[0], 1);
     assert_int_equal(world.plan.nodes[1].replicas, PARTITIONS / 2);
-    assert_true(move_plan_replicas(&world.plan, 1));
+    assert_true(reassignment_plan_replicas(&world.plan, 1));
     check_rows(&world.plan, 1);
     assert_int_equal(world.plan.rows[0].replicas[0], 1);
-    assert_false(move_plan_replicas(&world.plan, NODES + 1));
-    move_plan_deinit(&world.plan);
+    assert_false(reassignment_plan_replicas(&world.plan, NODES + 1));
+    reassignment_plan_deinit(&world.plan);
 }
 
 static void a_fenced_node_gets_nothing(void **state)
@@ -106,15 +106,15 @@ static void a_fenced_node_gets_nothing(void **state)
 
     (void)state;
     prepare(&world, 2);
-    move_plan_deinit(&world.plan);
+    reassignment_plan_deinit(&world.plan);
     world.nodes[2].is_fenced = true;
     world.nodes[3].is_fenced = true;
-    move_plan_init(&world.plan, &world.cluster, &world.topics);
-    move_plan_balance(&world.plan);
-    assert_int_equal(move_plan_changes(&world.plan), 0);
-    assert_false(move_plan_empty(&world.plan, 1));
-    assert_int_equal(move_plan_changes(&world.plan), 0);
-    move_plan_deinit(&world.plan);
+    reassignment_plan_init(&world.plan, &world.cluster, &world.topics);
+    reassignment_plan_balance(&world.plan);
+    assert_int_equal(reassignment_plan_changes(&world.plan), 0);
+    assert_false(reassignment_plan_empty(&world.plan, 1));
+    assert_int_equal(reassignment_plan_changes(&world.plan), 0);
+    reassignment_plan_deinit(&world.plan);
 }
 
 static void a_plan_starts_from_the_targets_of_running_moves(void **state)
@@ -130,17 +130,17 @@ static void a_plan_starts_from_the_targets_of_running_moves(void **state)
 
     (void)state;
     prepare(&world, 2);
-    move_plan_assume_finished(&world.plan, &moves);
+    reassignment_plan_assume_finished(&world.plan, &moves);
     check_rows(&world.plan, 2);
     moves.topics_count = 2;
-    move_plan_assume_finished(&world.plan, &moves);
-    assert_int_equal(move_plan_changes(&world.plan), 0);
+    reassignment_plan_assume_finished(&world.plan, &moves);
+    assert_int_equal(reassignment_plan_changes(&world.plan), 0);
     assert_int_equal(world.plan.nodes[0].replicas, PARTITIONS - 1);
-    assert_true(move_plan_empty(&world.plan, 1));
+    assert_true(reassignment_plan_empty(&world.plan, 1));
     assert_false(world.plan.rows[3].changed);
     assert_int_equal(world.plan.rows[3].count, 1);
     assert_int_equal(world.plan.rows[3].replicas[0], 2);
-    move_plan_deinit(&world.plan);
+    reassignment_plan_deinit(&world.plan);
 }
 
 int test_move_plan(void)
