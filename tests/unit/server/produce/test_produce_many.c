@@ -116,8 +116,9 @@ static void all_are_given_up_when_the_time_is_up(void **state)
     check_all(fixture, ERROR_REQUEST_TIMED_OUT);
 }
 
-/* Each batch that a worker has validated starts the timeout again. With some number of batches, giving them up uses
- * the turn's budget exactly at the last one, and the next timeout comes before the rest of that step. */
+/* Each batch that a worker has validated starts the timeout again. Giving up this number of batches uses the turn's
+ * budget exactly at the last one. The worker returns in each turn around that, so that the next timeout comes before
+ * the rest of that step. */
 static void a_request_that_times_out_repeatedly_gets_its_response(void **state)
 {
     struct fixture *fixture = *state;
@@ -130,10 +131,12 @@ static void a_request_that_times_out_repeatedly_gets_its_response(void **state)
     for (int32_t i = 0; i < BATCHES; i++) {
         fixture->rows[i].index = 0;
     }
-    for (int32_t count = ENV_TURN_PART / 2; count <= ENV_TURN_PART; count++) {
-        fixture->topic.partition_data_count = count;
+    fixture->topic.partition_data_count = ENV_TURN_PART;
+    for (int release = 0; release < 20; release++) {
+        fixture->box.world.hold_jobs = true;
         box_send(&fixture->box, fixture->stream, API_PRODUCE, 9, &fixture->request);
-        for (int turn = 0; turn < 2 * count; turn++) {
+        for (int turn = 0; turn < 40; turn++) {
+            fixture->box.world.hold_jobs = turn < release;
             fixture->box.world.now_ns += NS_PER_MS / 10;
             world_turn(&fixture->box.world, 0);
             world_turn(&fixture->box.world, 1);
