@@ -264,6 +264,7 @@ static void admin_send_order(struct admin *admin)
         send_move_logs(admin);
         break;
     case ADMIN_UNREGISTER:
+        admin->run->agent.ledger->unregistered = admin->order.node;
         admin_send(admin, ADMIN_ANY_SERVER, API_UNREGISTER_BROKER, 0,
                    &(struct unregister_broker_request){.broker_id = admin->order.node});
         break;
