@@ -43,7 +43,8 @@ struct place {
     bool found; /* it was there at the start */
     bool asked; /* the metadata knows it */
     bool freed; /* a topic of that name was deleted since, and may have been the one that lay there */
-    bool obsolete; /* it was removed, but its directory has failed and still has the files */
+    bool abandoned; /* its directory has the files of another topic, which no partition will delete */
+    bool obsolete;  /* it was removed, but the files are still there: abandoned, or on a failed disk */
     int64_t recovery_point;
     int64_t log_start_offset;
     int64_t high_watermark;
@@ -631,18 +632,6 @@ static void place_find_owner(struct disk *disk, const struct directory *director
     }
 }
 
-static void owners_add(struct checkpoint_draft *owners, const char *name, struct uuid owner, int64_t recovery_point,
-                       int64_t log_start_offset)
-{
-    struct checkpoint_entry entry = {.owner = owner, .offset = recovery_point, .log_start_offset = log_start_offset};
-    struct log_directory_entry parsed;
-
-    log_directory_entry_parse(name, &parsed);
-    entry.topic = parsed.topic;
-    entry.partition = parsed.partition;
-    checkpoint_draft_add_owner(owners, &entry);
-}
-
 /* Writes down of which topics the checkpoints speak that were found. Of those that do not lie there it says no more
  * than that they did: they may begin again with nothing, and the next start must not hold the old offsets against their
  * new records. */
@@ -661,13 +650,14 @@ static void directory_begin_owners(struct directories *directories, struct direc
                 place_find_owner(directories->disk, directory, place);
             }
             if (place->owned) {
-                owners_add(&owners, place->name, place->owner, place->recovery_point, place->log_start_offset);
+                checkpoint_owners_add(&owners, place->name, place->owner, place->recovery_point,
+                                      place->log_start_offset);
             }
         }
     }
     for (at = 0; (missing = missing_logs_next(&directories->missing, &at)) != NULL;) {
         if (&directories->items[missing->directory] == directory && !uuid_is_zero(missing->owner)) {
-            owners_add(&owners, missing->name, missing->owner, 0, 0);
+            checkpoint_owners_add(&owners, missing->name, missing->owner, 0, 0);
         }
     }
     snprintf(path, sizeof(path), "%s/%s", directory->path, CHECKPOINT_OWNERS);
@@ -793,7 +783,7 @@ bool directories_place(struct directories *directories, struct arena *arena, str
         if (!directories_choose(directories, assigned, &index)) {
             return false;
         }
-        if (place != NULL) {
+        if (place != NULL && place->directory != index) {
             obsolete_copy_note(directories->disk, directories->items[index].path,
                                directories->items[place->directory].id, place->name);
             directories_move(directories, topic, partition, index);
@@ -804,6 +794,7 @@ bool directories_place(struct directories *directories, struct arena *arena, str
         return false;
     }
     place->asked = true;
+    place->abandoned = false;
     out->directory = place->directory;
     out->path = place_path(arena, directories->items[place->directory].path, place->name);
     if (uuid_is_zero(place->owner) || uuid_equal(place->owner, topic_id)) {
@@ -853,7 +844,7 @@ bool directories_found(const struct directories *directories, struct string topi
 
 static void directories_remove(struct directories *directories, struct place *place)
 {
-    if (directories->items[place->directory].failed) {
+    if (directories->items[place->directory].failed || place->abandoned) {
         *place = (struct place){.name = place->name, .directory = place->directory, .asked = true, .obsolete = true};
         return;
     }
@@ -895,6 +886,22 @@ const char *directories_release(struct directories *directories, struct arena *a
     place_drop_offsets(place);
     directories->items[place->directory].clean = false;
     return place_path(arena, directories->items[place->directory].path, place->name);
+}
+
+void directories_abandon(struct directories *directories, uint16_t index, struct string topic, int32_t partition)
+{
+    char text[DISK_PATH_MAX];
+    struct place *place = directories_find_partition(directories, topic, partition);
+
+    if (place == NULL) {
+        place = directories_add(directories, partition_path_name(text, topic, partition), index);
+        place->asked = place->obsolete = true;
+    } else if (place->directory == index) {
+        place->abandoned = !place->asked;
+    } else {
+        obsolete_copy_note(directories->disk, directories->items[place->directory].path, directories->items[index].id,
+                           place->name);
+    }
 }
 
 bool directories_unclaimed(const struct directories *directories, struct string topic, int32_t partition)

@@ -107,6 +107,9 @@ void directories_forget(struct directories *directories, struct string topic, in
  * path, in the arena, or NULL if it has no place. */
 const char *directories_release(struct directories *directories, struct arena *arena, struct string topic,
                                 int32_t partition);
+/* A partition was closed while it waited for its name in log directory `index`, where files of another topic remain.
+ * If the name is then used in a different log directory, the next start can tell that these files are obsolete. */
+void directories_abandon(struct directories *directories, uint16_t index, struct string topic, int32_t partition);
 /* Whether a directory of this name is known that no partition of the metadata has asked for. */
 bool directories_unclaimed(const struct directories *directories, struct string topic, int32_t partition);
 /* It lies in another directory from now on. */

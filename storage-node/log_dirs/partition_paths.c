@@ -4,6 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
 #include "common/trace/trace.h"
+#include "storage-node/log/directory/checkpoint.h"
+#include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_copy.h"
 
@@ -40,20 +42,32 @@ const char *place_path(struct arena *arena, const char *log_directory, const cha
     return path;
 }
 
+void checkpoint_owners_add(struct checkpoint_draft *owners, const char *name, struct uuid owner, int64_t recovery_point,
+                           int64_t log_start_offset)
+{
+    struct checkpoint_entry entry = {.owner = owner, .offset = recovery_point, .log_start_offset = log_start_offset};
+    struct log_directory_entry parsed;
+
+    log_directory_entry_parse(name, &parsed);
+    entry.topic = parsed.topic;
+    entry.partition = parsed.partition;
+    checkpoint_draft_add_owner(owners, &entry);
+}
+
 /* The name of a partition may be as long as a file name can be, so the note is named by checksums. */
-static void obsolete_note_path(char path[DISK_PATH_MAX], const char *log_directory, struct uuid failed_id,
+static void obsolete_note_path(char path[DISK_PATH_MAX], const char *log_directory, struct uuid other_id,
                                const char *name)
 {
     snprintf(path, DISK_PATH_MAX, "%s/.millrace_obsolete.%08" PRIx32 "%08" PRIx32, log_directory,
-             crc32c(failed_id.data, sizeof(failed_id.data)), crc32c(name, strlen(name)));
+             crc32c(other_id.data, sizeof(other_id.data)), crc32c(name, strlen(name)));
 }
 
-void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid failed_id, const char *name)
+void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name)
 {
     char path[DISK_PATH_MAX];
     enum status status;
 
-    obsolete_note_path(path, log_directory, failed_id, name);
+    obsolete_note_path(path, log_directory, other_id, name);
     status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE, bytes_of(name, strlen(name)));
     if (status == STATUS_OK) {
         status = disk_sync_parent(disk, path);
@@ -86,7 +100,7 @@ static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, 
         return status;
     }
     trace_warn("partition_set_aside", T_TEXT("path", path), T_TEXT("now", stray),
-               T_TEXT("why", "the partition was created again in another log directory while this one was offline"));
+               T_TEXT("why", "the partition was created again in another log directory before this copy was deleted"));
     return disk_sync_parent(disk, stray);
 }
 

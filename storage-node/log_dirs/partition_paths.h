@@ -13,15 +13,21 @@ struct string partition_path_name(char text[DISK_PATH_MAX], struct string topic,
 /* The path of the partition `name` in a log directory, in the arena. */
 const char *place_path(struct arena *arena, const char *log_directory, const char *name);
 
+struct checkpoint_draft;
+
+/* Adds the partition whose directory is called `name` to a draft of the checkpoint owners file. */
+void checkpoint_owners_add(struct checkpoint_draft *owners, const char *name, struct uuid owner, int64_t recovery_point,
+                           int64_t log_start_offset);
+
 /* A log directory that has a copy of a partition. */
 struct copy_location {
     const char *path;
     struct uuid id;
 };
 
-/* Records durably in `log_directory`, where the partition `name` is about to be created, that the copy in the failed
- * log directory `failed_id` is obsolete. Blocks. A failure is logged; the next start then cannot resolve the two. */
-void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid failed_id, const char *name);
+/* Records durably in `log_directory`, where the partition `name` is about to be created, that the copy in the
+ * log directory `other_id` is obsolete. Blocks. A failure is logged; the next start then cannot resolve the two. */
+void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name);
 /* Decides which of two copies of the partition `name` is current, and returns its index. The source of a completed move
  * is deleted, and an obsolete copy is set aside as a stray. -1: nothing tells them apart, or the disk fails. */
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name);

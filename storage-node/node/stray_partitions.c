@@ -244,11 +244,27 @@ static void stray_settle_abandoned(struct node *node, const struct stray *stray)
     }
 }
 
+/* The directory is not deleted here: its own partition may still be closing, and would then delete whatever has taken
+ * the name meanwhile. */
+static void stray_note_abandoned(struct node *node, const struct stray *stray)
+{
+    struct directories *directories = node->service.directories;
+    const size_t size = (size_t)(strrchr(stray->path, '/') - stray->path);
+
+    for (size_t i = 0; i < directories_count(directories); i++) {
+        if (string_is((struct string){stray->path, size}, directories_path(directories, i))) {
+            directories_abandon(directories, (uint16_t)i, stray->entry.topic, stray->entry.partition);
+        }
+    }
+}
+
 void node_judge_abandoned(struct node *node, const char *path)
 {
     struct stray *stray = stray_read(node, path);
 
-    if (stray != NULL && !stray_names_topic(stray)) {
+    if (stray != NULL && stray_names_topic(stray)) {
+        stray_note_abandoned(node, stray);
+    } else if (stray != NULL) {
         if (!node->ready) {
             list_append(&node->strays, &stray->link); /* for node_remove_strays */
             return;

@@ -376,22 +376,39 @@ static void failed_directories_get_no_partitions(void **state)
                                    UUID_ZERO, &place));
 }
 
-static void a_copy_left_in_a_failed_directory_yields_to_its_successor(void **state)
+/* The old copy is 0: on a failed disk, or abandoned 1: during the start, 2: later, 3: after the new one was placed. */
+static void an_obsolete_copy_yields_to_its_successor(void **state)
 {
     struct fixture *fixture = *state;
+    struct directory_place place;
+    char path[16];
 
-    make_partition(fixture, "/a/t-0");
-    must_open(fixture);
-    assert_int_equal(directories_set_cluster_id(fixture->directories, STRING("cluster")), STATUS_OK);
-    directories_caught_up(fixture->directories);
-    assert_true(directories_fail(fixture->directories, 0));
-    directories_forget(fixture->directories, STRING("t"), 0);
-    assert_false(place_of(fixture, "t", 0).exists);
-    make_partition(fixture, place_of(fixture, "t", 0).path);
-    directories_close(fixture->directories);
-    fixture->directories = NULL;
-    must_open(fixture);
-    assert_string_equal(place_of(fixture, "t", 0).path, "/b/data/t-0");
+    for (int way = 0; way < 4; way++) {
+        snprintf(path, sizeof(path), "/a/t-%d", way);
+        make_partition(fixture, path);
+        must_open(fixture);
+        assert_int_equal(directories_set_cluster_id(fixture->directories, STRING("cluster")), STATUS_OK);
+        assert_true(way > 0 || directories_fail(fixture->directories, 0));
+        directories_forget(fixture->directories, STRING("t"), way);
+        for (int step = 1; step < 4; step++) {
+            if (step == way) {
+                directories_abandon(fixture->directories, 0, STRING("t"), way);
+            }
+            if (step == 1) {
+                directories_caught_up(fixture->directories);
+            } else if (step == 2) {
+                assert_true(directories_place(fixture->directories, &fixture->arena, (struct uuid){{2}}, STRING("t"),
+                                              way, directories_id(fixture->directories, 1), &place));
+            }
+        }
+        make_partition(fixture, place.path);
+        directories_close(fixture->directories);
+        fixture->directories = NULL;
+        must_open(fixture);
+        assert_int_equal(place_of(fixture, "t", way).directory, 1);
+        directories_close(fixture->directories);
+        fixture->directories = NULL;
+    }
 }
 
 static void on_stray(void *context, const char *path)
@@ -954,7 +971,7 @@ int main(void)
         TEST(a_partition_that_was_on_its_way_still_is),
         TEST(new_partitions_go_where_fewest_are),
         TEST(failed_directories_get_no_partitions),
-        TEST(a_copy_left_in_a_failed_directory_yields_to_its_successor),
+        TEST(an_obsolete_copy_yields_to_its_successor),
         TEST(partitions_that_lay_there_and_nobody_asked_for_are_strays),
         TEST(a_topic_made_anew_finds_its_place_behind_its_predecessors_deletion),
         TEST(offsets_of_nobody_go_with_the_first_deletion),
