@@ -384,8 +384,12 @@ static enum status job_learn(struct compaction_job *job, struct bytes batch, con
 static enum status job_rewrite(struct compaction_job *job, struct bytes batch, const struct batch_header *header)
 {
     const bool last = job->cursor.next == job->sources[job->at].size && !job->goes_on;
-    const struct bytes left = compact_batch(&job->compactor, batch, header, &job->rules, last);
+    /* A replica that copies this log learns from the batches where each leader epoch begins. If it saw a later offset,
+     * then as leader it would let a returning follower keep uncommitted records of the previous epoch below that. */
+    const bool begins_epoch = header->partition_leader_epoch > job->leader_epoch;
+    const struct bytes left = compact_batch(&job->compactor, batch, header, &job->rules, last || begins_epoch);
 
+    job->leader_epoch = header->partition_leader_epoch > 0 ? header->partition_leader_epoch : 0;
     job->changed = job->changed || left.data != batch.data;
     return left.size > 0 ? target_add(job, left) : STATUS_OK;
 }

@@ -49,6 +49,7 @@ struct compaction_job {
     size_t first;        /* source that the target, or the last one, began with; `at` is behind its last one */
     bool goes_on;        /* the next source goes into the target, too */
     bool changed;        /* the target differs from its source */
+    int32_t leader_epoch; /* of the last batch that was rewritten; at least 0, which no epoch precedes */
     struct buffer unwritten; /* behind what the target's file has */
     uint64_t bytes_before;
     uint64_t bytes_after;

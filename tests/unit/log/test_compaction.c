@@ -110,7 +110,7 @@ static void send_batch(struct world *world, struct model *model, int records, co
         }
     }
     batch = batch_builder_finish(&builder);
-    assert_int_equal(partition_log_append(world->log, batch, 0, &result), APPEND_OK);
+    assert_int_equal(partition_log_append(world->log, batch, world->leader_epoch, &result), APPEND_OK);
     assert_int_equal(result.base_offset, base);
     assert_int_equal(partition_log_flush(world->log), STATUS_OK);
     batch_builder_deinit(&builder);
@@ -282,6 +282,28 @@ static bool compact(struct world *world, struct outcome *outcome)
     world_work(world);
     assert_false(outcome->place.taken);
     return true;
+}
+
+static void the_first_batch_of_a_leader_epoch_keeps_its_offsets(void **state)
+{
+    struct world *world = *state;
+    struct outcome outcome;
+    struct log_slice slice;
+    struct model model;
+
+    model_init(&model, 1);
+    outcome_init(&outcome);
+    open_compacted(world);
+    for (int i = 0; i < 30; i++) {
+        world->leader_epoch = i < 2 ? 0 : 3;
+        send_one(world, &model, 0, false);
+    }
+    assert_true(world_sync(world));
+    assert_true(compact(world, &outcome));
+    assert_int_equal(partition_log_read(world->log, 0, 30, 1, true, &slice), STATUS_OK);
+    file_unref(slice.file);
+    assert_int_equal(slice.first_offset, 2);
+    assert_int_equal(slice.size, RECORD_BATCH_HEADER_SIZE);
 }
 
 static void only_the_newest_record_of_each_key_stays(void **state)
@@ -906,6 +928,8 @@ int test_compaction(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(only_the_newest_record_of_each_key_stays, world_setup, world_teardown),
+        cmocka_unit_test_setup_teardown(the_first_batch_of_a_leader_epoch_keeps_its_offsets, world_setup,
+                                        world_teardown),
         cmocka_unit_test_setup_teardown(small_segments_become_one, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(delete_markers_go_when_their_time_is_up, world_setup, world_teardown),
         cmocka_unit_test_setup_teardown(a_log_of_delete_markers_alone_is_emptied, world_setup, world_teardown),
