@@ -1,9 +1,9 @@
-/* What administrators are told of consumer groups. */
+/* ConsumerGroupDescribe at the coordinator: a consumer group's epochs, members and assignments. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
-/* Kinds of members, as the protocol has them. */
+/* Values of the response's MemberType field. */
 #define MEMBER_TYPE_CLASSIC 0
 #define MEMBER_TYPE_CONSUMER 1
 
@@ -12,7 +12,7 @@ struct description {
     struct arena *arena;
 };
 
-/* The next topic of some holdings, from `*at` on, that is still there; copies its partitions. False: there is none. */
+/* Copies the next topic of an assignment from the cursor `*at`, skipping deleted topics. Returns false at the end. */
 static bool next_topic(const struct description *description, const struct member_assignment *holdings, int32_t *at,
                        struct string *name, struct assigned_topic *topic)
 {

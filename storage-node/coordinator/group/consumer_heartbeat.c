@@ -1,4 +1,5 @@
-/* Consumer groups at their coordinator: their settings, their heartbeats. */
+/* ConsumerGroupHeartbeat at the coordinator: finds, creates or converts the group, applies its settings, and passes the
+ * heartbeat to the rules in consumer/consumer_group.c. */
 #include "common/base/memory.h"
 #include "common/config/group_config.h"
 #include "common/wire/error.h"
@@ -54,7 +55,7 @@ int32_t group_setting(const struct image *image, struct string group_id, const c
     int64_t number = 0;
 
     for (size_t i = 0; i < text.size && number <= INT32_MAX; i++) {
-        number = number * 10 + (text.data[i] - '0'); /* canonical: digits alone */
+        number = number * 10 + (text.data[i] - '0'); /* the stored value is canonical: only digits */
     }
     if (text.data == NULL) {
         return value;
@@ -83,7 +84,7 @@ void group_consumer_limits(const struct group_coordinator *groups, struct string
 
 /* --- requests --- */
 
-/* Members may ask for an assignor that the node's settings name; null: for any. */
+/* A member may request an assignor that group.consumer.assignors lists, or none (null). */
 static bool assignor_is_there(const struct group_service *service, struct string name)
 {
     for (int i = 0; i < ASSIGNOR_COUNT; i++) {
@@ -136,7 +137,8 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
     if (group->consumer == NULL && group_is_empty(group)) {
         group_forget(groups, group, step.wall_ms);
         group->consumer = consumer_group_create();
-        /* Its record carries membership_ms on, even if the heartbeat is refused. */
+        /* The old records were tombstoned. Write the group's record even if the heartbeat is rejected, so that its
+         * timestamp preserves membership_ms for the next coordinator. */
         group->consumer->epoch_changed = group->membership_ms >= 0;
     } else if (group->consumer == NULL && !group_upgrade(groups, group, &step)) {
         response->error_code = ERROR_GROUP_ID_NOT_FOUND;

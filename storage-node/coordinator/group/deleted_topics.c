@@ -1,4 +1,4 @@
-/* A set of ids. */
+/* See deleted_topics.h. */
 #include "storage-node/coordinator/group/deleted_topics.h"
 
 #include "common/base/memory.h"

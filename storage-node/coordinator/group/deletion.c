@@ -1,5 +1,6 @@
-/* Groups and offsets go: because somebody says so, or because they have been kept for long enough. What is taken back
- * is written down in parts: a group may have a hundred thousand offsets. */
+/* DeleteGroups, OffsetDelete and offset expiry. This file decides what to delete and writes the tombstones; replaying
+ * them (group_table.c) removes the state from memory. Group deletion and expiry write in batches, because a group may
+ * have 100,000 offsets. */
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/removals.h"
@@ -9,14 +10,15 @@
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/group/group_write.h"
 
-/* Offsets that one batch takes back. */
+/* The most offset tombstones in one batch. */
 #define ERASED_PER_BATCH THRESHOLD("groups.erased_per_batch", 1024, 1, 3)
-/* Offsets that are looked at in a microsecond. */
+/* Offsets examined per microsecond, for the loop's time budget. */
 #define OFFSETS_PER_COST 5
-/* Topics that are deleted within this share a round, and so long after it the next one begins. */
+/* The delay between a topic's deletion and the expiry round for it, which lets deletions share a round. Also the pause
+ * before such a round is repeated. */
 #define GONE_PAUSE_NS (200 * NS_PER_MS)
 
-/* Begins the batch with the first. */
+/* Adds an offset's tombstone to `*write`, which is begun here if it is NULL. */
 static void erase_offset(const struct group_coordinator *groups, struct coordinator_write **write,
                          const struct group *group, struct string topic, int32_t partition)
 {
@@ -32,12 +34,12 @@ static void erase_offset(const struct group_coordinator *groups, struct coordina
     buffer_deinit(&key);
 }
 
-/* --- a whole group --- */
+/* --- group deletion --- */
 
 struct group_deletion {
     struct group_coordinator *groups;
     struct string group_id; /* owned */
-    struct group_wait *wait; /* its response is an int16_t, the error; NULL: nobody waits */
+    struct group_wait *wait; /* its response is an int16_t, the error; NULL for an expired group */
 };
 
 static void deletion_end(struct group_deletion *deletion, int16_t error)
@@ -62,8 +64,8 @@ static void deletion_written(void *context, int16_t error)
     struct group *group = deletion->groups->left ? NULL : group_table_find(&deletion->groups->table,
                                                                            deletion->group_id);
 
-    /* A group that is not dead has outlived the group's tombstone: a write that had timed out was committed meanwhile.
-     * It counts as a new group, which this deletion must leave alone. */
+    /* If the group is no longer dead, its tombstone has been replayed, and offsets from a write that had timed out were
+     * committed meanwhile. They count as a new group, which this deletion must leave alone. */
     if (group != NULL && group->classic.state == CLASSIC_DEAD) {
         if (error == ERROR_NONE) {
             deletion_go_on(deletion, group);
@@ -89,7 +91,7 @@ static void erase_pending(void *context, struct string topic, int32_t partition)
     erase_offset(batch->groups, &batch->write, batch->group, topic, partition);
 }
 
-/* The next part; the last one takes back the group itself. */
+/* Writes the next batch of tombstones. The last batch also has those of the group's own records. */
 static void deletion_go_on(struct group_deletion *deletion, struct group *group)
 {
     struct group_coordinator *groups = deletion->groups;
@@ -129,8 +131,8 @@ static void delete_group(struct group_coordinator *groups, struct group *group, 
     deletion_go_on(deletion, group);
 }
 
-/* A coordinator that loads a group with only pending offsets does not create the group until their transaction
- * commits. A deletion must reach those offsets all the same, so it creates the group. NULL: there is none. */
+/* A coordinator that loads a group with only pending offsets does not create the group until their transaction commits.
+ * A deletion must still reach those offsets, so it creates the group. Returns NULL if there is no such group. */
 static struct group *group_to_erase(struct group_coordinator *groups, struct string group_id)
 {
     if (pending_offsets_has_group(&groups->pending, group_id)) {
@@ -146,7 +148,7 @@ void group_coordinator_delete(struct group_coordinator *groups, struct string gr
     struct list answered;
 
     if (error == ERROR_NONE && group->commits > 0) {
-        error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* somebody is committing: the client tries again */
+        error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* retriable: an offset commit is in flight */
     }
     if (error == ERROR_NONE) {
         delete_group(groups, group, wait);
@@ -158,7 +160,7 @@ void group_coordinator_delete(struct group_coordinator *groups, struct string gr
     group_respond_later(groups->service, &answered);
 }
 
-/* --- offsets that somebody names --- */
+/* --- OffsetDelete --- */
 
 struct offsets_deletion {
     struct group_coordinator *groups;
@@ -209,7 +211,8 @@ static void delete_topic_offsets(const struct group_coordinator *groups, const s
     }
 }
 
-/* Only consumers say what they read; of other groups with members nothing may go. */
+/* The subscriptions of a classic group are known only if its members are consumers. A classic group with other members
+ * may not delete any offset. */
 static int16_t offsets_deletion_error(const struct group *group)
 {
     if (group == NULL || group->classic.state == CLASSIC_DEAD) {
@@ -246,11 +249,12 @@ void group_coordinator_delete_offsets(struct group_coordinator *groups, const st
     coordinator_write_commit(write, offsets_deletion_written, deletion);
 }
 
-/* --- what has been kept for long enough --- */
+/* --- expiry --- */
 
 /* Whether the offset's topic was deleted. `present` is the topic that has its name now, or NULL. Absence alone proves
  * nothing, because the metadata may have been restored from a backup. The record of a commit with its own retention
- * time has no topic id; it counts if its topic is absent in the round that follows a deletion and it precedes that. */
+ * time has no topic id; its topic counts as deleted if it is absent in a round that follows a topic deletion and the
+ * commit is at least GONE_PAUSE_NS old. */
 static bool topic_is_gone(const struct group_coordinator *groups, const struct topic_image *present,
                           const struct committed_offset *offset, int64_t wall_ms)
 {
@@ -271,7 +275,7 @@ static void expiry_written(void *context, int16_t error)
     }
 }
 
-/* Looks at one group; returns how many offsets it looked at. */
+/* Writes at most one batch of tombstones for the group's expired offsets. Returns the number of offsets examined. */
 static size_t expire_group(struct group_coordinator *groups, struct group *group, int64_t wall_ms)
 {
     struct coordinator_write *write = NULL;
@@ -307,14 +311,14 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
     return looked;
 }
 
-/* A group without members and offsets is of no use to anybody. */
+/* Whether the group can be deleted as unused: it has no members and no offsets, not even pending ones. */
 static bool group_is_spent(const struct group_coordinator *groups, const struct group *group)
 {
     return group->offsets.count == 0 && group_is_empty(group) && list_empty(&group->classic.pending) &&
            !pending_offsets_has_group(&groups->pending, group->id);
 }
 
-/* Until the next regular round. */
+/* Arms the timer for the next regular round. */
 static void expiry_await(struct group_coordinator *groups)
 {
     const uint64_t now_ns = env_now_ns(groups->service->env);
@@ -393,7 +397,7 @@ void group_service_topic_deleted(struct group_service *service, struct uuid topi
         }
         deleted_topics_add(&groups->gone, topic_id);
         groups->gone.again = true;
-        /* Else a round is under way, and the next one follows. */
+        /* An inactive timer means that a round is running; `again` then makes another one follow. */
         if (env_timer_active(&groups->expiry_timer)) {
             env_timer_start(service->env, &groups->expiry_timer, GONE_PAUSE_NS);
         }

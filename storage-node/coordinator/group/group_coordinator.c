@@ -1,4 +1,5 @@
-/* Steps of groups, carried out. */
+/* The core of the group coordinator: its callbacks for the coordinator runtime, the group timer and the requests of the
+ * classic protocol. Each event runs a group's rules in a step, whose effects group_step_end carries out. */
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
 #include "common/base/assert.h"
@@ -8,7 +9,7 @@
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
 #include "storage-node/coordinator/group/group_write.h"
 
-/* --- the machine on its partition --- */
+/* --- callbacks of the coordinator runtime --- */
 
 static void *groups_create(void *context)
 {
@@ -60,7 +61,7 @@ static void groups_arm(struct group_coordinator *groups)
         env_timer_stop(groups->service->env, &groups->timer);
         return;
     }
-    /* A millisecond later than the one in which it is due, which may have begun long ago. */
+    /* Add a millisecond, because deadlines and `now_ms` are rounded down and a timeout must not fire early. */
     env_timer_start(groups->service->env, &groups->timer,
                     at_ms >= now_ms ? (uint64_t)(at_ms - now_ms + 1) * NS_PER_MS : 0);
 }
@@ -139,7 +140,7 @@ static const struct coordinator_kind GROUP_KIND = {
 
 /* --- steps --- */
 
-/* A group's generation on its way into the log. */
+/* A write of a classic group's metadata that is in flight. */
 struct group_store {
     struct group_coordinator *groups;
     struct string group_id; /* owned */
@@ -202,7 +203,7 @@ void group_step_end(struct group_coordinator *groups, struct group *group, struc
     group_respond_later(groups->service, &step->answered);
 }
 
-/* Groups that are due in one turn; the others have theirs in the next. */
+/* The most groups whose deadlines are handled in one loop iteration; the rest wait for the next. */
 #define TICKS_PER_TURN THRESHOLD("groups.ticks_per_turn", 64, 1, 2)
 
 static void groups_tick(void *context)
@@ -316,7 +317,7 @@ int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const stru
     if (group != NULL && group->consumer != NULL) {
         return consumer_group_heartbeat_classic(group->consumer, request, &step);
     }
-    /* A sign of life has no other effect: nothing is to be carried out. */
+    /* A heartbeat only postpones the member's deadline, so there are no effects for group_step_end. */
     return group != NULL ? classic_group_heartbeat(&group->classic, request, &step) : ERROR_UNKNOWN_MEMBER_ID;
 }
 

@@ -1,7 +1,32 @@
-/* The coordinator of groups: carries out what the rules of groups decide (group_step.h) on the partition of
- * __consumer_offsets that the group belongs to. On the loop of that partition.
+/* The group coordinator: membership, rebalances and committed offsets of the groups that hash to one partition of
+ * __consumer_offsets. It is a state machine of ../runtime/coordinator.h and runs on the loop that owns the partition.
+ * The request handlers in server/group call this interface.
  *
- * Requests wait as a struct group_wait; they are answered at the end of a turn, never inside a call. */
+ * There are three kinds of group, each with a folder of pure rules (no I/O; see base/group_step.h):
+ *
+ *               decides                       builds the records     replays them
+ *     classic   classic/classic_group.h       classic_group_record   classic_group_restore
+ *     consumer  consumer/consumer_group.h     consumer_records.c     consumer_replay.c
+ *     streams   streams/streams_group.h       streams_records.c      streams_replay.c
+ *
+ * The files of this folder connect those rules to the log:
+ *
+ *     group_coordinator.c       life cycle, timers, classic requests; carries out the effects of each step
+ *     consumer_heartbeat.c      ConsumerGroupHeartbeat; regex_subscriptions.c resolves its regular expressions
+ *     streams_heartbeat.c       StreamsGroupHeartbeat
+ *     protocol_migration.c      converts a group with members between the classic and the consumer protocol
+ *     offset_commits.c          validates and writes offset commits; OffsetFetch
+ *     transactional_offsets.c   replays offsets committed in transactions, which wait in pending_offsets.h
+ *     deletion.c                writes the tombstones of deleted groups and of deleted or expired offsets
+ *     persistence.c             writes the changes of consumer and streams groups, through group_write.h
+ *     group_table.c             holds the groups, and replays or dispatches every record
+ *     *_describe.c              the Describe and List requests; offset_scan.c serves the lag metrics
+ *
+ * Offsets change in memory only when their records are committed and replayed. Membership changes in memory first and
+ * is written afterwards; a response that contains an assignment waits for that write.
+ *
+ * A request waits as a struct group_wait. Its `answered` callback runs at the end of a loop iteration, never inside a
+ * call to this interface. */
 #ifndef COORDINATOR_GROUP_COORDINATOR_H
 #define COORDINATOR_GROUP_COORDINATOR_H
 
@@ -20,10 +45,10 @@
 #include "wire/streams_group_describe.h"
 
 #define GROUP_TOPIC "__consumer_offsets"
-/* Offsets in one batch. A larger commit, which may have a hundred thousand, is appended batch after batch. */
+/* The most offsets in one batch. A larger commit, which may have 100,000, is appended one batch at a time. */
 #define GROUP_COMMITS_PER_BATCH THRESHOLD("groups.commits_per_batch", 1024, 1, 3)
 
-/* What may be set for a single streams group. */
+/* The settings that can be overridden for a single streams group. */
 enum streams_setting {
     STREAMS_SETTING_SESSION,
     STREAMS_SETTING_HEARTBEAT,
@@ -33,7 +58,7 @@ enum streams_setting {
     STREAMS_SETTING_COUNT
 };
 
-/* What the groups of one loop have in common. */
+/* The state that all group coordinators of one loop share. */
 struct group_service {
     struct env *env;
     struct classic_limits limits;
@@ -41,101 +66,110 @@ struct group_service {
     struct group_limits {
         int32_t least;
         int32_t most;
-    } session_limits, heartbeat_limits, assignment_limits; /* of what is set for single groups */
+    } session_limits, heartbeat_limits, assignment_limits; /* bounds of a consumer group's overrides */
     struct streams_limits streams;
-    struct group_limits streams_limits[STREAMS_SETTING_COUNT]; /* likewise */
-    bool assignors[ASSIGNOR_COUNT]; /* those that members may ask for */
-    bool upgrades;   /* a classic group may become a consumer group while it has members, */
-    bool downgrades; /* ... and the other way */
-    struct image *const *image; /* of the loop, as it is now */
+    struct group_limits streams_limits[STREAMS_SETTING_COUNT]; /* bounds of a streams group's overrides */
+    bool assignors[ASSIGNOR_COUNT]; /* true: members may request the assignor */
+    bool upgrades;   /* a classic group with members may become a consumer group */
+    bool downgrades; /* a consumer group with members may become a classic group */
+    struct image *const *image; /* the loop's current metadata image */
     int64_t retention_ms;
     uint64_t expiry_interval_ns;
     int32_t offset_metadata_max;
-    struct list answered; /* of struct group_wait, until the turn ends */
-    size_t pattern_jobs;  /* under way */
-    uint64_t serials;     /* coordinators that there have been */
+    struct list answered; /* of struct group_wait: completed at the end of the loop iteration */
+    size_t pattern_jobs;  /* regular expression jobs in flight */
+    uint64_t serials;     /* the last serial number given to a coordinator */
     struct env_hook response_hook;
     struct coordinators coordinators;
 };
 
 struct group_coordinator;
 
-/* Borrows all for the service's life. */
+/* Borrows all arguments for the life of the service. */
 void group_service_init(struct group_service *service, const struct config *config, struct env *env,
                         struct replica_set *replicas, struct image *const *image);
-/* Answers everybody who waits; the node stops. */
+/* Begins the shutdown: every coordinator resigns, and all waiting requests complete with an error. */
 void group_service_stop(struct group_service *service);
-/* After that: whether nothing of it is under way any more. */
+/* After group_service_stop: whether all jobs have finished and all responses have been delivered. */
 bool group_service_idle(const struct group_service *service);
-/* When it is settled. */
+/* The service must be idle. */
 void group_service_deinit(struct group_service *service);
 
-/* The partition is online, or has another role: if it is one of __consumer_offsets that this node leads, its groups are
- * loaded. */
+/* Call when a partition comes online or changes its role. If it belongs to __consumer_offsets and this node leads it,
+ * its groups are loaded. */
 void group_service_on_role_change(struct group_service *service, const struct partition *partition);
 
-/* A topic was deleted: what groups have committed there is taken back soon. */
+/* Schedules tombstones for the offsets that groups have committed for a deleted topic. */
 void group_service_topic_deleted(struct group_service *service, struct uuid topic_id);
 
-/* The partition of __consumer_offsets that a group belongs to, of `count`: the same as Kafka's clients and tools
- * expect. */
+/* The partition of __consumer_offsets, out of `count`, that stores a group. The mapping is Kafka's, which clients and
+ * tools rely on. */
 int32_t group_partition(struct string group_id, int32_t count);
-/* The coordinator of a partition of that topic: 0, NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS. */
+/* Finds the coordinator of a partition of __consumer_offsets. Returns 0, NOT_COORDINATOR or
+ * COORDINATOR_LOAD_IN_PROGRESS. */
 int16_t group_coordinator_find(struct group_service *service, struct uuid topic_id, int32_t partition,
                                struct group_coordinator **coordinator);
 
-/* Each answers `wait`, whose response is that of the request. Requests are borrowed until then. */
+/* JoinGroup, SyncGroup and LeaveGroup. Like every call here that takes a `wait`, they fill wait->response, whose type
+ * matches the request, and borrow their arguments until `wait` completes. */
 void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
                             const struct classic_client *client, struct group_wait *wait);
 void group_coordinator_sync(struct group_coordinator *groups, const struct sync_group_request *request,
                             struct group_wait *wait);
 void group_coordinator_leave(struct group_coordinator *groups, const struct leave_group_request *request,
                              struct group_wait *wait);
-/* Commits those of the request's offsets whose answer has no error yet; the response has a row for each. Topics have
- * names and ids. */
+/* OffsetCommit. The response must have an entry for each requested partition; entries that already have an error are
+ * skipped. The caller has resolved both the name and the id of each topic. */
 void group_coordinator_commit(struct group_coordinator *groups, const struct offset_commit_request *request,
                               struct group_wait *wait);
-/* Answers once what the heartbeat has changed is written down. */
+/* ConsumerGroupHeartbeat. `wait` completes once the heartbeat's changes are committed to the log. */
 void group_coordinator_consumer_heartbeat(struct group_coordinator *groups,
                                           const struct consumer_group_heartbeat_request *request,
                                           const struct classic_client *client, struct group_wait *wait);
-/* The same for a streams group. Returns what its topology needs, until the end of the turn; NULL: there is none. */
+/* StreamsGroupHeartbeat. `wait` completes once the heartbeat's changes are committed to the log. Returns the group's
+ * plan, which lists the internal topics to create and is borrowed until the end of the loop iteration; NULL if there is
+ * none. */
 const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coordinator *groups,
                                                                const struct streams_group_heartbeat_request *request,
                                                                const struct classic_client *client,
                                                                struct group_wait *wait);
-/* The same in the transaction of a producer: the offsets count when it commits. */
+/* TxnOffsetCommit: group_coordinator_commit within a producer's transaction. The offsets take effect when the
+ * transaction commits. */
 void group_coordinator_commit_in(struct group_coordinator *groups, const struct offset_commit_request *request,
                                  int64_t producer_id, int16_t producer_epoch, struct group_wait *wait);
-/* Writes down how the producer's transaction has ended. */
+/* Appends the marker that commits or aborts a producer's transaction. `done` is called as for
+ * coordinator_write_commit. */
 void group_coordinator_end_transaction(struct group_coordinator *groups, const struct transaction_marker *marker,
                                        void (*done)(void *context, int16_t error), void *context);
-/* In an answer for one group, those offsets that an open transaction may still change become errors (KIP-447). */
+/* In one group's OffsetFetch response, replaces each offset that an open transaction may still change with
+ * UNSTABLE_OFFSET_COMMIT (KIP-447). */
 void group_coordinator_mark_unstable(const struct group_coordinator *groups,
                                      struct offset_fetch_response_groups *response);
-/* Returns the error code. */
+/* The classic protocol's Heartbeat, which writes nothing and never waits. Returns the error code. */
 int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const struct heartbeat_request *request);
-/* Fills the answer for one group; topics have names and ids, what it shows lives in `arena`. Topics without an id are
- * none, and nothing is found for them. */
+/* OffsetFetch for one group; the response is allocated in `arena`. The caller has resolved both the name and the id of
+ * each topic. A topic with a zero id does not exist and has no offsets. */
 void group_coordinator_fetch(struct group_coordinator *groups, const struct offset_fetch_request_groups *request,
                              struct offset_fetch_response_groups *response, struct arena *arena);
 
 
-/* Administration. Deletes a group without members; the response of `wait` is an int16_t, the error. */
+/* Deletes an empty group and its offsets. wait->response points to an int16_t, which receives the error code. */
 void group_coordinator_delete(struct group_coordinator *groups, struct string group_id, struct group_wait *wait);
-/* Deletes offsets of topics that the group does not read; the response has a row for each. */
+/* OffsetDelete. The response must have an entry for each requested partition. Partitions of topics that the group
+ * subscribes to get GROUP_SUBSCRIBED_TO_TOPIC. */
 void group_coordinator_delete_offsets(struct group_coordinator *groups, const struct offset_delete_request *request,
                                       struct group_wait *wait);
 void group_coordinator_describe(struct group_coordinator *groups, struct string group_id,
                                 struct describe_groups_response_groups *answer, struct arena *arena);
-/* The same for a consumer group. */
+/* Like group_coordinator_describe, these copy the description into `arena`, and set GROUP_ID_NOT_FOUND if the group
+ * does not exist or is of another kind. */
 void group_coordinator_describe_consumers(struct group_coordinator *groups, struct string group_id,
                                           struct consumer_group_describe_response_groups *answer, struct arena *arena);
 
 void group_coordinator_describe_streams(struct group_coordinator *groups, struct string group_id,
                                         struct streams_group_describe_response_groups *answer, struct arena *arena);
 
-/* Groups that were listed, newest first; in an arena. */
+/* The result of ListGroups, allocated in an arena. The entry added last comes first. */
 struct group_list {
     struct group_listed {
         struct group_listed *next;
@@ -144,23 +178,23 @@ struct group_list {
     int32_t count;
 };
 
-/* Looks at `count` groups, from `*at` on, which is 0 at first, and adds those that the request wants. False: these were
- * the last. */
+/* Examines up to `count` groups from the cursor `*at`, initially 0, and adds those that pass the request's filters.
+ * Returns false when no groups remain. */
 bool group_coordinator_list(struct group_coordinator *groups, const struct list_groups_request *request, size_t *at,
                             size_t count, struct arena *arena, struct group_list *list);
-/* Hears of all offsets that groups have committed; everything is borrowed for the call. */
+/* A visitor of committed offsets. The callback's arguments are borrowed for the call. */
 struct offset_scan {
     void (*offset)(void *context, struct string group, const struct committed_topic *topic,
                    const struct committed_offset *offset);
     void *context;
 };
-/* Tells of `count` of them or a few more, whole groups from `*at` on, which is 0 at first. False: these were the last.
- * Groups that come and go between two calls may be told of twice, or not. */
+/* Visits whole groups from the cursor `*at`, initially 0, until about `count` offsets have been visited. Returns false
+ * when no groups remain. If groups are created or deleted between two calls, a group may be visited twice or missed. */
 bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *survey,
                                     size_t *at, size_t count);
-/* Whether the coordinator, found in an earlier turn, still serves. */
+/* Whether a coordinator that was found in an earlier loop iteration still serves. Does not dereference `groups`. */
 bool group_service_has(const struct group_service *service, const struct group_coordinator *groups);
-/* The coordinators of the loop that serve; see coordinators_next. */
+/* Iterates over the loop's serving coordinators; see coordinators_next. */
 struct group_coordinator *group_service_next(const struct group_service *service, size_t *at, bool *loading);
 
 #endif

@@ -1,4 +1,5 @@
-/* The coordinator of groups, for the files that make it. */
+/* The group coordinator's state, and the functions that the files of this folder share. group_coordinator.h has the map
+ * of the files. */
 #ifndef COORDINATOR_GROUP_COORDINATOR_PRIVATE_H
 #define COORDINATOR_GROUP_COORDINATOR_PRIVATE_H
 
@@ -8,73 +9,79 @@
 
 struct group_coordinator {
     struct group_service *service;
-    uint64_t serial; /* no other one of the service has it */
-    struct coordinator *coordinator; /* NULL: does not serve yet */
+    uint64_t serial; /* unique within the service; a job finds its coordinator by it */
+    struct coordinator *coordinator; /* NULL until loading has finished */
     struct group_table table;
-    struct pending_offsets pending; /* committed in transactions that go on */
-    struct env_timer timer; /* of the group that is due first */
-    bool left; /* another node has the groups now */
-    struct env_timer expiry_timer; /* until the next round */
-    struct env_step expiry_step;   /* of the present one */
+    struct pending_offsets pending; /* offsets committed in open transactions */
+    struct env_timer timer; /* fires at the earliest deadline of any group */
+    bool left; /* this node no longer leads the partition */
+    struct env_timer expiry_timer; /* starts the next expiry round; inactive during a round */
+    struct env_step expiry_step;   /* runs the current round incrementally */
     size_t expiry_at;
     uint32_t expiry_round;
-    uint64_t expiry_due_ns; /* of the next regular round; others take back what was committed in deleted topics */
-    bool expiry_regular;    /* the present one is */
+    uint64_t expiry_due_ns; /* when the next regular round is due; extra rounds follow topic deletions */
+    bool expiry_regular;    /* the current round is a regular one, which also deletes unused groups */
     struct deleted_topics gone;
 };
 
-/* Carries out the effects of a step at `group`. */
+/* Carries out the effects of a step on `group`: writes its changes, downgrades it if possible, reschedules its timer
+ * and queues the responses. */
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step);
-/* consumer_heartbeat.c: reads group.consumer.*. */
+/* consumer_heartbeat.c: reads the node's group.consumer.* settings. */
 void group_service_init_consumers(struct group_service *service, const struct config *config);
-/* streams_heartbeat.c: reads group.streams.*. */
+/* streams_heartbeat.c: reads the node's group.streams.* settings. */
 void group_service_init_streams(struct group_service *service, const struct config *config);
-/* The node's limits for a setting of single groups. */
+/* The node's lower and upper bound for the group config `name`. */
 struct group_limits group_limits_read(const struct config *config, const char *name);
-/* For group_interval_ms. */
+/* Reads an assignment interval in the form that group_interval_ms takes: negated if it is only the default. */
 int32_t group_interval_setting(const struct config *config, const char *name);
-/* What is set for the group, within the node's limits; else `value` as it is. */
+/* The group's override of the config `name`, clamped to `limits`; `value` if it has no override. */
 int32_t group_setting(const struct image *image, struct string group_id, const char *name,
                       const struct group_limits *limits, int32_t value);
-/* The settings of one consumer group. */
+/* The effective settings of a consumer group: the node's, with the group's overrides. */
 void group_consumer_limits(const struct group_coordinator *groups, struct string group_id,
                            struct consumer_limits *limits);
-/* persistence.c: writes down what has changed in a consumer or streams group. Those in `answered` are answered when
- * that is done. */
+/* persistence.c: writes the changes of a consumer or streams group, and moves the requests in `answered` to that write.
+ * If nothing has changed they wait for the group's last write in flight, because their responses may show its state;
+ * without such a write they stay in `answered`. */
 void group_modern_store(struct group_coordinator *groups, struct group *group, struct list *answered);
-/* Takes back what an empty group was, and makes it a classic one that has never had members. Nobody waits. */
+/* Writes tombstones for the records of the group's current kind and resets it to a classic group that has never had
+ * members. The offsets and membership_ms are kept. No request may be waiting in the group, and none waits for the
+ * write. */
 void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms);
-/* After group_forget, for a group that stays classic: writes the record of an empty group that tells when members last
- * left. A classic group has no other record before its first assignment, which may never come, and without one the next
- * coordinator would count the retention of its offsets from their commits. */
+/* After group_forget, for a group that stays classic: writes the record of an empty group, which holds the time when
+ * the last member left. A classic group has no other record before its first assignment, which may never come, and
+ * without one the next coordinator would count the retention of its offsets from their commits. */
 void group_store_placeholder(struct group_coordinator *groups, struct group *group);
 struct pattern_job;
 
-/* A heartbeat whose pattern is known, perhaps by `matched`, which is NULL else. */
+/* Handles a ConsumerGroupHeartbeat whose regular expression, if any, is resolved. `matched` is the job that the
+ * heartbeat waited for, or NULL. */
 void group_consumer_heartbeat(struct group_coordinator *groups, const struct consumer_group_heartbeat_request *request,
                               const struct classic_client *client, struct group_wait *wait,
                               const struct pattern_job *matched);
-/* Takes over what was found. True: somebody reads other topics now. */
+/* Applies a job's results to the group. Returns true if the topics of a member's regular expression changed. */
 bool group_patterns_take(const struct pattern_job *job, struct consumer_group *group, int64_t wall_ms);
-/* regex_subscriptions.c: true if patterns have to be held against the topics first: the heartbeat is gone on with
- * later. `group` may be NULL. */
+/* regex_subscriptions.c: starts a job if the heartbeat has a new regular expression or the group's results are stale.
+ * Returns true if it did; the job then completes or resumes the heartbeat. `group` may be NULL. */
 bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group *group,
                         const struct consumer_group_heartbeat_request *request, const struct classic_client *client,
                         struct group_wait *wait);
-/* protocol_migration.c: a classic group with members becomes a consumer group. False: that cannot be. */
+/* protocol_migration.c: converts a classic group with members to a consumer group. Returns false, with the group
+ * unchanged, if the migration policy, the group's size or its members' metadata do not allow that. */
 bool group_upgrade(struct group_coordinator *groups, struct group *group, struct group_step *step);
-/* The way back, if all members speak the classic protocol now. Those in `answered` are answered when it is written
- * down. */
+/* Converts a consumer group to a classic group if all its members use the classic protocol, and the migration policy
+ * and group.max.size allow it. The requests in step->answered then wait for the write of the conversion. */
 void group_maybe_downgrade(struct group_coordinator *groups, struct group *group, struct group_step *step);
-/* A step of now. */
+/* Initializes a step with the current time and metadata image, and no effects. */
 void group_step_begin(const struct group_coordinator *groups, struct group_step *step);
-/* deletion.c: looks now and then for offsets that have been kept for long enough. */
+/* deletion.c: starts the periodic rounds that expire offsets and delete unused groups. */
 void group_expiry_start(struct group_coordinator *groups);
 void group_expiry_stop(struct group_coordinator *groups);
-/* transactional_offsets.c: as in struct coordinator_kind. */
+/* transactional_offsets.c: the `replay_pending` and `replay_end` callbacks of struct coordinator_kind. */
 void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record);
 void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live);
-/* Answers them at the end of the turn. */
+/* Takes all requests from `answered` and completes them at the end of the loop iteration. */
 void group_respond_later(struct group_service *service, struct list *answered);
 
 #endif

@@ -1,4 +1,4 @@
-/* What administrators are told of groups. */
+/* DescribeGroups for classic groups, and ListGroups for groups of all kinds. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
@@ -52,7 +52,7 @@ static const char *group_type(const struct group *group)
     return group->consumer != NULL ? "consumer" : "classic";
 }
 
-/* The word of the protocol for what the members are. */
+/* The protocol type that ListGroups reports. */
 static struct string group_protocol(const struct group *group, struct arena *arena)
 {
     if (group->streams != NULL) {

@@ -1,4 +1,4 @@
-/* Where a group belongs. */
+/* Maps a group id to its partition of __consumer_offsets, as Kafka does. */
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 #include "storage-node/coordinator/group/group_coordinator.h"
 
@@ -7,7 +7,7 @@ int32_t group_partition(struct string group_id, int32_t count)
     const uint32_t hash = java_hash(group_id);
 
     if (hash == 0x80000000U) {
-        return 0; /* its absolute value is no int */
+        return 0; /* Kafka's Utils.abs maps INT32_MIN to 0 */
     }
     return (int32_t)((hash > INT32_MAX ? 0U - hash : hash) % (uint32_t)count);
 }

@@ -1,4 +1,4 @@
-/* Committed offsets of a group. */
+/* See group_offsets.h. */
 #include "storage-node/coordinator/group/group_offsets.h"
 
 #include "common/base/memory.h"

@@ -1,4 +1,5 @@
-/* The offsets that a group has committed, by topic and partition. */
+/* The committed offsets of one group, by topic name and partition. Only replay (group_table.c) adds and removes
+ * them. */
 #ifndef COORDINATOR_GROUP_OFFSETS_H
 #define COORDINATOR_GROUP_OFFSETS_H
 
@@ -7,15 +8,15 @@
 
 struct committed_offset {
     int32_t partition;
-    int32_t leader_epoch; /* of the last record that was read; -1: not told */
-    int64_t offset;       /* of the next record to be read */
+    int32_t leader_epoch; /* of the last consumed record; -1: unknown */
+    int64_t offset;       /* of the next record to consume */
     int64_t commit_ms;    /* wall clock */
-    int64_t place;        /* the record's offset in the log */
-    int64_t expire_ms;    /* that the client chose; -1: as the node's configuration says */
+    int64_t place;        /* the offset of the commit's record in __consumer_offsets */
+    int64_t expire_ms;    /* wall clock, from the commit's own retention time; -1: the node's retention applies */
     struct uuid topic_id; /* of the topic that had the name at the commit; zero: the record has none */
-    uint32_t leaving;     /* the round of erasing in which its end was written down; 0: none */
+    uint32_t leaving;     /* the expiry round that wrote its tombstone; 0: none */
     size_t metadata_size;
-    char metadata[]; /* the client's own words */
+    char metadata[]; /* the client's metadata string, not terminated */
 };
 
 struct committed_topic {
@@ -30,13 +31,14 @@ struct group_offsets {
 
 void group_offsets_init(struct group_offsets *offsets);
 void group_offsets_deinit(struct group_offsets *offsets);
-/* Copies `value`, and `metadata`, which stands for the value's own. One that is older than what is there by its place
- * in the log counts no more: its transaction has committed late. No other partition is affected, whatever the topic id:
- * compaction keeps records key by key, and replay must give the same offsets before and after it. */
+/* Stores a copy of `value` with the topic `id` and `metadata`. A value that precedes the stored one in the log (see
+ * `place`) is ignored, which happens when its transaction commits after a later offset commit. No other partition is
+ * affected, whatever the topic id: compaction keeps records key by key, and replay must give the same offsets before
+ * and after it. */
 void group_offsets_put(struct group_offsets *offsets, struct string topic, struct uuid id,
                        const struct committed_offset *value, struct string metadata);
 void group_offsets_remove(struct group_offsets *offsets, struct string topic, int32_t partition);
-/* NULL: nothing was committed, whatever the id. Borrowed. */
+/* The offsets committed under a topic name, whatever their topic ids. Borrowed; NULL if there are none. */
 const struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string topic);
 const struct committed_offset *committed_topic_find(const struct committed_topic *topic, int32_t partition);
 

@@ -1,9 +1,10 @@
-/* The records of __consumer_offsets, in the versions that Kafka 4.3 writes. */
+/* Encodes offset commits and classic group metadata for __consumer_offsets, in the versions that Kafka 4.3 writes.
+ * group_table.c decodes them. */
 #include "common/base/buffer.h"
 #include "storage-node/coordinator/group/group_table.h"
 
 #define OFFSET_VALUE_VERSION 4
-#define OFFSET_VALUE_EXPIRING_VERSION 1 /* the only one that has the time */
+#define OFFSET_VALUE_EXPIRING_VERSION 1 /* the only version with an expiry timestamp */
 #define METADATA_VALUE_VERSION 3
 
 static void append_int16(struct buffer *into, int16_t number)
@@ -13,7 +14,7 @@ static void append_int16(struct buffer *into, int16_t number)
     buffer_append(into, bytes, sizeof(bytes));
 }
 
-/* Runs `write` of the codec on a buffer, behind `first`. */
+/* Appends the int16 `first` (a key's type or a value's version), then `message` as encoded by `write`. */
 #define APPEND_MESSAGE(into, first, write, message, version)       \
     do {                                                           \
         struct writer writer_;                                     \

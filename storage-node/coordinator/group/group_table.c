@@ -1,4 +1,5 @@
-/* The groups of one partition, replayed. */
+/* The table of groups, and replay: offsets and classic groups are decoded here, other records are passed to
+ * consumer/consumer_replay.c and streams/streams_replay.c. */
 #include "storage-node/coordinator/group/group_table.h"
 
 #include "common/base/assert.h"
@@ -9,7 +10,7 @@
 #include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/group/streams/streams_records.h"
 
-/* What decoding one record may take; a group's metadata are as large as a batch at most. */
+/* The most memory for decoding one record. A group's metadata is at most as large as a batch. */
 #define RECORD_ARENA_MAX ((size_t)256 * 1024 * 1024)
 
 static bool group_has_id(const void *value, const void *key)
@@ -136,7 +137,7 @@ void group_table_begin(struct group_table *table, const struct consumer_limits *
     }
 }
 
-/* --- whatever the kind --- */
+/* --- operations on a group of any kind --- */
 
 bool group_is_empty(const struct group *group)
 {
@@ -205,7 +206,7 @@ bool group_offset_expired(const struct group *group, const struct committed_offs
 
 /* --- replay --- */
 
-/* False: from a later release, or damaged. */
+/* Returns false if the record is damaged or from a later release. */
 static bool replay_offset(struct group_table *table, struct reader *key, struct bytes value, int64_t place)
 {
     struct offset_commit_key name;
@@ -255,8 +256,9 @@ static void group_destroy_modern(struct group *group)
     group->streams = NULL;
 }
 
-/* The group's own record is taken back: the group is deleted, or of another kind from now on. Its offsets stay as
- * long as they are not taken back themselves. */
+/* Replays the tombstone of the group's own record, which means that the group was deleted or changed its kind. A
+ * serving coordinator has already made a change of kind in memory, and acts only on a deletion. Offsets remain until
+ * their own tombstones are replayed. */
 static void group_end(struct group_table *table, struct group *group, bool live)
 {
     if (live && group->classic.state != CLASSIC_DEAD) {
@@ -295,7 +297,7 @@ static bool replay_consumer(struct group_table *table, int16_t kind, struct read
     if (group->consumer == NULL) {
         group->consumer = consumer_group_create();
     }
-    group->membership_ms = record->timestamp; /* the group's record is rewritten whenever a member comes or goes */
+    group->membership_ms = record->timestamp; /* the group's record is rewritten on every join and leave */
     return consumer_group_replay(group->consumer, &key, value, reader->arena);
 }
 
@@ -323,7 +325,7 @@ static bool replay_streams(struct group_table *table, int16_t kind, struct reade
     if (group->streams == NULL) {
         group->streams = streams_group_create();
     }
-    group->membership_ms = record->timestamp; /* the group's record is rewritten whenever a member comes or goes */
+    group->membership_ms = record->timestamp; /* the group's record is rewritten on every join and leave */
     return streams_group_replay(group->streams, &key, value, reader->arena);
 }
 
@@ -362,7 +364,7 @@ static bool replay_group(struct group_table *table, struct reader *key, struct b
     group = group_table_make(table, name.group, body.current_state_timestamp);
     group_destroy_modern(group);
     classic_group_restore(&group->classic, &body);
-    group->membership_ms = body.current_state_timestamp; /* a placeholder has no protocol type, and counts too */
+    group->membership_ms = body.current_state_timestamp; /* also for a placeholder, which has no protocol type */
     return true;
 }
 

@@ -1,7 +1,8 @@
-/* All groups of one partition of __consumer_offsets: their members, their committed offsets. Built by replaying the
- * partition's records, on a worker, and kept up to date by replaying each record that is added, once it is committed.
+/* The groups of one partition of __consumer_offsets, with their members, committed offsets and deadlines. Replay starts
+ * here: a worker builds the table from the partition's log, and the loop then replays each new record once it is
+ * committed.
  *
- * Pure: no clock, no log, no socket. */
+ * Pure: no clock and no I/O. */
 #ifndef COORDINATOR_GROUP_TABLE_H
 #define COORDINATOR_GROUP_TABLE_H
 
@@ -14,72 +15,75 @@
 
 struct modern_store;
 
-/* One group: a classic one, or a consumer or streams group, whose `classic` is empty. That one's state is DEAD while
- * the group is being deleted, whatever its kind. */
+/* A group of any kind. In a consumer or streams group `classic` has no members, but its state is still used: it is
+ * CLASSIC_DEAD while a group of any kind is being deleted. */
 struct group {
     struct string id; /* owned */
-    struct heap_node due; /* key: ms, when something of it is due */
+    struct heap_node due; /* key: the group's next deadline, in monotonic ms */
     struct classic_group classic;
-    struct consumer_group *consumer; /* owned; NULL: it is of another kind, as the next */
+    struct consumer_group *consumer; /* owned; NULL unless it is a consumer group (`streams`: a streams group) */
     struct streams_group *streams;
-    struct modern_store *storing;    /* the last write of one of these that is under way */
+    struct modern_store *storing;    /* a consumer or streams group's last write in flight, or NULL */
     struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
-    /* Wall clock, when members last came or went as far as `classic` does not know it: in a consumer or streams group,
-     * or before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */
+    /* The wall clock time of the last membership change that `classic` does not record: one in a consumer or streams
+     * group, or before the group changed its kind. -1: never. A new coordinator takes it from the records'
+     * timestamps. */
     int64_t membership_ms;
-    uint32_t commits; /* of offsets, on their way into the log */
+    uint32_t commits; /* offset commit requests whose writes are in flight */
 };
 
 struct group_table {
     const struct classic_limits *limits; /* borrowed */
     struct map groups;  /* of struct group */
-    struct heap due;    /* of those with a deadline */
-    size_t skipped;     /* records that were not understood */
+    struct heap due;    /* of the groups that have a deadline */
+    size_t skipped;     /* the number of records that replay could not decode */
 };
 
 void group_table_init(struct group_table *table, const struct classic_limits *limits);
-/* Nobody may wait at any group. */
+/* No request may be waiting in any group. */
 void group_table_deinit(struct group_table *table);
 
-/* When members last came or went, in wall clock ms; -1: the group never had any. */
+/* When a member last joined or left, in wall clock ms; -1: the group never had members. */
 int64_t group_membership_ms(const struct group *group);
-/* Whether members read the topic, or may: then none of its offsets expires. */
+/* Whether members subscribe to the topic, or might. If so, its offsets do not expire. */
 bool group_needs_offsets(const struct group *group, struct string topic);
-/* Whether an offset that no member needs has expired: `retention_ms` after its commit and, in a group without members,
- * no sooner than `retention_ms` after the last member left. */
+/* Whether an offset that no member needs has expired: `retention_ms` after its commit and, in an empty group, no sooner
+ * than `retention_ms` after the last member left. An offset with its own `expire_ms` expires at that time. */
 bool group_offset_expired(const struct group *group, const struct committed_offset *offset, int64_t wall_ms,
                           int64_t retention_ms);
 
-/* Takes in a committed record. What is not understood is counted and passed over, as a later release may have written
- * it. `live`: the group's members are here, and know more than their record. */
+/* Applies a committed record. A record that cannot be decoded is counted and skipped, because a later release may have
+ * written it. `live` means that the coordinator is serving: membership in memory is then at least as new as the record,
+ * so only offsets and the tombstone that completes a group's deletion are applied. */
 void group_table_replay(struct group_table *table, const struct record *record, bool live);
-/* All records were replayed: members have their session timeouts from `now_ms` on. */
+/* Call when loading has finished. Gives every member a full session timeout from `now_ms`, and schedules the groups. */
 void group_table_begin(struct group_table *table, const struct consumer_limits *limits,
                        const struct streams_limits *streams, int64_t now_ms);
 
-/* What groups of all kinds have in common. */
+/* --- operations on a group of any kind --- */
 bool group_is_empty(const struct group *group); /* has no members */
-/* Whether a member reads the topic. Of classic consumers whose words are not understood it is assumed. */
+/* Whether a member subscribes to the topic. A classic consumer whose subscription cannot be decoded is assumed to. */
 bool group_reads(const struct group *group, struct string topic);
-/* An error code if the group may not be deleted now: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
+/* 0 if the group may be deleted now; else NON_EMPTY_GROUP, or GROUP_ID_NOT_FOUND if it is already being deleted. */
 int16_t group_check_delete(const struct group *group);
 const char *group_state_name(const struct group *group);
 
-struct group *group_table_find(const struct group_table *table, struct string id); /* NULL: there is none */
+struct group *group_table_find(const struct group_table *table, struct string id); /* NULL: no such group */
 struct group *group_table_make(struct group_table *table, struct string id, int64_t wall_ms);
 void group_table_remove(struct group_table *table, struct group *group);
-/* After each event at a group: it is found when it is due. */
+/* Updates the group's position in the deadline heap. Call after every event that may have changed a deadline. */
 void group_table_schedule(struct group_table *table, struct group *group);
-/* The group that is due first, or NULL; `*at_ms` when. */
+/* The group with the earliest deadline, which is stored in `*at_ms` (monotonic); NULL if no group has one. */
 struct group *group_table_next(const struct group_table *table, int64_t *at_ms);
 
-/* What a record's key begins with. */
+/* Record types: the int16 at the start of a key. */
 #define GROUP_RECORD_OFFSET_OLD 0
 #define GROUP_RECORD_OFFSET 1
 #define GROUP_RECORD_METADATA 2
 
-/* Records as they are written down; keys and values appended to the buffers. */
+/* group_records.c: these append an encoded key and value to the buffers. The group_record_no_* functions encode only
+ * the key, for a tombstone. */
 void group_record_of_offset(struct string group, struct string topic, struct uuid topic_id,
                             const struct committed_offset *value, struct string metadata, struct buffer *key,
                             struct buffer *record_value);

@@ -29,7 +29,7 @@ static bool tombstone_has_key(const void *value, const void *key)
     return tombstone->size == wanted->size && memcmp(tombstone->key, wanted->data, wanted->size) == 0;
 }
 
-/* Adds the key unless the set has it: a write that fails again and again must not make the set grow. */
+/* Adds the key unless the set has it: a write that fails repeatedly must not make the set grow. */
 static void tombstones_add(struct map *tombstones, struct bytes key)
 {
     const uint64_t hash = hash_keyed(key.data, key.size);

@@ -13,19 +13,19 @@
 
 struct group_write;
 
-/* Takes over `batch`, which may hold offsets already, and adds the tombstones that the group owes. A write that timed
- * out may be in the log after all, and its keys may be in use again. So with these tombstones all of a consumer or
- * streams group counts as changed, and the caller must add the whole group or erase it. */
+/* Takes ownership of `batch`, which may hold offsets already, and adds the tombstones that the group owes. A write that
+ * timed out may be in the log after all, and its keys may be in use again. So if there are such tombstones, all of a
+ * consumer or streams group is marked dirty, and the caller must add the whole group or erase it. */
 struct group_write *group_write_begin(struct group_coordinator *groups, struct group *group,
                                       struct coordinator_write *batch);
-/* A null value is a tombstone. Copies both. */
+/* Copies `key` and `value`. A null value is a tombstone. */
 void group_write_add(struct group_write *write, struct bytes key, struct bytes value);
 /* A sink that calls group_write_add. */
 struct consumer_sink group_write_sink(struct group_write *write);
-/* Adds tombstones for all records of the group's present kind. */
+/* Adds tombstones for all records of the group's current kind. */
 void group_write_erase(struct group_write *write, const struct group *group);
-/* As coordinator_write_commit; `done` may be NULL. After an error all of a consumer or streams group counts as
- * changed. */
+/* Appends the batch as coordinator_write_commit does, and frees `write` on completion; `done` may be NULL. After an
+ * error all of a consumer or streams group is marked dirty. */
 void group_write_commit(struct group_write *write, void (*done)(void *context, int16_t error), void *context);
 
 #endif

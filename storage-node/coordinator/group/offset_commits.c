@@ -1,20 +1,21 @@
-/* OffsetCommit and OffsetFetch at the group's coordinator. */
+/* OffsetCommit, TxnOffsetCommit and OffsetFetch at the coordinator. A commit is validated by the group's rules and
+ * written here; its offsets become visible when group_table.c replays the records. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
-/* A request whose offsets are on their way into the log, a part after the other. */
+/* A commit request in flight. Each batch is appended after the previous one has been committed. */
 struct offsets_write {
     struct group_coordinator *groups;
     const struct offset_commit_request *request;
     struct group_wait *wait;
-    int64_t producer_id;    /* in whose transaction; -1: in none */
+    int64_t producer_id;    /* -1: not transactional */
     int16_t producer_epoch;
-    int32_t topic; /* the next to be written */
+    int32_t topic; /* with `partition`: the request's next entry to write */
     int32_t partition;
 };
 
-/* Says `error` for everything that had none. */
+/* Sets `error` on every partition that has no error yet. */
 static void commit_fail(struct offset_commit_response *response, int16_t error)
 {
     for (int32_t i = 0; i < response->topics_count; i++) {
@@ -36,7 +37,7 @@ static void commit_answer(struct group_coordinator *groups, struct group_wait *w
     group_respond_later(groups->service, &answered);
 }
 
-/* Requests that commit in transactions have no word for a member epoch that is not the present one. */
+/* TxnOffsetCommit does not define STALE_MEMBER_EPOCH; producers expect ILLEGAL_GENERATION. */
 static int16_t epoch_error(bool transactional, int16_t error)
 {
     return transactional && error == ERROR_STALE_MEMBER_EPOCH ? (int16_t)ERROR_ILLEGAL_GENERATION : error;
@@ -52,12 +53,13 @@ static int16_t check_partition(const struct group *group, const struct offset_co
                : consumer_group_check_partition(group->consumer, request->member_id, epoch, topic->topic_id, partition);
 }
 
-/* Partitions that the member may not commit get their error; returns the error for all. */
+/* Validates a commit to a consumer or streams group. Sets the error of each partition that the member may not commit,
+ * and returns the error for the whole request. */
 static int16_t commit_error_of_modern(const struct group *group, const struct offset_commit_request *request,
                                       bool transactional, const struct group_wait *wait)
 {
     const int32_t epoch = request->generation_id_or_member_epoch;
-    const int16_t version = transactional ? INT16_MAX : wait->version; /* those have versions of their own */
+    const int16_t version = transactional ? INT16_MAX : wait->version; /* TxnOffsetCommit has its own versions */
     struct offset_commit_response *response = wait->response;
     bool partitions;
     const int16_t error =
@@ -80,14 +82,15 @@ static int16_t commit_error_of_modern(const struct group *group, const struct of
     return epoch_error(transactional, error);
 }
 
-/* Producers of old clients do not say whose offsets they commit. */
+/* Older producers send no member id, instance id or generation with a transactional commit. */
 static bool commit_is_anonymous(const struct offset_commit_request *request)
 {
     return request->generation_id_or_member_epoch < 0 && request->member_id.size == 0 &&
            request->group_instance_id.data == NULL;
 }
 
-/* Who is no member may commit for a group that has none, known or not. */
+/* Returns the error for the whole request. A client that is not a member (negative generation) may commit to a group
+ * that is empty or does not exist. */
 static int16_t commit_error(struct group_coordinator *groups, const struct offset_commit_request *request,
                             bool transactional, const struct group_wait *wait, const struct group_step *step)
 {
@@ -117,7 +120,7 @@ static int16_t commit_error(struct group_coordinator *groups, const struct offse
     return wait->version >= 9 ? ERROR_GROUP_ID_NOT_FOUND : ERROR_ILLEGAL_GENERATION;
 }
 
-/* Adds the next offset's record; false: it cannot be committed. */
+/* Adds the record of the request's current entry. Returns false if the entry has an error. */
 static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, struct coordinator_write *write)
 {
     const struct offset_commit_request *request = commit->request;
@@ -150,7 +153,7 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
     return true;
 }
 
-/* Adds records until the batch is full or there are no more; returns how many. */
+/* Adds records until the batch is full or the request is exhausted. Returns the number added. */
 static int32_t commit_part(struct offsets_write *commit, struct coordinator_write *write)
 {
     const struct offset_commit_request *request = commit->request;
@@ -255,7 +258,8 @@ static void fetch_offset(const struct committed_offset *offset, int32_t partitio
     }
 }
 
-/* What was committed for a partition of the topic that has the name now; NULL: nothing. `topic` may be NULL. */
+/* The partition's committed offset, or NULL if there is none or it belongs to an earlier topic of the same name.
+ * `topic` may be NULL. */
 static const struct committed_offset *fetch_partition(const struct committed_topic *topic, struct uuid topic_id,
                                                       int32_t partition)
 {
@@ -289,7 +293,7 @@ static void fetch_named(const struct group *group, const struct offset_fetch_req
     }
 }
 
-/* Offsets of deleted topics are left out: their tombstones may still be to come. */
+/* Offsets of deleted topics are omitted: their tombstones may not have been written yet. */
 static void fetch_all(const struct group *group, const struct image *image,
                       struct offset_fetch_response_groups *response, struct arena *arena)
 {

@@ -1,4 +1,4 @@
-/* Telling what groups have committed, to those who compute their lag. */
+/* An incremental scan of all committed offsets, from which consumer lag is computed. */
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
 static size_t survey_group(const struct group *group, const struct offset_scan *survey)

@@ -1,4 +1,4 @@
-/* See pending_offsets.h. The records are kept as they are, and replayed when they count. */
+/* See pending_offsets.h. Records are kept in encoded form, to be replayed when their transaction commits. */
 #include "storage-node/coordinator/group/pending_offsets.h"
 
 #include "common/base/memory.h"
@@ -8,15 +8,15 @@
 #define KEY_ARENA_MAX 65536
 
 struct pending_group {
-    struct string id;   /* owned, in one piece with the structure */
+    struct string id;   /* stored in the structure's allocation */
     struct list places; /* of struct pending_place; never empty */
 };
 
-/* A partition that a group reads, with offsets that wait. */
+/* A group, topic and partition that has pending offsets. */
 struct pending_place {
     struct list link;    /* in its group's places */
     struct string group; /* borrowed from its struct pending_group */
-    struct string topic; /* owned, in one piece with the structure */
+    struct string topic; /* stored in the structure's allocation */
     int32_t partition;
     struct list records; /* of struct pending_record, by `same_place`; never empty */
 };
@@ -34,7 +34,7 @@ struct pending_record {
 
 struct pending_producer {
     int64_t id;
-    struct list records; /* of struct pending_record, as in the log */
+    struct list records; /* of struct pending_record, in log order */
 };
 
 static bool producer_is(const void *value, const void *key)
@@ -175,7 +175,7 @@ static void record_keep(struct pending_offsets *pending, int64_t producer_id, co
     list_append(&producer_make(pending, producer_id)->records, &record->link);
 }
 
-/* False: the record is not about an offset. The names are borrowed from the record. */
+/* Decodes an offset's key; the names are borrowed from the record. Returns false for any other record. */
 static bool place_read(const struct record *record, struct pending_place *place)
 {
     struct offset_commit_key key;

@@ -1,4 +1,5 @@
-/* What has changed in a consumer or streams group, on its way into the log; and groups that become another kind. */
+/* Writes the changes of consumer and streams groups ("modern" groups in Kafka's terms) and delays responses until they
+ * are committed. Also writes the records for a group that changes its kind. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
@@ -7,7 +8,7 @@
 #include "storage-node/coordinator/group/streams/streams_records.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
-/* A write, and those who are told when it is there. */
+/* A write in flight, and the requests that wait for it. */
 struct modern_store {
     struct group_coordinator *groups;
     struct string group_id; /* owned */
@@ -70,7 +71,7 @@ void group_modern_store(struct group_coordinator *groups, struct group *group, s
     group_write_commit(write, store_written, store);
 }
 
-/* --- a group without members becomes one of another kind --- */
+/* --- changing the kind of a group --- */
 
 void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms)
 {

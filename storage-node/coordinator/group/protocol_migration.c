@@ -1,5 +1,7 @@
-/* A group that is in use goes from one protocol to the other: when the first member of the consumer protocol comes,
- * and when the last one has gone. Members keep their partitions, and the group its offsets. */
+/* Online migration between the classic and the consumer protocol (group.consumer.migration.policy). A group is upgraded
+ * when the first member of the consumer protocol joins, and downgraded when the last one leaves. Members keep their
+ * partitions, and the group keeps its offsets. consumer/consumer_classic.c converts the state; this file decides when,
+ * and writes the records. */
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -31,7 +33,7 @@ bool group_upgrade(struct group_coordinator *groups, struct group *group, struct
     return true;
 }
 
-/* Those who wait for the group's last record as a consumer group. */
+/* The requests that wait for the write of a downgrade. */
 struct downgrade {
     struct group_service *service;
     struct list waits;

@@ -1,6 +1,6 @@
-/* Consumer groups that read what a pattern matches. Patterns are compiled and held against the topics' names on
- * workers: there may be a hundred thousand names. A heartbeat that brings a new pattern waits for that; when topics
- * have come since, the group's patterns are looked at again. */
+/* Resolves the regular expression subscriptions ("patterns") of consumer groups. Patterns are compiled and matched on a
+ * worker, because there may be 100,000 topic names. A heartbeat waits for such a job if it brings a new pattern, or if
+ * topics were created or deleted since the group's patterns were last matched. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
@@ -10,26 +10,26 @@
 #include "storage-node/coordinator/runtime/topic_pattern.h"
 
 #define PROBLEM_MAX 256
-/* A group's patterns are not looked at again sooner than that. */
+/* The minimum interval between two refreshes of a group's patterns. */
 #define REFRESH_MIN_MS 1000
 
 struct matched_pattern {
     struct string text; /* owned */
     int32_t count;
-    struct string *topics; /* names of the image's */
-    char problem[PROBLEM_MAX]; /* "": it is a pattern */
+    struct string *topics; /* the array is owned; the names are borrowed from the job's image */
+    char problem[PROBLEM_MAX]; /* the compile error; empty if the pattern is valid */
 };
 
 struct pattern_job {
     struct env_job job;
     struct group_service *service;
-    uint64_t coordinator; /* its serial number */
+    uint64_t coordinator; /* its serial number: the coordinator may be destroyed while the job runs */
     struct string group_id; /* owned */
     struct image *image;
     int32_t count;
     struct matched_pattern *patterns;
-    bool fresh; /* the first one is new to the group */
-    /* The heartbeat that waits for it. */
+    bool fresh; /* patterns[0] is the heartbeat's pattern, which the group has not resolved yet */
+    /* The heartbeat that waits for the job. */
     struct group_wait *wait;
     const struct consumer_group_heartbeat_request *request;
     const struct classic_client *client;
@@ -77,7 +77,7 @@ static bool same_topics(const struct consumer_pattern *pattern, const struct mat
     bool same = pattern->resolved && pattern->topic_count == matched->count;
 
     for (int32_t i = 0; same && i < matched->count; i++) {
-        same = string_equal(pattern->topics[i], matched->topics[i]); /* both ascending */
+        same = string_equal(pattern->topics[i], matched->topics[i]); /* both are sorted */
     }
     return same;
 }
@@ -177,12 +177,12 @@ static struct pattern_job *job_make(struct group_coordinator *groups, struct str
     return job;
 }
 
-/* Whether topics were created or deleted since any of the group's patterns was matched. Each pattern remembers the
- * names behind its own result, because a job's results are dropped if its heartbeat is refused, and jobs may finish
- * out of order. */
+/* Whether topics were created or deleted since any of the group's patterns was matched. Each pattern has its own hash
+ * of the topic names, because a job's results are dropped if its heartbeat is rejected, and jobs may finish out of
+ * order. */
 static bool patterns_are_old(const struct consumer_group *group, const struct image *image, int64_t wall_ms)
 {
-    const int64_t age_ms = wall_ms - group->matched_ms; /* less than 0: the clock was set back */
+    const int64_t age_ms = wall_ms - group->matched_ms; /* negative if the clock was set back */
 
     if (age_ms >= 0 && age_ms < REFRESH_MIN_MS) {
         return false;

@@ -1,4 +1,5 @@
-/* Streams groups at their coordinator: their settings, their heartbeats. */
+/* StreamsGroupHeartbeat at the coordinator: finds, creates or converts the group, applies its settings, and passes the
+ * heartbeat to the rules in streams/streams_group.c. */
 #include "common/base/memory.h"
 #include "common/config/group_config.h"
 #include "common/wire/error.h"
@@ -48,7 +49,7 @@ static void streams_settings(const struct group_coordinator *groups, struct stri
     }
 }
 
-/* A group of another kind that has members, or is being deleted. */
+/* Only a joining member may create a streams group, or convert an empty group of another kind. */
 static int16_t heartbeat_error(const struct group *group, const struct streams_group_heartbeat_request *request)
 {
     if (group != NULL && group->classic.state == CLASSIC_DEAD) {
@@ -85,7 +86,8 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
     if (group->streams == NULL) {
         group_forget(groups, group, step.wall_ms);
         group->streams = streams_group_create();
-        /* Its record carries membership_ms on, even if the heartbeat is refused. */
+        /* The old records were tombstoned. Write the group's record even if the heartbeat is rejected, so that its
+         * timestamp preserves membership_ms for the next coordinator. */
         group->streams->epoch_changed = group->membership_ms >= 0;
     }
     streams_settings(groups, group->id, &limits);

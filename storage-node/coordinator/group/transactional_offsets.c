@@ -1,4 +1,5 @@
-/* Offsets that groups commit in transactions: they count when the transaction commits. */
+/* Replays offsets that are committed in transactions: they wait in pending_offsets.h until a commit marker moves them
+ * to the group table or an abort marker discards them. offset_commits.c writes them. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
@@ -16,7 +17,7 @@ void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool liv
 {
     struct group_coordinator *groups = machine;
 
-    (void)live; /* offsets are all that there is in transactions */
+    (void)live; /* transactions hold only offsets, which are replayed alike during and after loading */
     pending_offsets_end(&groups->pending, producer_id, commit ? replay_now : NULL, &groups->table);
 }
 

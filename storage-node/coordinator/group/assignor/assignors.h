@@ -1,11 +1,13 @@
-/* How a consumer group's partitions are dealt out to its members. The results are those of Kafka 4.3's assignors,
- * down to which partition goes to whom: a group that moves from one to the other moves nothing.
+/* The server-side assignors, which compute a consumer group's target assignment. consumer/target_assignment.c prepares
+ * their input and applies their result. The results match Kafka 4.3's partition for partition, so moving a group
+ * between Kafka and Millrace moves no partition.
  *
- *   uniform  everybody gets as many, as few as possible move
- *   range    of each topic the first member gets the first partitions, and so on: topics with as many partitions are
- *            dealt out alike
+ *   uniform  balances the number of partitions per member, and moves as few as possible
+ *   range    gives each member a contiguous range of each topic, so that topics with equal partition counts are
+ *            assigned alike
  *
- * Pure: arrays in, arrays out. Takes time and memory in proportion to members and partitions. */
+ * Pure: arrays in, arrays out. Time and memory are proportional to members and partitions. Kafka's results depend on
+ * the iteration order of its hash tables, so the `places` fields track their bucket counts (java_hash_order.h). */
 #ifndef COORDINATOR_ASSIGNORS_H
 #define COORDINATOR_ASSIGNORS_H
 
@@ -15,52 +17,52 @@
 struct assign_topic {
     struct uuid id;
     int32_t partitions;
-    int32_t *owner; /* by partition: the number of the member who has it, -1: nobody */
+    int32_t *owner; /* by partition: the index of the member that had it, or -1; the assignors overwrite it */
 };
 
-/* What a member has of a topic. */
+/* A member's partitions of one topic. */
 struct assign_share {
-    int32_t topic; /* its number */
+    int32_t topic; /* index in the group's `topics` */
     int32_t count;
     int32_t *partitions; /* in the order in which Kafka's record lists them */
-    uint32_t places;     /* for the assignors: of the table that Kafka keeps them in; 0: it is not theirs yet */
+    uint32_t places;     /* internal: buckets of Kafka's set of these partitions; 0 before assign_member_own */
 };
 
 struct assign_member {
     struct string id;
     struct string instance_id; /* null: a dynamic member */
     int32_t topic_count;
-    const int32_t *topics; /* that it reads */
-    int32_t had; /* topics, with those that are gone or not read any more, which `shares` lacks */
+    const int32_t *topics; /* the subscribed topics, as indexes in the group's `topics` */
+    int32_t had; /* topics in the previous target, including deleted and unsubscribed ones that `shares` omits */
     int32_t share_count;
-    struct assign_share *shares; /* what it has had, later what it is to have; in the order of the record */
-    bool changed;                /* by the assignor, or by the caller, who left something out */
-    bool own;                    /* for the assignors: `shares` is no longer the caller's */
-    uint32_t places;             /* ... and these are the places of the table that Kafka keeps it in */
+    struct assign_share *shares; /* in: the previous target; out: the new one; in the order of Kafka's record */
+    bool changed;                /* set by the assignor, or by the caller if it dropped part of the previous target */
+    bool own;                    /* internal: `shares` is the assignor's copy */
+    uint32_t places;             /* internal: buckets of Kafka's map of the shares */
 };
 
 struct assign_group {
-    struct arena *arena; /* for all that is made */
+    struct arena *arena; /* holds the results and scratch memory */
     int32_t topic_count;
-    struct assign_topic *topics; /* in the order in which Kafka goes over them */
+    struct assign_topic *topics; /* in Kafka's iteration order */
     int32_t member_count;        /* at least 1 */
-    struct assign_member *members; /* the same */
-    bool alike; /* all members read all topics */
+    struct assign_member *members; /* in Kafka's iteration order */
+    bool alike; /* homogeneous subscriptions: every member subscribes to every topic */
 };
 
 void assign_uniform(struct assign_group *group);
 void assign_range(struct assign_group *group);
 
-/* For the files of the uniform assignor. Where members read different topics: */
+/* The rest is internal to this folder. uniform_heterogeneous.c: assign_uniform for differing subscriptions. */
 void assign_uniform_mixed(struct assign_group *group);
-/* The shares become the member's own: they may be changed, and there is room for `more`. Does nothing the second
- * time. */
+/* Replaces the member's shares with a modifiable copy that has capacity for `more` further shares. Later calls do
+ * nothing. */
 void assign_member_own(const struct assign_group *group, struct assign_member *member, int32_t more);
-/* Adds partitions of one topic to a member that owns its shares. If it is the first of that topic, Kafka makes a
- * table for `expected`. */
+/* Adds partitions of one topic, after assign_member_own. `expected` is the capacity that Kafka gives the set if these
+ * are the member's first partitions of the topic. */
 void assign_member_add(const struct assign_group *group, struct assign_member *member, int32_t topic,
                        const int32_t *partitions, int32_t count, uint32_t expected);
-/* The shares come into the order of the record, when all is done. */
+/* Sorts the shares into the order of Kafka's record. Call after the member's last change. */
 void assign_member_finish(const struct assign_group *group, struct assign_member *member);
 
 #endif

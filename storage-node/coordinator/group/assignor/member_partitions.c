@@ -1,4 +1,4 @@
-/* What a member has, while an assignor changes it: as Kafka's tables would have it. */
+/* Modifies a member's partitions for the assignors, keeping the order that Kafka's hash tables would have. */
 #include "storage-node/coordinator/group/assignor/assignors.h"
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 
@@ -50,8 +50,9 @@ void assign_member_own(const struct assign_group *group, struct assign_member *m
     order_shares(group, member, java_buckets(JAVA_BUCKETS_DEFAULT, (uint32_t)member->had));
 }
 
-/* The member's share of a topic. Java's computeIfAbsent, which Kafka calls for each partition, puts a new entry before
- * those in the same place, and looks whether the table is full before it does anything, not afterwards. */
+/* Finds or adds the member's share of a topic. This mimics Java's computeIfAbsent, which Kafka calls for each
+ * partition: it puts a new entry first in its bucket, and grows a full table before the lookup, not after the
+ * insertion. */
 static struct assign_share *member_share(struct assign_member *member, int32_t topic, uint32_t expected)
 {
     member->places = java_buckets(member->places, (uint32_t)member->share_count);

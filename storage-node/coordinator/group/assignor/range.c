@@ -1,14 +1,15 @@
-/* The range assignor. It is sticky only by going over the members in the same order each time. */
+/* The range assignor. It is sticky only because it always visits the members in the same order: static members by
+ * instance id, then the others by member id. */
 #include "storage-node/coordinator/group/assignor/assignors.h"
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 
 #include <stdlib.h>
 
-/* Of one topic. */
+/* The progress of one topic's assignment. */
 struct range {
     int32_t readers;
-    int32_t least; /* partitions for each of them */
-    int32_t extras; /* readers that still get one more */
+    int32_t least; /* partitions that every subscriber gets */
+    int32_t extras; /* subscribers that still get one extra partition */
     int32_t next;
 };
 

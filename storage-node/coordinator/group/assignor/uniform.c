@@ -1,17 +1,17 @@
-/* The uniform assignor where all members read the same topics: members keep what they have up to their quota, and the
- * rest goes to those who are below theirs. */
+/* The uniform assignor for homogeneous subscriptions. Members keep their partitions up to their quota, and the
+ * remaining partitions go to the members below their quota. */
 #include "common/base/assert.h"
 #include "storage-node/coordinator/group/assignor/assignors.h"
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 
 struct uniform {
     struct assign_group *group;
-    /* Partitions that nobody has, in the order in which they are dealt out. */
+    /* The unassigned partitions, in the order in which they will be assigned. */
     int32_t *loose_topic;
     int32_t *loose_partition;
     int32_t loose_count;
-    int32_t *missing; /* by member: how many it is short of its quota */
-    int32_t extras;   /* members that may still get one more than the others */
+    int32_t *missing; /* by member: partitions that it lacks to reach its quota */
+    int32_t extras;   /* members that may still get one extra partition */
 };
 
 static void loosen(struct uniform *uniform, int32_t topic, int32_t partition)
@@ -20,7 +20,7 @@ static void loosen(struct uniform *uniform, int32_t topic, int32_t partition)
     uniform->loose_partition[uniform->loose_count++] = partition;
 }
 
-/* Returns how many partitions there are at all. */
+/* Collects the unassigned partitions. Returns the total number of partitions. */
 static int32_t find_loose(struct uniform *uniform)
 {
     const struct assign_group *group = uniform->group;
@@ -41,7 +41,7 @@ static int32_t find_loose(struct uniform *uniform)
     return total;
 }
 
-/* Returns how much the member is short of its quota; what it has above it becomes loose. */
+/* Unassigns the member's partitions above `quota`. Returns how many it lacks to reach the quota. */
 static int32_t member_revoke(struct uniform *uniform, struct assign_member *member, int32_t quota)
 {
     int32_t total = 0;
@@ -72,8 +72,8 @@ static int32_t member_revoke(struct uniform *uniform, struct assign_member *memb
     return 0;
 }
 
-/* Who has the quota with one more keeps it as long as there are such quotas; others get one when there are as many left
- * as members. */
+/* Fixes each member's quota. A member that already has an extra partition keeps it while extras remain. Any other
+ * member gets one only when there are as many extras left as members. */
 static void revoke_all(struct uniform *uniform, int32_t least)
 {
     const struct assign_group *group = uniform->group;
@@ -91,7 +91,7 @@ static void revoke_all(struct uniform *uniform, int32_t least)
     }
 }
 
-/* Deals out `count` of the loose partitions, from `at` on. */
+/* Gives the member `count` unassigned partitions, starting at index `at`. */
 static void member_fill(const struct uniform *uniform, struct assign_member *member, int32_t at, int32_t count)
 {
     const int32_t end = at + count;

@@ -1,31 +1,31 @@
-/* The uniform assignor where members read different topics. Members keep what they have. What nobody has goes to
- * those who have least of the topic's readers; then partitions go from those who have most to those who have least,
- * topic by topic, until that changes nothing any more.
+/* The uniform assignor for heterogeneous subscriptions. Members first keep their partitions, and each unassigned
+ * partition goes to the topic's least loaded subscriber ("reader"). Then, topic by topic, partitions move from the most
+ * loaded to the least loaded subscribers until nothing changes.
  *
- * Members that read the same topics come out even. Where their topics overlap, they come out nearly even. */
+ * Members with equal subscriptions end up balanced. Members with overlapping subscriptions end up nearly balanced. */
 #include "common/base/endian.h"
 #include "storage-node/coordinator/group/assignor/assignors.h"
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 
 #include <stdlib.h>
 
-/* Where topics overlap in chains the last moves bring little. */
+/* Limits the balancing rounds: where subscriptions overlap in chains, the last moves gain little. */
 #define ROUNDS_MAX 16
 
 struct gain {
     int32_t topic;
     int32_t partition;
-    int32_t next; /* of the same member; -1: none */
+    int32_t next; /* the member's next gain; -1: none */
 };
 
-/* The readers of one topic, by how much they have. Two ranges of readers are at work: [0, least_end) get partitions,
- * [most_start, most_end) give some; within each all had as many at first. */
+/* The subscribers of one topic, sorted by load. Those in [0, least_end) receive partitions and those in [most_start,
+ * most_end) give them up. Within each range, all have the same load at the start of a pass. */
 struct balance {
     const int32_t *sizes;
     int32_t count;
     int32_t *readers;
     int32_t least_end;
-    int32_t least_size; /* what those of the range had before this pass over it */
+    int32_t least_size; /* the load of the receiving range before the current pass */
     int32_t least_next;
     int32_t most_start;
     int32_t most_end;
@@ -35,25 +35,25 @@ struct balance {
 
 struct mixed {
     struct assign_group *group;
-    int32_t *sizes;        /* by member: partitions that it has */
+    int32_t *sizes;        /* by member: its load, the number of its partitions */
     int32_t *reader_count; /* by topic */
-    int32_t **readers;     /* by topic, ascending */
-    int32_t *order;        /* of the topics in which they are dealt out */
+    int32_t **readers;     /* by topic: member indexes, ascending */
+    int32_t *order;        /* topic indexes in the order of assignment */
     struct gain *gains;
     int32_t gain_count;
     int32_t gain_room;
-    int32_t *gained;     /* by topic, of one member */
+    int32_t *gained;     /* by topic: the number of gains of the member in mixed_finish */
     int32_t *first_gain; /* by member; -1: none */
     int32_t *last_gain;
     struct balance balance;
-    uint64_t *keys; /* for sorting readers */
-    /* One topic's partitions, those of a member side by side. */
+    uint64_t *keys; /* scratch for sorting subscribers */
+    /* One topic's partitions, grouped by owner. */
     int32_t *by_owner;
-    int32_t *owner_start; /* by member */
+    int32_t *owner_start; /* by member: its range in `by_owner` */
     int32_t *owner_end;
 };
 
-/* --- who has least, who has most --- */
+/* --- the least and the most loaded subscribers --- */
 
 static int key_compare(const void *left, const void *right)
 {
@@ -63,7 +63,7 @@ static int key_compare(const void *left, const void *right)
     return (a > b) - (a < b);
 }
 
-/* Returns how far the topic's readers are apart. */
+/* Sorts the topic's subscribers by load. Returns the difference between the highest and the lowest load. */
 static int32_t balance_begin(struct mixed *mixed, int32_t topic)
 {
     struct balance *balance = &mixed->balance;
@@ -89,7 +89,7 @@ static int32_t balance_begin(struct mixed *mixed, int32_t topic)
     return balance->most_size - balance->least_size - 2;
 }
 
-/* Who is to get the next partition. */
+/* The member that receives the next partition. */
 static int32_t balance_least(struct balance *balance)
 {
     if (balance->least_next >= balance->least_end) {
@@ -103,7 +103,7 @@ static int32_t balance_least(struct balance *balance)
     return balance->readers[balance->least_next++];
 }
 
-/* Who is to give one; -1: nobody has any of the topic. */
+/* The member that gives up the next partition; -1 if no candidate remains. */
 static int32_t balance_most(struct balance *balance)
 {
     if (balance->most_next < balance->most_start) {
@@ -121,7 +121,7 @@ static int32_t balance_most(struct balance *balance)
     return balance->most_next < 0 ? -1 : balance->readers[balance->most_next--];
 }
 
-/* The one that balance_most returned last has nothing to give. */
+/* Excludes the member that balance_most returned last, which has no partition of the topic to give. */
 static void balance_exclude(struct balance *balance)
 {
     const int32_t member = balance->readers[balance->most_next + 1];
@@ -165,7 +165,7 @@ static void mixed_give(struct mixed *mixed, int32_t topic, int32_t partition, in
     mixed->last_gain[member] = number;
 }
 
-/* Groups the topic's partitions by who has them. */
+/* Fills `by_owner` for the topic. */
 static void mixed_sort_owners(struct mixed *mixed, int32_t topic)
 {
     const struct assign_topic *row = &mixed->group->topics[topic];
@@ -190,7 +190,7 @@ static void mixed_sort_owners(struct mixed *mixed, int32_t topic)
     }
 }
 
-/* Somebody who has a partition of the topic to give; -1: nobody. */
+/* The most loaded member that has a partition of the topic to give; -1 if there is none. */
 static int32_t mixed_find_giver(struct mixed *mixed)
 {
     int32_t member = balance_most(&mixed->balance);
@@ -202,7 +202,7 @@ static int32_t mixed_find_giver(struct mixed *mixed)
     return member;
 }
 
-/* False: nothing was moved. */
+/* Returns whether any partition moved. */
 static bool mixed_balance_topic(struct mixed *mixed, int32_t topic)
 {
     bool moved = false;
@@ -233,7 +233,7 @@ static bool mixed_balance_topic(struct mixed *mixed, int32_t topic)
 static void mixed_balance(struct mixed *mixed)
 {
     const int32_t count = mixed->group->topic_count;
-    int32_t last = -1; /* that was moved: after a whole round without any it is the end */
+    int32_t last = -1; /* the last topic with a move; reaching it again means that a whole round moved nothing */
 
     for (int32_t round = 0; round < ROUNDS_MAX; round++) {
         for (int32_t i = 0; i < count; i++) {
@@ -250,16 +250,16 @@ static void mixed_balance(struct mixed *mixed)
     }
 }
 
-/* --- the beginning and the end --- */
+/* --- setup and result --- */
 
 struct topic_rank {
-    double load; /* partitions for each reader */
+    double load; /* partitions per subscriber */
     int32_t readers;
     struct uuid id;
     int32_t topic;
 };
 
-/* Those with most for each reader are dealt out first: then the others can even it out. */
+/* Topics with the most partitions per subscriber are assigned first, so that the others can even out the load. */
 static int rank_compare(const void *left, const void *right)
 {
     const struct topic_rank *a = left;
@@ -354,8 +354,8 @@ static void mixed_begin(struct mixed *mixed)
     mixed->gains = arena_need(group->arena, (size_t)most, sizeof(*mixed->gains));
 }
 
-/* What the member still has of a share. Kafka's table for it was as large as it had to be when the member had all
- * that it had before and all that it gained. */
+/* Reduces a share to the partitions that member `number` still owns. Kafka's set never shrinks, so its bucket count is
+ * that for the previous partitions plus all gains. */
 static void share_keep(const struct mixed *mixed, struct assign_share *share, int32_t number)
 {
     int32_t *owner = mixed->group->topics[share->topic].owner;
@@ -367,13 +367,12 @@ static void share_keep(const struct mixed *mixed, struct assign_share *share, in
         const int32_t partition = share->partitions[i];
 
         if (owner[partition] == number) {
-            owner[partition] = -1; /* what it lost and got back is not among its gains any more */
+            owner[partition] = -1; /* so that a partition that was lost and regained is not added twice */
             share->partitions[share->count++] = partition;
         }
     }
 }
 
-/* Shares of which nothing is left are gone. */
 static void member_drop_empty(struct assign_member *member)
 {
     int32_t kept = 0;
@@ -386,7 +385,7 @@ static void member_drop_empty(struct assign_member *member)
     member->share_count = kept;
 }
 
-/* What was moved, written into a member's shares. */
+/* Applies the moves to the shares of member `number`. */
 static void mixed_finish(const struct mixed *mixed, int32_t number)
 {
     const struct assign_group *group = mixed->group;

@@ -1,5 +1,6 @@
-/* What the rules of groups know of the world, and what they want of it: an event comes with a step, which says the time
- * and collects the effects. Whoever calls a rule carries them out afterwards. */
+/* The interface between the pure rules of a group (classic/, consumer/, streams/) and the coordinator. Each event comes
+ * with a step, which supplies the time and the metadata and collects the effects. The rules do no I/O: the coordinator
+ * carries out the effects afterwards, in group_step_end. */
 #ifndef COORDINATOR_GROUP_STEP_H
 #define COORDINATOR_GROUP_STEP_H
 
@@ -10,27 +11,28 @@
 struct consumer_limits;
 struct image;
 
-/* A request that a group answers, at once or later. Embedded in its owner, which keeps it until `answered`. */
+/* A request that waits for its response. It is embedded in its owner, which keeps it alive until `answered` is
+ * called. */
 struct group_wait {
     struct list link;
-    struct arena *arena; /* of the answer; what it shows is copied there */
-    void *response;      /* e.g. a struct join_group_response, to be filled */
+    struct arena *arena; /* holds the response's data */
+    void *response;      /* to be filled, e.g. a struct join_group_response */
     int16_t version;     /* of the request */
-    int16_t *error_code; /* of the response, where it has one for all; else NULL */
-    void (*answered)(struct group_wait *wait); /* never called by the rules */
+    int16_t *error_code; /* the response's top-level error, set if the write it waits for fails; may be NULL */
+    void (*answered)(struct group_wait *wait); /* called once by the coordinator, never by the rules */
     /* TxnOffsetCommit only: called before each batch is appended; returns the error that ends the request, or 0. */
     int16_t (*check_write)(struct group_wait *wait);
 };
 
 struct group_step {
     int64_t now_ms;     /* monotonic */
-    int64_t wall_ms;    /* since 1970, for records */
-    struct uuid unique; /* of this step alone: what the id of a new member is made of */
-    const struct image *image; /* the cluster's topics; for consumer groups, as the next */
+    int64_t wall_ms;    /* since the Unix epoch; for timestamps in records */
+    struct uuid unique; /* random for each step; the source of a new member's id */
+    const struct image *image; /* the cluster's metadata; like `consumer`, unused by classic groups */
     const struct consumer_limits *consumer;
     /* Effects. */
-    struct list answered; /* of struct group_wait: the response is complete */
-    bool store;           /* the group's metadata have to be written down; classic_group_stored tells the outcome */
+    struct list answered; /* of struct group_wait: requests whose response is filled */
+    bool store;           /* write the classic group's metadata, and report the result to classic_group_stored */
 };
 
 /* No deadline. */

@@ -1,10 +1,10 @@
-/* Java's tables. Lists of more than eight entries in one place, which Java makes trees of, are taken for lists: they
- * are rarer than anything that could be tested. */
+/* See java_hash_order.h. Java turns a bucket of more than eight entries into a tree, which can change its order. That
+ * is too rare to test, so such a bucket is treated as a list here. */
 #include "storage-node/coordinator/group/base/java_hash_order.h"
 
 #include "common/base/endian.h"
 
-/* The next character of UTF-8; what is not UTF-8 counts as U+FFFD, byte by byte. */
+/* Decodes the next UTF-8 character. Each invalid byte becomes U+FFFD. */
 static uint32_t next_character(struct string text, size_t *at)
 {
     static const uint32_t LEAST[] = {0, 0x80, 0x800, 0x10000};

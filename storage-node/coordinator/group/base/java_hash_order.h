@@ -1,32 +1,34 @@
-/* The order in which Java's hash tables go over what is in them. Kafka's assignors deal out partitions in that
- * order, and whoever wants the same assignments has to go the same way. */
+/* Reproduces Java's hash codes and the iteration order of its hash tables. Kafka's assignors iterate over such tables,
+ * so producing identical assignments requires the same order. A "place" here is a hash bucket. */
 #ifndef COORDINATOR_JAVA_HASH_ORDER_H
 #define COORDINATOR_JAVA_HASH_ORDER_H
 
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
 
-/* String.hashCode: over UTF-16. */
+/* String.hashCode of UTF-8 text, computed over its UTF-16 code units. */
 uint32_t java_hash(struct string text);
 /* Kafka's Uuid.hashCode. */
 uint32_t java_hash_uuid(struct uuid uuid);
 
-/* Places of a java.util.HashMap that was made for `expected` entries and held `count` at most. */
+/* The bucket count of a java.util.HashMap that was created with capacity `expected` and has held up to `count`
+ * entries. */
 uint32_t java_buckets(uint32_t expected, uint32_t count);
-/* The same of one that was made as a copy of `count` entries, and then held `most`. */
+/* The bucket count of a hash table that was created as a copy of `count` entries and has held up to `most`. */
 uint32_t java_buckets_of_copy(uint32_t count, uint32_t most);
-/* What `new HashMap()` is made for. */
+/* The capacity of `new HashMap()`. */
 #define JAVA_BUCKETS_DEFAULT 16
 
-/* Where an entry lies in such a table. */
+/* The bucket of `hash` in a table of `places` buckets, a power of two. */
 static inline uint32_t java_bucket(uint32_t hash, uint32_t places)
 {
     return (hash ^ (hash >> 16)) & (places - 1);
 }
 
-/* order[k] becomes the number of the k-th entry that the table goes over: by place, and within a place as they came. */
+/* Sets order[k] to the index of the k-th entry in iteration order: by bucket, then by index. place[i] is the bucket of
+ * entry i. Scratch memory comes from `arena`. */
 void java_order(const uint32_t *place, int32_t count, uint32_t places, int32_t *order, struct arena *arena);
-/* Brings partition numbers, given as they came, into the order of a table. */
+/* Sorts partition numbers from insertion order into the iteration order of a table with `places` buckets. */
 void java_order_numbers(int32_t *numbers, int32_t count, uint32_t places, struct arena *arena);
 
 #endif

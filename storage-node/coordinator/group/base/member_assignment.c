@@ -1,4 +1,4 @@
-/* Partitions by topic. */
+/* See member_assignment.h. */
 #include "storage-node/coordinator/group/base/member_assignment.h"
 
 #include "common/base/memory.h"
@@ -12,7 +12,7 @@ static size_t topic_size(const struct assigned_topic *topic)
     return (size_t)topic->count * sizeof(int32_t) * (topic->epochs != NULL ? 2 : 1);
 }
 
-/* Numbers lie behind the topics. */
+/* `at` is the space for the partition and epoch arrays, which follows the topics in the same allocation. */
 static void assignment_fill(struct member_assignment *holdings, const struct assigned_topic *topics, int32_t count,
                             int32_t *at)
 {
@@ -78,7 +78,7 @@ struct member_assignment *assignment_make(const struct assigned_topic *topics, i
 struct held_partition {
     int32_t partition;
     int32_t epoch;
-    int32_t number; /* as it came */
+    int32_t number; /* the original index, which keeps the sort stable */
 };
 
 static int partition_compare(const void *left, const void *right)
@@ -125,7 +125,7 @@ static int topic_compare(const void *left, const void *right)
     return uuid_compare(((const struct assigned_topic *)left)->id, ((const struct assigned_topic *)right)->id);
 }
 
-/* Of the same topic; both have epochs or neither has. */
+/* Concatenates two entries of one topic. The result has epochs only if both have them. */
 static struct assigned_topic topic_join(const struct assigned_topic *one, const struct assigned_topic *other,
                                         struct arena *arena)
 {

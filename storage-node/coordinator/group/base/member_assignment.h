@@ -1,5 +1,5 @@
-/* Partitions that a member of a consumer group has, or is to have, by topic. One allocation; never changed, only
- * replaced. NULL: none. */
+/* A set of partitions by topic: the current or target assignment of a consumer group member, or the tasks of a streams
+ * group member. An assignment is one allocation and is replaced rather than modified. NULL is the empty assignment. */
 #ifndef COORDINATOR_MEMBER_ASSIGNMENT_H
 #define COORDINATOR_MEMBER_ASSIGNMENT_H
 
@@ -8,9 +8,9 @@
 
 struct assigned_topic {
     struct uuid id;
-    int32_t count; /* not 0 */
+    int32_t count; /* never 0 in an assignment */
     int32_t *partitions;
-    int32_t *epochs; /* the member's when it got each; NULL: not kept */
+    int32_t *epochs; /* by partition: the member epoch at which it was assigned; NULL: not tracked */
 };
 
 struct member_assignment {
@@ -23,21 +23,23 @@ static inline int32_t assignment_topic_count(const struct member_assignment *hol
     return holdings != NULL ? holdings->count : 0;
 }
 
-/* For what a record tells. Whether such partitions can be: their numbers are places in arrays. */
+/* Whether all partition numbers are in [0, 2^24). Check those from a record, because they are used as array indexes. */
 bool assigned_topic_possible(const struct assigned_topic *topic);
-/* `count`: of the topic's epochs. Where they are not one for each partition, all get `epoch`, in the arena. */
+/* Ensures one epoch per partition. `count` is the length of topic->epochs; if it is not the number of partitions, all
+ * partitions get `epoch`, in a new array in `arena`. */
 void assigned_topic_complete(struct assigned_topic *topic, int32_t count, int32_t epoch, struct arena *arena);
 
-/* Copies the topics that have partitions; for memory_free. */
+/* Copies the topics that have partitions, in the given order. Free with memory_free. NULL if there are none. */
 struct member_assignment *assignment_make(const struct assigned_topic *topics, int32_t count);
-/* The same in ascending order, in the arena; each partition once, the last epoch counts. Never NULL. */
+/* Copies the topics into `arena`, sorted by topic id and partition. Duplicates are merged, and the last epoch wins.
+ * Never NULL. */
 struct member_assignment *assignment_sort(const struct assigned_topic *topics, int32_t count, struct arena *arena);
 
-/* For those in ascending order. */
+/* The assignment must be sorted. Returns NULL if it lacks the topic. */
 const struct assigned_topic *assignment_find(const struct member_assignment *holdings, struct uuid topic);
-/* Where the partition is; -1: it is not there. */
+/* The index of the partition in a sorted topic; -1 if it is absent or `topic` is NULL. */
 int32_t assigned_topic_find(const struct assigned_topic *topic, int32_t partition);
-/* Whether both have the same partitions, whatever the epochs. */
+/* Whether two sorted assignments have the same partitions. Epochs are ignored. */
 bool assignment_same(const struct member_assignment *a, const struct member_assignment *b);
 
 #endif

@@ -1,4 +1,5 @@
-/* A classic group: everything but how members come in (join.c) and meet (classic_rebalance.c). */
+/* SyncGroup, Heartbeat, LeaveGroup and commit validation for a classic group, and the conversion to and from its
+ * record. JoinGroup is in join.c, the rebalance in classic_rebalance.c. */
 #include "storage-node/coordinator/group/classic/classic_group.h"
 
 #include "common/base/assert.h"
@@ -78,7 +79,7 @@ static int16_t sync_error(const struct classic_group *group, const struct sync_g
     return group->state == CLASSIC_PREPARING ? ERROR_REBALANCE_IN_PROGRESS : ERROR_NONE;
 }
 
-/* The leader's word. Members that it does not name get nothing. */
+/* Takes the leader's assignments as proposals and requests their write. Members that it omits get an empty one. */
 static void take_assignments(struct classic_group *group, const struct sync_group_request *request,
                              struct group_step *step)
 {
@@ -147,7 +148,7 @@ void classic_group_stored(struct classic_group *group, uint64_t store, int16_t e
     classic_group_respond_successors(group, store, error, step);
 }
 
-/* --- signs of life --- */
+/* --- heartbeats and commits --- */
 
 int16_t classic_group_heartbeat(struct classic_group *group, const struct heartbeat_request *request,
                                 const struct group_step *step)
@@ -177,7 +178,7 @@ int16_t classic_group_check_commit(struct classic_group *group, struct string me
         return ERROR_COORDINATOR_NOT_AVAILABLE;
     }
     if (group->state == CLASSIC_EMPTY && generation < 0) {
-        return ERROR_NONE; /* an administrator, or a consumer that assigns itself */
+        return ERROR_NONE; /* an admin client, or a consumer with manual assignment */
     }
     error = classic_group_check_member(group, member_id, instance_id);
     if (error != ERROR_NONE) {
@@ -202,7 +203,7 @@ static int16_t leave_one(struct classic_group *group, struct string id, struct s
     int16_t error = ERROR_NONE;
 
     if (id.size == 0) {
-        /* An administrator sends a static member away. */
+        /* An admin client removes a static member by its instance id alone. */
         member = instance_id.data != NULL ? classic_member_find_static(group, instance_id) : NULL;
         error = member != NULL ? ERROR_NONE : ERROR_UNKNOWN_MEMBER_ID;
     } else if (member == NULL || !member->pending) {
@@ -240,7 +241,7 @@ void classic_group_leave(struct classic_group *group, const struct leave_group_r
     }
 }
 
-/* --- the coordinator goes, or comes --- */
+/* --- coordinator failover --- */
 
 void classic_group_abandon(struct classic_group *group, int16_t error, struct group_step *step)
 {
@@ -292,7 +293,7 @@ void classic_group_record(const struct classic_group *group, struct arena *arena
 static void restore_member(struct classic_group *group, const struct group_metadata_value *value,
                            const struct group_metadata_value_members *row)
 {
-    /* Of its protocols the chosen one alone is known. */
+    /* The record has the metadata of the selected protocol only. */
     struct join_group_request_protocols protocol = {.name = value->protocol, .metadata = row->subscription};
     const struct join_group_request request = {.session_timeout_ms = row->session_timeout,
                                                .rebalance_timeout_ms = row->rebalance_timeout,
@@ -340,8 +341,8 @@ void classic_group_begin(struct classic_group *group, int64_t now_ms)
         classic_member_renew_session(group, LIST_ENTRY(link, struct classic_member, link), &step);
     }
     if (group->member_count > group->limits->size_max) {
-        /* group.max.size is less than it was: they meet again, and those who come last are out. Nobody waits yet, so
-         * the step has no effects. */
+        /* group.max.size was lowered. Rebalance, which rejects the members that rejoin last. No request is waiting yet,
+         * so the step has no effects to carry out. */
         classic_group_prepare(group, &step);
     }
 }

@@ -1,18 +1,25 @@
-/* A group of the classic protocol: members meet in generations, one of them, the leader, assigns the work.
+/* A group of the classic protocol. In each rebalance all members rejoin and form a new generation, for which one of
+ * them, the leader, computes the assignment.
  *
- *             first member                    all are here, or time is up                 the leader's assignment
+ *              first member                 all have joined, or timeout             the leader's assignment is stored
  *     EMPTY ----------------> PREPARING ------------------------------> COMPLETING ----------------------> STABLE
  *       ^                      ^  |  ^                                      |                                 |
- *       +---- nobody is left --+--+  +------------- somebody comes, goes or changes --------------------------+
+ *       +--- no members left --+--+  +---------- a member joins, leaves or changes its metadata --------------+
  *
- * Pure rules: events in, effects out (group_step.h). Members wait with JoinGroup in PREPARING and with SyncGroup in
- * COMPLETING. What is written down is the generation with its assignments: a coordinator that takes over goes on with
- * it, and members notice nothing.
+ * These are pure rules: events in, effects out (group_step.h). Members wait in JoinGroup during PREPARING and in
+ * SyncGroup during COMPLETING. The generation is stored with its assignments in one record, so a new coordinator
+ * continues it without a rebalance.
+ *
+ *     join.c                JoinGroup: admits members and decides whether to rebalance
+ *     classic_rebalance.c   state transitions and timeouts
+ *     classic_group.c       the other requests; builds and restores the record, which ../group_coordinator.c writes
+ *     classic_members.c     the members and their protocols
+ *     responses.c           JoinGroup and SyncGroup responses
  *
  * Invariants:
- *   G1 a request that waits is answered exactly once, at the latest when its member goes
- *   G2 a generation has one leader, who is a member; the protocol is one that every member knows
- *   G3 nobody is told an assignment that was not written down */
+ *   G1 a waiting request gets exactly one response, at the latest when its member is removed
+ *   G2 a generation has one leader, which is a member, and a protocol that every member supports
+ *   G3 no member receives an assignment before it is committed to the log */
 #ifndef COORDINATOR_CLASSIC_GROUP_H
 #define COORDINATOR_CLASSIC_GROUP_H
 
@@ -25,18 +32,18 @@
 #include "wire/leave_group.h"
 #include "wire/sync_group.h"
 
-/* From this version of JoinGroup on a refused member hears of no protocol, not of one without a name. */
+/* From this version of JoinGroup on, an error response has a null protocol name instead of an empty one. */
 #define JOIN_GROUP_NULL_PROTOCOL_VERSION 7
 
 enum classic_state {
     CLASSIC_EMPTY,
-    CLASSIC_PREPARING,  /* members join */
-    CLASSIC_COMPLETING, /* the leader assigns */
+    CLASSIC_PREPARING,  /* waiting for the members' JoinGroup requests */
+    CLASSIC_COMPLETING, /* waiting for the leader's assignment and its write */
     CLASSIC_STABLE,
-    CLASSIC_DEAD, /* it is being deleted */
+    CLASSIC_DEAD, /* being deleted */
 };
 
-/* group.* of the node's configuration. */
+/* The node's group.* settings for classic groups. */
 struct classic_limits {
     int32_t size_max;
     int32_t initial_delay_ms;
@@ -50,98 +57,99 @@ struct classic_protocol {
 };
 
 struct classic_member {
-    struct list link;          /* in the group's members, in the order in which they came, or in `pending` */
-    struct string id;          /* owned, as the next three */
+    struct list link;          /* in the group's `members`, in join order, or in its `pending` */
+    struct string id;          /* owned, like all strings here */
     struct string instance_id; /* null: a dynamic member */
     struct string client_id;
     struct string client_host;
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
     int32_t protocol_count;
-    struct classic_protocol *protocols; /* in the order of preference; one allocation with all that they point to */
+    struct classic_protocol *protocols; /* in order of preference; one allocation with the names and metadata */
     struct bytes assignment;            /* owned */
-    struct bytes proposed;              /* owned: the leader's, not written down yet */
-    struct group_wait *joining;         /* NULL: does not wait */
+    struct bytes proposed;              /* owned: the leader's new assignment, until its write is committed */
+    struct group_wait *joining;         /* the waiting JoinGroup, or NULL; `syncing` is the waiting SyncGroup */
     struct group_wait *syncing;
-    uint64_t joining_store; /* `joining` is answered when this was written down; 0: when the generation begins */
-    int64_t deadline_ms;    /* by which it has to be heard of */
-    bool pending;           /* it was given an id, and has not come back with it */
-    bool fresh;             /* its first JoinGroup waits: it cannot send heartbeats */
-    bool owes_sync;         /* it has not asked for its assignment in this generation */
+    uint64_t joining_store; /* the write that `joining` waits for; 0: it waits for the next generation */
+    int64_t deadline_ms;    /* monotonic: when its session expires */
+    bool pending;           /* it received MEMBER_ID_REQUIRED and has not rejoined with its id yet */
+    bool fresh;             /* its first JoinGroup is waiting, so it cannot send heartbeats */
+    bool owes_sync;         /* it has not sent SyncGroup in this generation */
 };
 
 struct classic_group {
     const struct classic_limits *limits; /* borrowed */
     enum classic_state state;
-    int64_t state_ms; /* wall clock, when the state began */
+    int64_t state_ms; /* wall clock: when the current state began */
     int32_t generation;
-    struct string protocol_type; /* owned; null: never had a member */
-    struct string protocol;      /* owned; null: none is chosen */
+    struct string protocol_type; /* owned; null: the group never had a member */
+    struct string protocol;      /* owned; null: none is selected */
     struct classic_member *leader;
     struct list members;     /* of struct classic_member */
-    struct list pending;     /* of those that are none yet */
-    struct map by_id;        /* both kinds */
+    struct list pending;     /* of struct classic_member with `pending` set; not counted as members */
+    struct map by_id;        /* members and pending members */
     struct map by_instance;  /* static members */
-    struct map support;      /* of protocols: how many members know it */
+    struct map support;      /* of struct protocol_support, by protocol name */
     int32_t member_count;
-    int32_t joining_count;   /* members that wait with JoinGroup */
-    int32_t owing_count;     /* members that owe a SyncGroup */
+    int32_t joining_count;   /* members with a waiting JoinGroup */
+    int32_t owing_count;     /* members with `owes_sync` set */
     int64_t join_deadline_ms;
     int64_t sync_deadline_ms;
-    int64_t next_ms;         /* nothing is due before: not later than the least deadline */
-    int32_t initial_delay_ms; /* of the present wait for first members; 0: it is no such wait */
-    int32_t initial_left_ms;  /* by which that may still be prolonged */
-    bool initial_newcomer;    /* somebody came since it was prolonged last */
-    uint64_t store;           /* number of the last state that was to be written down */
-    uint64_t sync_store;      /* the one with this generation's assignments; 0: none */
+    int64_t next_ms;         /* monotonic: when to tick next; never later than the earliest deadline */
+    int32_t initial_delay_ms; /* the length of the running initial rebalance delay; 0: none is running */
+    int32_t initial_left_ms;  /* how much longer the initial delay may be extended */
+    bool initial_newcomer;    /* a member has joined since the initial delay began or was last extended */
+    uint64_t store;           /* the sequence number of the last requested write */
+    uint64_t sync_store;      /* the write in flight with this generation's assignments; 0: none */
 };
 
-/* Who sent a JoinGroup. */
+/* The client id and host of the request's sender. Borrowed. */
 struct classic_client {
     struct string id;
     struct string host;
 };
 
 void classic_group_init(struct classic_group *group, const struct classic_limits *limits, int64_t wall_ms);
-/* Nobody may wait: see classic_group_abandon. */
+/* No request may be waiting; see classic_group_abandon. */
 void classic_group_deinit(struct classic_group *group);
 
-/* Answers `wait` in this step or a later one. */
+/* JoinGroup and SyncGroup. `wait` is added to the `answered` list of this step or a later one. */
 void classic_group_join(struct classic_group *group, const struct join_group_request *request,
                         const struct classic_client *client, struct group_wait *wait, struct group_step *step);
 void classic_group_sync(struct classic_group *group, const struct sync_group_request *request, struct group_wait *wait,
                         struct group_step *step);
-/* Returns the error code of the answer. */
+/* Renews the member's session. Returns the error code, which is REBALANCE_IN_PROGRESS if the member must rejoin. */
 int16_t classic_group_heartbeat(struct classic_group *group, const struct heartbeat_request *request,
                                 const struct group_step *step);
-/* Fills the members' results; `arena` is the answer's. */
+/* LeaveGroup. Fills the response with a result per member, allocated in `arena`. */
 void classic_group_leave(struct classic_group *group, const struct leave_group_request *request,
                          struct leave_group_response *response, struct arena *arena, struct group_step *step);
-/* Whether a member, or somebody who is none, may commit offsets now; an error code. Counts as a sign of life. */
+/* Returns 0 if the client may commit offsets now, else the error code. A client that is not a member may commit only to
+ * an empty group. An accepted commit renews the member's session. */
 int16_t classic_group_check_commit(struct classic_group *group, struct string member_id, struct string instance_id,
                                    int32_t generation, const struct group_step *step);
-/* Does what is due at step->now_ms. To be called when group->next_ms has come. */
+/* Handles the timeouts that have expired at step->now_ms. Call when group->next_ms is reached. */
 void classic_group_tick(struct classic_group *group, struct group_step *step);
-/* What a step wanted to store is written down, or could not be. `store`: group->store after that step. */
+/* Reports the result of a write that a step requested. `store` is the value of group->store after that step. */
 void classic_group_stored(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step);
-/* Answers all that wait with `error`: the group is now somebody else's. */
+/* Fails all waiting requests with `error`, when the coordinator resigns or the group is upgraded. */
 void classic_group_abandon(struct classic_group *group, int16_t error, struct group_step *step);
 
-/* The record of the present generation; borrows from the group and `arena`. */
+/* Fills the record of the current generation. `value` borrows from the group and from `arena`. */
 void classic_group_record(const struct classic_group *group, struct arena *arena, struct group_metadata_value *value);
-/* Takes over what a record says, into a group without members. */
+/* Replaces the group's state with a copy of the record's. No request may be waiting. */
 void classic_group_restore(struct classic_group *group, const struct group_metadata_value *value);
-/* The coordinator begins: members have their whole session timeout from now on. */
+/* Call after restoring the group. Gives every member a full session timeout from `now_ms`. */
 void classic_group_begin(struct classic_group *group, int64_t now_ms);
 
-/* Whether a member reads the topic. Of consumers whose words are not understood it is assumed. */
+/* Whether a member subscribes to the topic. A consumer whose subscription cannot be decoded is assumed to. */
 bool classic_group_reads(const struct classic_group *group, struct string topic);
-/* An error code if the group may not be deleted now: NON_EMPTY_GROUP, GROUP_ID_NOT_FOUND. */
+/* 0 if the group may be deleted now; else NON_EMPTY_GROUP, or GROUP_ID_NOT_FOUND if it is already being deleted. */
 int16_t classic_group_check_delete(const struct classic_group *group);
-/* It is being deleted, or could not be: nobody can join meanwhile. It has no members. */
+/* Marks an empty group as being deleted, which prevents joins. `dead` false reverts that after a failed deletion. */
 void classic_group_set_dead(struct classic_group *group, bool dead);
 
-/* "Stable" and so on, as Kafka names the state. */
+/* Kafka's name of the state, such as "Stable". */
 const char *classic_group_state_name(const struct classic_group *group);
 
 #endif

@@ -1,19 +1,19 @@
-/* Members of a classic group. */
+/* See classic_members.h. */
 #include "storage-node/coordinator/group/classic/classic_members.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
-/* How many members know a protocol. */
+/* Counts the members that support a protocol. */
 struct protocol_support {
     struct string name; /* owned */
     int32_t count;
-    int32_t votes;                     /* while one is chosen */
-    const struct classic_member *last; /* who was counted last: a name that it repeats counts once */
+    int32_t votes;                     /* scratch for classic_group_choose_protocol */
+    const struct classic_member *last; /* the member counted last, so that a name it repeats counts once */
 };
 
-/* Clients choose ids and names. */
+/* The hash is keyed because clients choose ids and names, and could otherwise force collisions. */
 static uint64_t name_hash(struct string name)
 {
     return hash_keyed(name.data, name.size);
@@ -51,7 +51,7 @@ static struct protocol_support *support_find(const struct classic_group *group, 
     return map_find(&group->support, name_hash(name), support_has_name, &name);
 }
 
-/* False: the member has named it before. */
+/* Returns false if the member has already listed the protocol. */
 static bool support_add(struct classic_group *group, const struct classic_member *member, struct string name)
 {
     struct protocol_support *support = support_find(group, name);

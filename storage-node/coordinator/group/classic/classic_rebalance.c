@@ -1,11 +1,11 @@
-/* From one generation of a classic group to the next. */
+/* The rebalance of a classic group: the transitions from one generation to the next, and all timeouts. */
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
-/* A member whose first JoinGroup waits has no id to send heartbeats with, and we would not see it go: if it is still
- * there after this time, it asks again. */
+/* The session timeout of a new member while its first JoinGroup waits. It cannot send heartbeats yet, so the
+ * coordinator would not notice its failure. After this time it is removed; if it is alive, it joins again. */
 #define FIRST_JOIN_MS (5 * 60 * 1000)
 
 void classic_group_due(struct classic_group *group, int64_t deadline_ms)
@@ -83,7 +83,7 @@ static void group_wait_for_joins(struct classic_group *group, int32_t delay_ms, 
     classic_group_due(group, group->join_deadline_ms);
 }
 
-/* Members that have not come in time are out, but for static ones: those may come back within their session. */
+/* Removes the dynamic members that have not rejoined. Static members stay until their session expires. */
 static void group_drop_absent(struct classic_group *group)
 {
     struct list *link = group->members.next;
@@ -98,7 +98,7 @@ static void group_drop_absent(struct classic_group *group)
     }
 }
 
-/* The leader is somebody who has come. False: nobody has. */
+/* Ensures that the leader is a member that has rejoined. Returns false if none has. */
 static bool group_find_leader(struct classic_group *group)
 {
     if (group->leader != NULL && group->leader->joining != NULL) {
@@ -122,7 +122,8 @@ static void group_choose_protocol(struct classic_group *group)
     group->protocol = group->member_count > 0 ? own_string(classic_group_choose_protocol(group)) : STRING_NULL;
 }
 
-/* Everybody who has come learns of the new generation. */
+/* Ends the join phase and responds to every waiting JoinGroup. An empty generation is stored at once, any other with
+ * its assignments. */
 static void group_begin_generation(struct classic_group *group, struct group_step *step)
 {
     group->generation++;
@@ -155,7 +156,7 @@ static void group_complete_joins(struct classic_group *group, struct group_step 
     group->initial_delay_ms = 0;
     group_drop_absent(group);
     if (group->member_count > 0 && !group_find_leader(group)) {
-        /* Only static members are left, and none is here: until their sessions end, or one comes. */
+        /* Only static members remain and none has rejoined. Wait until one does or their sessions expire. */
         group_wait_for_joins(group, rebalance_timeout(group), step);
         return;
     }
@@ -200,7 +201,7 @@ void classic_group_prepare(struct classic_group *group, struct group_step *step)
     if (first && group->limits->initial_delay_ms > 0) {
         const int32_t left = rebalance_timeout(group) - group->limits->initial_delay_ms;
 
-        /* Members of a new group are often started together. */
+        /* The members of a new group often start together; waiting for them saves rebalances. */
         group->initial_delay_ms = group->limits->initial_delay_ms;
         group->initial_left_ms = left > 0 ? left : 0;
         group->initial_newcomer = false;
@@ -223,7 +224,7 @@ void classic_group_changed(struct classic_group *group, struct group_step *step)
     }
 }
 
-/* --- what time brings --- */
+/* --- timeouts --- */
 
 static void group_end_initial_delay(struct classic_group *group, struct group_step *step)
 {
@@ -241,7 +242,7 @@ static void group_end_initial_delay(struct classic_group *group, struct group_st
     group_wait_for_joins(group, delay_ms, step);
 }
 
-/* Members that never asked for their assignment. */
+/* Removes the members that have not sent SyncGroup within the rebalance timeout, and rebalances if there were any. */
 static void group_end_syncs(struct classic_group *group, struct group_step *step)
 {
     struct list *link = group->members.next;
@@ -261,8 +262,8 @@ static void group_end_syncs(struct classic_group *group, struct group_step *step
     }
 }
 
-/* Who waits for an answer of ours is not silent, unless he came first with this request and nobody knows whether he is
- * still there. */
+/* Whether the member's session has expired. A member with a waiting JoinGroup or SyncGroup does not expire, unless it
+ * is new (see FIRST_JOIN_MS). */
 static bool member_is_silent(const struct classic_member *member, int64_t now_ms)
 {
     return member->deadline_ms <= now_ms &&

@@ -1,6 +1,7 @@
-/* Subscriptions: version i16, names of topics, words of the assignor; from version 1 on what the member has, from 2
- * on since which generation, from 3 on its rack. Assignments: version i16, topics with partitions, words of the
- * assignor. */
+/* See consumer_protocol.h. The formats are:
+ *
+ *     subscription   version (int16), topic names, user data, owned partitions (v1+), generation (v2+), rack (v3+)
+ *     assignment     version (int16), topics with partitions, user data */
 #include "storage-node/coordinator/group/classic/consumer_protocol.h"
 
 #include "common/wire/reader.h"
@@ -8,7 +9,7 @@
 
 #define WORDS_TOPICS_MAX 1000000
 
-/* Topics by name with partitions; those that are not there any more are passed over. */
+/* Reads topic names with their partitions. Topics and partitions that do not exist are skipped. */
 static const struct member_assignment *read_partitions(struct reader *reader, const struct image *image,
                                                        struct arena *arena)
 {
@@ -58,7 +59,7 @@ bool classic_subscription_read(struct bytes metadata, const struct image *image,
     return reader_ok(&reader) && subscription->version >= 0;
 }
 
-/* What these add to an assignment, as librdkafka's cooperative-sticky does, they can do without. */
+/* These assignors work without the user data of their assignments, which librdkafka's cooperative-sticky adds. */
 static bool is_known_assignor(struct string protocol)
 {
     return string_is(protocol, "range") || string_is(protocol, "roundrobin") || string_is(protocol, "sticky") ||
@@ -106,7 +107,7 @@ struct bytes classic_assignment_write(const struct member_assignment *holdings, 
             write_int32(&writer, held->partitions[k]);
         }
     }
-    write_int32(&writer, -1); /* an assignor has nothing to add */
+    write_int32(&writer, -1); /* null user data */
     copy = arena_copy_string(arena, (struct string){(const char *)writer.buffer.data, writer.buffer.size});
     writer_deinit(&writer);
     return bytes_of_string(copy);

@@ -1,5 +1,6 @@
-/* What consumers of the classic protocol say to each other in their groups: the coordinator has to understand it
- * where it deals out the partitions itself, in a group that also has members of the consumer protocol. */
+/* The consumer protocol metadata that classic consumers embed in JoinGroup and SyncGroup: subscriptions and
+ * assignments. A classic group passes these bytes through. The coordinator must decode and encode them when it assigns
+ * the partitions itself, for classic members of a consumer group (consumer/consumer_classic.h). */
 #ifndef COORDINATOR_CONSUMER_PROTOCOL_H
 #define COORDINATOR_CONSUMER_PROTOCOL_H
 
@@ -11,18 +12,18 @@ struct classic_subscription {
     int16_t version;
     int32_t topic_count;
     struct string *topics;
-    const struct member_assignment *owned; /* what the member has; never NULL */
-    struct string rack_id;                 /* null: not told */
+    const struct member_assignment *owned; /* the partitions that the member owns, sorted; never NULL */
+    struct string rack_id;                 /* null: not sent */
 };
 
-/* False: it is no consumer's. What is shown lives in `arena` or is borrowed. */
+/* Decodes a subscription; the result borrows from `metadata` and `arena`. Returns false if it is malformed. */
 bool classic_subscription_read(struct bytes metadata, const struct image *image, struct arena *arena,
                                struct classic_subscription *subscription);
-/* An assignment as the leader of a group made it with the assignor `protocol`. False: it is none, or that is not one of
- * Kafka's own and adds words for itself, which would be lost (Kafka Streams does). */
+/* Decodes, into `arena`, an assignment that a group's leader made with the assignor `protocol`. Returns false if it is
+ * malformed, or if a custom assignor (such as that of Kafka Streams) added user data, which would be lost. */
 bool classic_assignment_read(struct bytes assignment, struct string protocol, const struct image *image,
                              struct arena *arena, const struct member_assignment **holdings);
-/* The same for a member to read; topics that are gone are left out. */
+/* Encodes an assignment into `arena`. Deleted topics are omitted. */
 struct bytes classic_assignment_write(const struct member_assignment *holdings, int16_t version,
                                       const struct image *image, struct arena *arena);
 

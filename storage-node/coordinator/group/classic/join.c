@@ -1,16 +1,16 @@
-/* JoinGroup at a classic group: who may take part, and whether his coming begins a new generation. */
+/* JoinGroup for a classic group: decides whether the member is admitted and whether its request starts a rebalance. */
 #include "common/base/assert.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
 
-/* From this version on a member that has no id gets one first and comes back with it, so that one who gives up and
- * tries again is not two (KIP-394). */
+/* From this version on, a new dynamic member first gets an id and rejoins with it, so that a client that times out and
+ * retries does not become two members (KIP-394). */
 #define ID_FIRST_VERSION 4
-/* From this one on a leader can be told not to assign again (KIP-814). */
+/* From this version on, the response can tell the leader to skip the assignment (KIP-814). */
 #define SKIP_ASSIGNMENT_VERSION 9
 
-/* A client's id or a member's instance id, and something that nobody else has. */
+/* The instance id, or else the client id, followed by a random UUID. */
 static struct string new_member_id(const struct join_group_request *request, const struct classic_client *client,
                                    struct arena *arena, const struct group_step *step)
 {
@@ -26,7 +26,7 @@ static void member_wait(struct classic_group *group, struct classic_member *memb
                         struct group_step *step)
 {
     if (member->joining != NULL) {
-        /* It has given up on its last request, or there are two with the same id. */
+        /* The client has abandoned its previous request, or two clients use the same member id. */
         classic_respond_join(group, member, ERROR_REBALANCE_IN_PROGRESS, step);
     }
     member->joining = wait;
@@ -54,8 +54,8 @@ static void join_again(struct classic_group *group, struct classic_member *membe
     classic_group_changed(group, step);
 }
 
-/* Whether a consumer of a stable group subscribes to other topics than before. The rest of its metadata, such as the
- * partitions that it owns, differs after every restart and is no reason to rebalance. */
+/* Whether a consumer of a stable group subscribes to different topics than before. The rest of its metadata, such as
+ * the partitions that it owns, differs after every restart and is no reason to rebalance. */
 static bool subscription_changes(const struct classic_group *group, const struct classic_member *member,
                                  const struct join_group_request *request)
 {
@@ -71,8 +71,9 @@ static bool subscription_changes(const struct classic_group *group, const struct
     return true;
 }
 
-/* A static member's process was started anew. If it says the same as before, the group goes on as it is: nothing is
- * assigned again, only the member's new id is written down. */
+/* A static member has restarted; the old process is fenced. If the group is stable, and neither the subscription nor
+ * the selected protocol changes, there is no rebalance. The response then waits only for the write of the new member
+ * id, without which the next coordinator would restore the old id and fence the new process. */
 static void join_as_successor(struct classic_group *group, struct classic_member *member, struct string id,
                               const struct join_group_request *request, struct group_wait *wait,
                               struct group_step *step)
@@ -124,11 +125,11 @@ static void join_without_id(struct classic_group *group, const struct join_group
     classic_refuse_join(wait, id, ERROR_MEMBER_ID_REQUIRED, step);
 }
 
-/* A member that missed the answer, or says nothing new, gets the present generation. */
+/* Whether the member gets the current generation without a rebalance, for example after a lost response. */
 static bool join_changes_nothing(const struct classic_group *group, const struct classic_member *member,
                                  const struct join_group_request *request)
 {
-    /* A leader that comes back in a stable group wants to assign again: partitions may have been added. */
+    /* The leader of a stable group rejoins to trigger a new assignment, for example after partitions were added. */
     return classic_member_matches(member, request) &&
            (group->state == CLASSIC_COMPLETING || (group->state == CLASSIC_STABLE && member != group->leader));
 }
@@ -156,7 +157,7 @@ static void join_with_id(struct classic_group *group, struct classic_member *mem
     join_again(group, member, request, wait, step);
 }
 
-/* Whether the group has room for the one who comes. Of a group that is too large those who come last are out. */
+/* Whether group.max.size admits the member. In an oversized group, the members that rejoin last are rejected. */
 static bool group_has_room(const struct classic_group *group, const struct classic_member *member)
 {
     const bool is_member = member != NULL && !member->pending;
@@ -204,8 +205,8 @@ void classic_group_join(struct classic_group *group, const struct join_group_req
     }
 }
 
-/* The new id of a static member is written down. The group goes on as it is, so a leader is not to assign. Where it
- * cannot be told so, it is told that somebody else leads. */
+/* Responds to a restarted static member after the write of its new id. The generation continues, so a leader must not
+ * compute an assignment. If its version has no SkipAssignment, the response hides that it is the leader. */
 static void tell_successor(struct classic_group *group, struct classic_member *member, int16_t error,
                            struct group_step *step)
 {

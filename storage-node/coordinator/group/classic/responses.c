@@ -1,4 +1,5 @@
-/* What members of a classic group are told. Everything is copied: the group may change before the answer leaves. */
+/* JoinGroup and SyncGroup responses of a classic group. All data is copied, because the group may change before the
+ * response is sent. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 

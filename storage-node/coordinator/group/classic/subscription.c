@@ -1,5 +1,5 @@
-/* The beginning of a subscription, which all its versions share: version i16, number of topics i32, their names, each
- * with its size before it as i16. */
+/* See subscription.h. All versions of a subscription begin with the version (int16), the number of topics (int32) and
+ * their names, each prefixed with its length (int16). */
 #include "storage-node/coordinator/group/classic/subscription.h"
 
 #include "common/base/endian.h"
@@ -51,7 +51,7 @@ static int compare_names(const void *a, const void *b)
     return string_compare(*(const struct string *)a, *(const struct string *)b);
 }
 
-/* The topics in ascending order, each once, for memory_free; NULL: the bytes are no subscription. */
+/* The distinct topics in ascending order; free with memory_free. NULL if the metadata is malformed. */
 static struct string *sorted_topics(struct bytes metadata, size_t *count)
 {
     struct bytes rest = metadata;

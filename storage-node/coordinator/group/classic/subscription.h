@@ -1,5 +1,5 @@
-/* What a consumer says of itself when it joins a group of the classic protocol: the topics that it reads. Of other
- * kinds of members nothing is known. */
+/* Reads the subscribed topics from a classic consumer's JoinGroup metadata, without a metadata image. Offset expiry,
+ * OffsetDelete and static rejoins need them. The metadata of other protocol types is opaque. */
 #ifndef COORDINATOR_SUBSCRIPTION_H
 #define COORDINATOR_SUBSCRIPTION_H
 
@@ -8,10 +8,10 @@
 /* The protocol type of consumers. */
 #define SUBSCRIPTION_CONSUMER "consumer"
 
-/* Takes the next topic's name off `rest`; at first that is the member's metadata, and `*left` -1. False: there is none,
- * or the bytes are no subscription, which *left tells then by being -1. Borrowed. */
+/* Iterates over the topics. Start with `*rest` set to the member's metadata and `*left` to -1. `*topic` is borrowed
+ * from the metadata. Returns false at the end, with `*left` 0, or if the metadata is malformed, with `*left` -1. */
 bool subscription_next(struct bytes *rest, int32_t *left, struct string *topic);
-/* Whether two members' metadata name the same set of topics, in any order. True if either is no subscription. */
+/* Whether two members' metadata name the same set of topics, in any order. True if either is malformed. */
 bool subscription_same_topics(struct bytes a, struct bytes b);
 
 #endif

@@ -1,4 +1,4 @@
-/* Classic members of consumer groups. */
+/* The classic protocol's requests in a consumer group, and the conversion between the two kinds of group. */
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
 
 #include "common/base/memory.h"
@@ -8,7 +8,7 @@
 #include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
-/* From this version of JoinGroup on a member gets its id first and comes back with it. */
+/* From this version of JoinGroup on, a new dynamic member first gets an id and rejoins with it (KIP-394). */
 #define ID_FIRST_VERSION 4
 
 struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
@@ -44,7 +44,7 @@ static void member_heard(struct consumer_group *group, struct consumer_member *m
     group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
 }
 
-/* Such a member has so long to come back. */
+/* Starts the rebalance timeout, within which the member must rejoin or sync, unless it is already running. */
 static void member_expect(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
 {
     if (member->revoke_ms == GROUP_NEVER) {
@@ -73,7 +73,7 @@ static struct string new_member_id(const struct classic_client *client, struct a
     return arena_format(arena, "%.*s-%s", STRING_ARGS(client->id), uuid_format(step->unique, text));
 }
 
-/* The member who joins; NULL after an error. */
+/* Finds or adds the joining member. Returns NULL and sets `*error` on failure. */
 static struct consumer_member *find_joining(struct consumer_group *group, const struct join_group_request *request,
                                             struct string id, bool *fresh, int16_t *error)
 {
@@ -87,7 +87,7 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
         return NULL;
     }
     if (fixed != NULL && unknown) {
-        /* Its process was started anew. */
+        /* A static member has restarted. */
         consumer_member_rename(group, fixed, id);
         fixed->epoch = 0;
         fixed->previous_epoch = 0;
@@ -158,7 +158,7 @@ void consumer_group_join_classic(struct consumer_group *group, const struct join
     (void)consumer_group_advance(group, member, fresh, false, reads_other, subscription.owned, step);
     member->revoke_ms = GROUP_NEVER;
     member_heard(group, member, step);
-    member_expect(group, member, step); /* to sync */
+    member_expect(group, member, step); /* SyncGroup must follow */
     response->member_id = arena_copy_string(wait->arena, member->id);
     response->generation_id = member->epoch;
     response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
@@ -210,7 +210,7 @@ void consumer_group_sync_classic(struct consumer_group *group, const struct sync
     group_step_respond(step, wait);
 }
 
-/* Whether others still have some of the member's target. */
+/* Whether other members still own part of the member's target. */
 static bool waits_for_others(const struct consumer_group *group, const struct consumer_member *member)
 {
     for (int32_t i = 0; i < assignment_topic_count(member->target); i++) {
@@ -275,7 +275,7 @@ void consumer_group_leave_classic(struct consumer_group *group, const struct lea
     }
 }
 
-/* --- from one kind to the other --- */
+/* --- upgrade and downgrade --- */
 
 static bool take_classic(struct consumer_group *group, const struct classic_group *classic,
                          const struct classic_member *from, const struct group_step *step, struct arena *arena)
@@ -347,7 +347,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
 
     group_metadata_value_init(value);
     value->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
-    value->generation = group->assignment_epoch; /* where its members are: they can still commit */
+    value->generation = group->assignment_epoch; /* the epoch of reconciled members, so they can still commit */
     value->protocol = arena_copy_string(arena, first->classic->protocols[0].name);
     value->leader = arena_copy_string(arena, first->id);
     value->current_state_timestamp = step->wall_ms;

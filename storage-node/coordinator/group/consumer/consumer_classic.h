@@ -1,37 +1,38 @@
-/* Members of a consumer group that speak the classic protocol: while a group is moved from one protocol to the other
- * it has both kinds. They join and sync as ever, one by one; nobody of them leads, the coordinator deals out the
- * partitions. Their generation is the member epoch. For the files of the consumer group and of its coordinator. */
+/* Members of a consumer group that use the classic protocol; a group has both kinds during a migration. They send
+ * JoinGroup and SyncGroup as usual, but each on its own: there is no leader, the coordinator assigns the partitions,
+ * and a member's generation is its member epoch. Internal to the consumer group and the coordinator. */
 #ifndef COORDINATOR_CONSUMER_CLASSIC_H
 #define COORDINATOR_CONSUMER_CLASSIC_H
 
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 
-/* What such a member told when it joined. */
+/* What a classic member sent in its JoinGroup. classic_metadata_make copies it; free with memory_free. */
 struct classic_metadata {
     int32_t session_timeout_ms;
     int32_t protocol_count;
-    struct classic_protocol protocols[]; /* in one allocation with all that they point to */
+    struct classic_protocol protocols[]; /* the names and metadata follow in the same allocation */
 };
 
 struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
                                                int32_t count);
 
-/* JoinGroup and SyncGroup; answer in this step. */
+/* JoinGroup and SyncGroup. Both always add `wait` to step->answered. */
 void consumer_group_join_classic(struct consumer_group *group, const struct join_group_request *request,
                                  const struct classic_client *client, struct group_wait *wait, struct group_step *step);
 void consumer_group_sync_classic(struct consumer_group *group, const struct sync_group_request *request,
                                  struct group_wait *wait, struct group_step *step);
-/* Returns the error code. */
+/* Renews the member's session. Returns the error code, which is REBALANCE_IN_PROGRESS if the member must rejoin. */
 int16_t consumer_group_heartbeat_classic(struct consumer_group *group, const struct heartbeat_request *request,
                                          const struct group_step *step);
 void consumer_group_leave_classic(struct consumer_group *group, const struct leave_group_request *request,
                                   struct leave_group_response *response, struct arena *arena, struct group_step *step);
 
-/* The classic group goes on as a consumer group: each member keeps what it has. False: its members say things that the
- * coordinator does not understand. The classic group is as it was. */
+/* Fills a new consumer group from `classic`, which is not changed; each member keeps its partitions. Returns false if a
+ * member's subscription or assignment cannot be converted, and the caller must then destroy `group`. */
 bool consumer_group_from_classic(struct consumer_group *group, const struct classic_group *classic,
                                  const struct group_step *step);
-/* The way back, when all members speak the classic protocol: the group's record. */
+/* Whether the group has members and all use the classic protocol. Only then may consumer_group_to_classic build the
+ * record of the equivalent classic group, in `arena`. */
 bool consumer_group_is_classic(const struct consumer_group *group);
 void consumer_group_to_classic(const struct consumer_group *group, const struct group_step *step, struct arena *arena,
                                struct group_metadata_value *value);

@@ -1,4 +1,4 @@
-/* A consumer group's heartbeats: who comes, lives, changes his mind and goes. */
+/* The rules of a consumer group: heartbeats, the group epoch, commit validation and timeouts. */
 #include "storage-node/coordinator/group/consumer/consumer_group.h"
 
 #include "common/base/memory.h"
@@ -21,10 +21,10 @@ enum consumer_assignor consumer_group_assignor(const struct consumer_group *grou
     return group->assignors[ASSIGNOR_RANGE] > group->assignors[ASSIGNOR_UNIFORM] ? ASSIGNOR_RANGE : ASSIGNOR_UNIFORM;
 }
 
-/* From this version of OffsetCommit on members tell their epoch. */
+/* From this version of OffsetCommit on, a member can send its member epoch. */
 #define COMMIT_MEMBER_EPOCH_VERSION 9
 
-/* One heartbeat on its way through the rules. */
+/* The context of one heartbeat. */
 struct beat {
     struct consumer_group *group;
     const struct consumer_group_heartbeat_request *request;
@@ -32,10 +32,10 @@ struct beat {
     struct consumer_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
-    const struct member_assignment *owned; /* NULL: not told */
+    const struct member_assignment *owned; /* the partitions that the member reported; NULL: not sent */
     struct consumer_member *member;
-    bool fresh;    /* the member has come with this heartbeat */
-    bool replaced; /* ... in the place of another one */
+    bool fresh;    /* the member joined with this heartbeat */
+    bool replaced; /* the member joined by replacing a static member */
 };
 
 static bool beat_refuse(const struct beat *beat, int16_t error, struct string message)
@@ -45,9 +45,9 @@ static bool beat_refuse(const struct beat *beat, int16_t error, struct string me
     return false;
 }
 
-/* --- the group's epoch --- */
+/* --- the group epoch --- */
 
-/* Of the topics that are read, whatever their order. */
+/* An order-independent hash of the subscribed topics' ids and partition counts. */
 static uint64_t topics_hash(const struct consumer_group *group, const struct image *image)
 {
     const struct read_topic *topic;
@@ -66,7 +66,7 @@ static uint64_t topics_hash(const struct consumer_group *group, const struct ima
     return hash;
 }
 
-/* The target is to be made anew if `bump`, or if a topic that is read has changed. */
+/* Bumps the group epoch if `bump` is set, or if a subscribed topic was created, deleted or given more partitions. */
 static void group_look(struct consumer_group *group, bool bump, const struct group_step *step)
 {
     uint64_t hash;
@@ -91,7 +91,7 @@ void consumer_group_changed(struct consumer_group *group, const struct group_ste
 static void group_maybe_assign(struct consumer_group *group, const struct consumer_member *newest, bool replaced,
                                const struct group_step *step)
 {
-    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* less than 0: the clock was set back */
+    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* negative if the clock was set back */
 
     if (group->assignment_epoch < group->epoch &&
         (group->assignment_ms == 0 || age_ms < 0 ||
@@ -111,9 +111,9 @@ bool consumer_group_advance(struct consumer_group *group, struct consumer_member
     return consumer_member_reconcile(group, member, owned, reads_other, step);
 }
 
-/* --- who is there --- */
+/* --- finding the member --- */
 
-/* What the member says that it has, in ascending order. */
+/* The partitions that the member reports as owned, sorted; NULL if the request omits them. */
 static const struct member_assignment *beat_owned(const struct consumer_group_heartbeat_request *request,
                                                   struct arena *arena)
 {
@@ -145,7 +145,8 @@ static bool owns_only(const struct member_assignment *owned, const struct member
     return owned != NULL;
 }
 
-/* Who comes with the epoch before has missed the answer with the new one, if he has nothing that he was not given. */
+/* Fences a member with a wrong epoch. The previous epoch is accepted, because the response with the new one may have
+ * been lost, but only if the member reports its partitions and all of them are still assigned to it. */
 static bool beat_check_epoch(const struct beat *beat)
 {
     const int32_t epoch = beat->request->member_epoch;
@@ -180,7 +181,8 @@ static bool beat_add_member(struct beat *beat, struct string id)
     return true;
 }
 
-/* A static member's process was started anew: it goes on with what the one before had. */
+/* A restarted static member inherits its predecessor's partitions. A predecessor that uses the consumer protocol must
+ * have left first. */
 static bool beat_replace_member(struct beat *beat, struct string id)
 {
     if (beat->member->epoch != MEMBER_EPOCH_AWAY && beat->member->classic == NULL) {
@@ -231,9 +233,9 @@ static bool beat_find_member(struct beat *beat)
     return beat_check_epoch(beat);
 }
 
-/* --- what it says --- */
+/* --- updating the member --- */
 
-/* Whether the member reads something else now. */
+/* Returns whether the member's metadata changed, and sets `*reads_other` if its subscription did. */
 static bool beat_update_member(const struct beat *beat, bool *reads_other)
 {
     const struct consumer_group_heartbeat_request *request = beat->request;
@@ -291,7 +293,8 @@ static void beat_show_assignment(const struct beat *beat)
     beat->response->assignment = answer;
 }
 
-/* A member that has forgotten what it knew, or has missed an answer, tells everything. */
+/* Whether this is a full request, which a member sends when it joins or after an error such as a lost response. The
+ * response must then include the assignment even if it is unchanged. */
 static bool tells_all(const struct consumer_group_heartbeat_request *request)
 {
     return request->member_epoch == MEMBER_EPOCH_JOIN ||
@@ -305,14 +308,15 @@ static void member_heard(struct consumer_group *group, struct consumer_member *m
     group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
 }
 
-/* --- who goes --- */
+/* --- leaving --- */
 
 static void member_leave_for_now(struct consumer_group *group, struct consumer_member *member)
 {
     struct member_assignment *kept =
         member->assigned != NULL ? assignment_make(member->assigned->topics, member->assigned->count) : NULL;
 
-    /* Who comes back under this name has had them from the beginning. */
+    /* The member's successor restarts at epoch 0. Reset the assignment epochs, so that its commits for these partitions
+     * pass consumer_group_check_partition. */
     for (int32_t i = 0; i < assignment_topic_count(kept); i++) {
         if (kept->topics[i].epochs != NULL) {
             memset(kept->topics[i].epochs, 0, (size_t)kept->topics[i].count * sizeof(int32_t));
@@ -394,7 +398,7 @@ int16_t consumer_group_check_commit(const struct consumer_group *group, struct s
 
     *partitions = false;
     if (epoch < 0 && group->member_count == 0) {
-        return ERROR_NONE; /* an administrator, or a consumer that assigns itself */
+        return ERROR_NONE; /* an admin client, or a consumer with manual assignment */
     }
     member = consumer_member_find(group, member_id);
     if (member == NULL) {
@@ -403,7 +407,8 @@ int16_t consumer_group_check_commit(const struct consumer_group *group, struct s
     if (version < COMMIT_MEMBER_EPOCH_VERSION && member->classic == NULL) {
         return ERROR_UNSUPPORTED_VERSION;
     }
-    /* Who has not heard of his new epoch yet may still commit what he has had since before. */
+    /* A commit can race with the heartbeat that raises the member epoch. With an older epoch, the member may still
+     * commit the partitions that it has owned since that epoch. */
     *partitions = epoch < member->epoch;
     return epoch > member->epoch ? member_is_stale(member) : ERROR_NONE;
 }
@@ -442,7 +447,7 @@ int16_t consumer_group_check_fetch(const struct consumer_group *group, struct st
     return epoch == member->epoch ? ERROR_NONE : member_is_stale(member);
 }
 
-/* --- time --- */
+/* --- timeouts --- */
 
 void consumer_group_tick(struct consumer_group *group, struct group_step *step)
 {
@@ -469,7 +474,7 @@ void consumer_group_tick(struct consumer_group *group, struct group_step *step)
 
 void consumer_group_begin(struct consumer_group *group, int32_t session_timeout_ms, int64_t now_ms)
 {
-    consumer_departed_free(&group->departed); /* the log knows it */
+    consumer_departed_free(&group->departed); /* replay queued these from tombstones that are already in the log */
     group->next_ms = GROUP_NEVER;
     LIST_EACH(link, &group->members)
     {

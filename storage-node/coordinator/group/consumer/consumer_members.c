@@ -1,4 +1,4 @@
-/* Members of a consumer group, what they read, what they have. */
+/* See consumer_members.h. */
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 
 #include "common/base/assert.h"
@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-/* Clients choose ids and names. */
+/* The hash is keyed because clients choose ids and names, and could otherwise force collisions. */
 static uint64_t name_hash(struct string name)
 {
     return hash_keyed(name.data, name.size);
@@ -73,7 +73,7 @@ static bool names_have(const struct string *names, int32_t count, struct string 
     return count > 0 && bsearch(&name, names, (size_t)count, sizeof(*names), name_compare) != NULL;
 }
 
-/* --- what is read --- */
+/* --- subscriptions --- */
 
 static bool read_topic_is(const void *value, const void *key)
 {
@@ -103,7 +103,7 @@ bool consumer_group_reads(const struct consumer_group *group, struct string topi
     return map_find(&group->reads, name_hash(topic), read_topic_is, &topic) != NULL;
 }
 
-/* The first that somebody has. */
+/* The first pattern that a member uses, or NULL. */
 static const struct consumer_pattern *group_pattern(const struct consumer_group *group)
 {
     LIST_EACH(link, &group->patterns)
@@ -177,8 +177,8 @@ static void pattern_count_reads(struct consumer_group *group, const struct consu
     }
 }
 
-/* The group subscribes to a pattern's topics only while a member has the pattern: the assignors need a subscriber for
- * every topic. A pattern has none when its heartbeat was refused, and in the middle of a replay. */
+/* The group subscribes to a pattern's topics only while a member uses the pattern: the assignors need a subscriber for
+ * every topic. A pattern has no member when its heartbeat was rejected, and in the middle of a replay. */
 void consumer_pattern_set_topics(struct consumer_group *group, struct consumer_pattern *pattern,
                                  const struct string *topics, int32_t count)
 {
@@ -207,7 +207,7 @@ struct consumer_pattern *consumer_pattern_need(struct consumer_group *group, str
     return pattern;
 }
 
-/* A pattern that nobody has any more is forgotten, when that is written down. */
+/* Adds `members` to the pattern's use count. consumer_group_write tombstones and frees an unused pattern. */
 static void pattern_count(struct consumer_group *group, struct string text, int32_t members)
 {
     struct consumer_pattern *pattern;
@@ -250,7 +250,7 @@ bool consumer_member_reads(const struct consumer_group *group, const struct cons
            (pattern != NULL && names_have(pattern->topics, pattern->topic_count, topic));
 }
 
-/* --- what is owned --- */
+/* --- owned partitions --- */
 
 static bool owned_topic_is(const void *value, const void *key)
 {
@@ -436,7 +436,7 @@ void consumer_member_rename(struct consumer_group *group, struct consumer_member
     member->id = own_string(id);
     member->hash = java_hash(id);
     map_insert(&group->by_id, name_hash(id), member);
-    /* As one who came last. */
+    /* For the assignment order, the member counts as the newest. */
     list_remove(&member->link);
     list_append(&group->members, &member->link);
     consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);

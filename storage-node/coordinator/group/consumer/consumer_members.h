@@ -1,4 +1,6 @@
-/* The members of a consumer group and what they read. For the files of the consumer group. */
+/* The members of a consumer group, with indexes of their subscriptions and owned partitions. Internal to the consumer
+ * group and the coordinator. Both the rules and replay use the setters here, which keep the indexes consistent but do
+ * not mark a member dirty: the rules call consumer_member_changed for that. To "read" a topic is to subscribe to it. */
 #ifndef COORDINATOR_CONSUMER_MEMBERS_H
 #define COORDINATOR_CONSUMER_MEMBERS_H
 
@@ -6,71 +8,76 @@
 
 struct read_topic {
     struct string name;  /* owned */
-    int32_t by_name;     /* members that name it */
-    int32_t by_pattern;  /* patterns of members that match it */
+    int32_t by_name;     /* members that subscribe to it by name */
+    int32_t by_pattern;  /* patterns in use that match it */
 };
 
 struct owned_topic {
     struct uuid id;
-    int32_t count;   /* of partitions that somebody has */
-    int32_t room;    /* of `members` */
-    int32_t *members; /* by partition: how many have it. More than one only after a write has failed. */
+    int32_t count;   /* the sum of `members` */
+    int32_t room;    /* the capacity of `members` */
+    int32_t *members; /* by partition: the number of owners, which exceeds 1 only after a failed write */
 };
 
-/* NULL: there is none. */
+/* Both return NULL if there is no such member. */
 struct consumer_member *consumer_member_find(const struct consumer_group *group, struct string id);
 struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id);
-/* One that has an id and nothing else; at epoch 0. */
+/* Adds a member that has only an id, at epoch 0. */
 struct consumer_member *consumer_member_add(struct consumer_group *group, struct string id);
-/* Takes it out; its records are to be taken back. */
+/* Removes and frees the member, and queues its tombstones. */
 void consumer_member_remove(struct consumer_group *group, struct consumer_member *member);
-/* Another process has taken over a static member's place. */
+/* Gives a static member the id of the new process that replaces it. Queues tombstones for the old id, and all records
+ * for the new one. */
 void consumer_member_rename(struct consumer_group *group, struct consumer_member *member, struct string id);
 void consumer_member_changed(struct consumer_group *group, struct consumer_member *member, unsigned changes);
 
-/* Each takes what is told over; false: it is the same as before. */
+/* These setters copy the value and return whether it changed. */
 bool consumer_member_set_instance(struct consumer_group *group, struct consumer_member *member, struct string value);
 bool consumer_member_set_topics(struct consumer_group *group, struct consumer_member *member,
                                 const struct string *topics, int32_t count);
 bool consumer_member_set_pattern(struct consumer_group *group, struct consumer_member *member, struct string text);
 bool consumer_member_set_assignor(struct consumer_group *group, struct consumer_member *member, struct string name);
-/* What a member of the classic protocol told; NULL: it is none. Takes it over. */
+/* Takes ownership of `classic`, which is NULL for a member of the consumer protocol. */
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
                                  struct classic_metadata *classic);
-/* Takes both over, which are in ascending order. */
+/* Takes ownership of both assignments, which must be sorted. */
 void consumer_member_set_assignment(struct consumer_group *group, struct consumer_member *member,
                                     struct member_assignment *assigned, struct member_assignment *revoking);
 
 struct consumer_pattern *consumer_pattern_find(const struct consumer_group *group, struct string text);
-/* Made if there is none. */
+/* Finds the pattern, or adds it unresolved. */
 struct consumer_pattern *consumer_pattern_need(struct consumer_group *group, struct string text);
-/* What the pattern matches now; copies. */
+/* Replaces the pattern's matched topics with a copy of `topics`. */
 void consumer_pattern_set_topics(struct consumer_group *group, struct consumer_pattern *pattern,
                                  const struct string *topics, int32_t count);
 
-/* Whether somebody has the partition. */
+/* Whether any member is assigned the partition or is still revoking it. */
 bool consumer_group_owned(const struct consumer_group *group, struct uuid topic, int32_t partition);
-/* Whether all members read the same topics, and by the same means: as Kafka tells it. */
+/* Whether the subscriptions are homogeneous by Kafka's definition: all members name the same topics, or all use the
+ * same pattern and name none. */
 bool consumer_group_alike(const struct consumer_group *group);
-/* Whether the member reads a topic of that name. */
+/* Whether the member subscribes to the topic, by name or by pattern. */
 bool consumer_member_reads(const struct consumer_group *group, const struct consumer_member *member,
                            struct string topic);
 
-/* target_assignment.c: deals out the partitions for the group's epoch. `newest` has come in this step; NULL: nobody
- * has. `replaced`: in the place of another one. */
+/* target_assignment.c: computes the target assignment for the group epoch. `newest` is the member that joined in this
+ * step, or NULL; `replaced` means that it replaced a static member. Both only serve to reproduce Kafka's member
+ * order. */
 void consumer_group_assign(struct consumer_group *group, const struct consumer_member *newest, bool replaced,
                            const struct group_step *step);
-/* consumer_reconcile.c: brings the member nearer to its target. `owned`: what it says that it has, in ascending order;
- * NULL: it says nothing. True: it has other partitions now. */
+/* consumer_reconcile.c: moves the member towards its target. `owned` is the sorted set of partitions that it reported,
+ * or NULL if the request omits them. `reads_other` means that its subscription changed. Returns whether its assigned
+ * partitions changed. */
 bool consumer_member_reconcile(struct consumer_group *group, struct consumer_member *member,
                                const struct member_assignment *owned, bool reads_other, const struct group_step *step);
 
-/* consumer_group.c: what follows when a member has come or told something: a new target perhaps, and its own way
- * towards it. True: it has other partitions now. */
+/* consumer_group.c: call after a member joined (`fresh`) or sent a heartbeat. Bumps the group epoch and computes a new
+ * target if needed, then reconciles the member. Returns whether its assigned partitions changed. */
 bool consumer_group_advance(struct consumer_group *group, struct consumer_member *member, bool fresh, bool replaced,
                             bool reads_other, const struct member_assignment *owned, const struct group_step *step);
 
-/* Sorted, each once; in one allocation, for memory_free. */
+/* Copies the names, sorted and distinct, into one allocation for memory_free, and updates `*count`. NULL if there are
+ * none. */
 struct string *consumer_names_make(const struct string *names, int32_t *count);
 
 #endif

@@ -1,9 +1,10 @@
-/* A member's way to its target: first it gives back what it is not to have any more, then it comes to the new epoch and
- * gets what nobody has, and the rest as others give it back. */
+/* Reconciliation moves a member towards its target assignment. First the member revokes the partitions that are not in
+ * its target, at its old epoch. Once it confirms that, it advances to the assignment epoch and gets the target
+ * partitions that have no owner, and the rest as their owners release them. So no partition has two owners. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 
-/* Topics with partitions, as they are found. */
+/* An assignment under construction: unsorted, and its topics may be empty. */
 struct pile {
     struct assigned_topic *topics;
     int32_t count;
@@ -12,13 +13,13 @@ struct pile {
 struct reconcile {
     struct consumer_group *group;
     struct consumer_member *member;
-    const struct member_assignment *owned; /* as the member tells; NULL: it does not */
+    const struct member_assignment *owned; /* as the member reported; NULL: not sent */
     const struct image *image;
     struct arena arena;
-    struct pile kept;     /* what it has and keeps */
-    struct pile revoked;  /* what it has and is to give back */
-    struct pile gained;   /* what it can have now */
-    bool unreleased;      /* others still have some of its target */
+    struct pile kept;     /* assigned, and still in the target */
+    struct pile revoked;  /* assigned, but no longer in the target */
+    struct pile gained;   /* in the target, and free to be assigned now */
+    bool unreleased;      /* other members still own part of the target */
 };
 
 static struct assigned_topic *pile_add(struct pile *pile, struct arena *arena, struct uuid topic, int32_t room)
@@ -42,7 +43,7 @@ static struct pile pile_make(struct arena *arena, int32_t room)
     return (struct pile){.topics = arena_need(arena, (size_t)room, sizeof(struct assigned_topic))};
 }
 
-/* Whether the member may still work on any of these: also if it does not say what it has. */
+/* Whether the member may still consume any partition of `pile`. Assumed if it did not report what it owns. */
 static bool still_owned(const struct member_assignment *owned, const struct pile *pile)
 {
     if (owned == NULL) {
@@ -89,7 +90,8 @@ static struct member_assignment *pile_take(struct reconcile *reconcile, const st
     return assignment_make(sorted->topics, sorted->count);
 }
 
-/* Returns whether the member has other partitions than before. */
+/* Applies the new state and marks the member dirty, unless nothing changes. Returns whether its assigned partitions
+ * changed. */
 static bool member_become(struct reconcile *reconcile, enum consumer_state state, int32_t epoch,
                           const struct pile *assigned, const struct pile *revoking, const struct group_step *step)
 {
@@ -121,7 +123,7 @@ static bool member_become(struct reconcile *reconcile, enum consumer_state state
 
 /* --- towards the target --- */
 
-/* Of what the member has: what it keeps, what it gives back. */
+/* Splits the assigned partitions into `kept` and `revoked`. */
 static void split_assigned(struct reconcile *reconcile, const struct member_assignment *target)
 {
     const struct member_assignment *assigned = reconcile->member->assigned;
@@ -140,7 +142,7 @@ static void split_assigned(struct reconcile *reconcile, const struct member_assi
     }
 }
 
-/* Of the target: what the member lacks and nobody else has. */
+/* Collects the target partitions that the member lacks and no other member owns. */
 static void find_gains(struct reconcile *reconcile, const struct member_assignment *target, int32_t epoch)
 {
     const struct consumer_member *member = reconcile->member;
@@ -205,7 +207,8 @@ static bool member_advance(struct reconcile *reconcile, const struct group_step 
                          &reconcile->kept, NULL, step);
 }
 
-/* The member is where it was, but reads other topics now: what it does not read it gives back at once. */
+/* Handles a subscription change of a member that does not advance: it must revoke unsubscribed topics at once, without
+ * waiting for a new target. */
 static bool member_shrink(struct reconcile *reconcile, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
@@ -232,7 +235,7 @@ static bool member_shrink(struct reconcile *reconcile, const struct group_step *
     return member_become(reconcile, member->state, member->epoch, &kept, NULL, step);
 }
 
-/* Whether the member still has what it was told to give back. */
+/* Whether the member has yet to confirm its revocation. */
 static bool member_holds_back(const struct reconcile *reconcile)
 {
     const struct member_assignment *revoking = reconcile->member->revoking;

@@ -1,4 +1,4 @@
-/* Consumer groups in Kafka's records. */
+/* Encodes the changes of a consumer group as Kafka's records; ../persistence.c appends them. */
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 #include "common/base/memory.h"
@@ -114,7 +114,7 @@ static void put_current(struct record_writer *record, const struct consumer_memb
     record_put(record);
 }
 
-/* Patterns that nobody has any more are forgotten. */
+/* Also frees the patterns that no member uses. */
 static void put_patterns(struct record_writer *record, struct consumer_group *group)
 {
     struct list *link = group->patterns.next;

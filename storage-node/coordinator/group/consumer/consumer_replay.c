@@ -1,4 +1,5 @@
-/* A consumer group from its records. */
+/* Rebuilds a consumer group from its records while a coordinator loads. Compaction can remove a member's first record,
+ * so any of its records may create the member. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
@@ -111,7 +112,8 @@ static bool replay_target(struct consumer_group *group, struct string id, struct
     return true;
 }
 
-/* Of one list of the record, with an epoch for each partition. False: that cannot be. */
+/* Builds one topic of a current assignment, with an epoch for each partition. Returns false if a partition number is
+ * out of range. */
 static bool current_topic(struct assigned_topic *topic, struct uuid id, int32_t count, int32_t *partitions,
                           int32_t epochs_count, int32_t *epochs, int32_t member_epoch, struct arena *arena)
 {
@@ -207,7 +209,7 @@ static bool replay_group(struct consumer_group *group, enum consumer_record kind
     return reader_done(reader);
 }
 
-/* Takes back what the key names. */
+/* Applies a tombstone. */
 static void replay_end(struct consumer_group *group, const struct consumer_record_key *key)
 {
     struct consumer_member *member = consumer_member_find(group, key->name);

@@ -26,7 +26,7 @@ void record_key(struct record_writer *record, int16_t kind, struct string name)
     if (name.data == NULL) {
         consumer_group_metadata_key_write(&(struct consumer_group_metadata_key){record->group_id}, &record->key, 0);
     } else {
-        /* Those of members and patterns have the same form. */
+        /* The keys of members and of patterns have the same form. */
         consumer_group_member_metadata_key_write(&(struct consumer_group_member_metadata_key){record->group_id, name},
                                                  &record->key, 0);
     }

@@ -1,4 +1,5 @@
-/* Writes the records of one modern group, of whatever protocol: their keys have the same form. */
+/* Builds the records of one consumer or streams group, whose keys have the same form. Between record_begin and
+ * record_end, each record takes record_key, encoding into `value`, and record_put, which passes it to the sink. */
 #ifndef COORDINATOR_RECORD_WRITER_H
 #define COORDINATOR_RECORD_WRITER_H
 
@@ -9,16 +10,16 @@ struct record_writer {
     struct string group_id;
     struct writer key;
     struct writer value;
-    struct arena arena; /* for one value; who fills it resets it */
+    struct arena arena; /* scratch for one value; reset it before use */
 };
 
 void record_begin(struct record_writer *record, struct string group_id, const struct consumer_sink *sink);
 void record_end(struct record_writer *record);
-/* Begins a record: the value has its version and waits for the rest. `name`: of the member, or the pattern; null: the
- * record is about the group. */
+/* Encodes the key and the value's version. `name` is the member id or the pattern, or null for a record about the
+ * group. */
 void record_key(struct record_writer *record, int16_t kind, struct string name);
 void record_put(const struct record_writer *record);
-/* Takes a record back. */
+/* Passes a tombstone to the sink; the arguments are those of record_key. */
 void record_tombstone(struct record_writer *record, int16_t kind, struct string name);
 
 #endif

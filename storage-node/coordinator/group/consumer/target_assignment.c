@@ -1,5 +1,6 @@
-/* What each member of a consumer group is to have: gathers what the assignors need, in the order in which Kafka
- * would give it to them, and takes over what they say. */
+/* Computes a consumer group's target assignment: builds the assignor's input, runs it and stores the result in the
+ * members. The result depends on the order of topics and members, so this file reproduces the order in which Kafka's
+ * hash tables would supply them (java_hash_order.h). */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/assignor/assignors.h"
 #include "storage-node/coordinator/group/base/java_hash_order.h"
@@ -11,16 +12,16 @@ struct target {
     struct consumer_group *group;
     struct assign_group assign;
     struct arena arena;
-    struct consumer_member **members; /* as in `assign` */
+    struct consumer_member **members; /* parallel to assign.members */
     struct map by_id;                 /* of struct assign_topic */
     struct named_topic {
         struct string name;
         uint32_t hash;
-        int32_t topic; /* -1: there is none */
-    } *names; /* ascending */
+        int32_t topic; /* index in assign.topics; -1: the topic does not exist */
+    } *names; /* the subscribed names, sorted */
     int32_t name_count;
-    int32_t *by_name; /* all topics in the order in which Kafka's table has their names */
-    int32_t *seen; /* by topic: the last member found to read it, + 1 */
+    int32_t *by_name; /* all topic indexes, in the order of Kafka's set of names */
+    int32_t *seen; /* by topic: 1 + the index of the last member found to subscribe to it */
 };
 
 /* --- topics --- */
@@ -52,7 +53,7 @@ static void gather_names(struct target *target)
     qsort(target->names, (size_t)target->name_count, sizeof(*target->names), named_compare);
 }
 
-/* Topics go first into a table by their names, then into one by their ids. */
+/* Kafka puts the topics into a table by name and then into a table by id; both affect the order. */
 static void gather_topics(struct target *target, const struct image *image)
 {
     const int32_t count = target->name_count;
@@ -97,8 +98,8 @@ static void gather_topics(struct target *target, const struct image *image)
 
 /* --- members --- */
 
-/* From the group's table of members, whose places are found by multiplication, into one that is made for the
- * assignor. */
+/* Kafka copies the members from the group's table, which uses multiplicative hashing, into a HashMap for the assignor,
+ * and adds the joining member last. */
 static void order_members(struct target *target, const struct consumer_member *newest, bool replaced)
 {
     const struct consumer_group *group = target->group;
@@ -135,7 +136,7 @@ static void order_members(struct target *target, const struct consumer_member *n
     }
 }
 
-/* Adds the topics that there are, in the order in which Kafka's table has their names. */
+/* Adds the named topics that exist to the member's subscription, in the order of Kafka's set of names. */
 static void member_add_topics(struct target *target, int32_t number, int32_t *topics, const struct string *names,
                               int32_t count)
 {
@@ -180,7 +181,8 @@ static void member_gather_topics(struct target *target, int32_t number)
     }
 }
 
-/* Partitions that are there and that nobody else has. Others come from a log in which a write is missing. */
+/* Keeps the partitions of `held` that exist and are in no other member's target. Any others come from a log that lacks
+ * a failed write. */
 static void share_take(struct target *target, int32_t number, const struct assigned_topic *held, int32_t topic)
 {
     struct assign_member *row = &target->assign.members[number];

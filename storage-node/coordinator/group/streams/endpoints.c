@@ -3,7 +3,7 @@
 
 #include "common/metadata/image.h"
 
-/* The partitions of the topics that the tasks read. */
+/* The input partitions of the tasks, by topic. */
 static struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *
 endpoint_partitions(const struct streams_group *group, const struct member_assignment *tasks, const struct image *image,
                     struct arena *arena, int32_t *count)

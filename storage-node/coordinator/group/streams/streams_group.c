@@ -1,4 +1,4 @@
-/* A streams group's heartbeats: who comes, lives and goes, and what he is told. */
+/* The rules of a streams group: heartbeats, the group epoch, commit validation and timeouts. */
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
 #include "common/base/memory.h"
@@ -7,7 +7,7 @@
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
-/* One heartbeat on its way through the rules. */
+/* The context of one heartbeat. */
 struct beat {
     struct streams_group *group;
     const struct streams_group_heartbeat_request *request;
@@ -16,9 +16,9 @@ struct beat {
     struct streams_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
-    const struct streams_tasks *owned; /* NULL: not told */
+    const struct streams_tasks *owned; /* the tasks that the member reported; NULL: not sent */
     struct streams_member *member;
-    bool delayed; /* tasks are dealt out later */
+    bool delayed; /* a new target assignment is needed but postponed */
 };
 
 static bool beat_refuse(const struct beat *beat, int16_t error, struct string message)
@@ -28,7 +28,7 @@ static bool beat_refuse(const struct beat *beat, int16_t error, struct string me
     return false;
 }
 
-/* --- the group's epoch --- */
+/* --- the group epoch --- */
 
 static void group_bump(struct streams_group *group)
 {
@@ -36,7 +36,7 @@ static void group_bump(struct streams_group *group)
     group->epoch_changed = true;
 }
 
-/* Makes the plan anew if topics have changed. */
+/* Recomputes the plan if it is missing or the topology's topics have changed, and bumps the group epoch on a change. */
 static void group_look(struct streams_group *group, const struct group_step *step)
 {
     const int64_t offset = image_offset(step->image);
@@ -61,11 +61,11 @@ static void group_look(struct streams_group *group, const struct group_step *ste
     }
 }
 
-/* Whether tasks cannot be dealt out yet, although they should be. */
+/* Computes a new target if one is needed. Returns true if the initial delay or the assignment interval postpones it. */
 static bool group_maybe_assign(struct streams_group *group, const struct streams_limits *limits,
                                const struct group_step *step)
 {
-    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* less than 0: the clock was set back */
+    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* negative if the clock was set back */
 
     if (group->assignment_epoch >= group->epoch || group->plan->tasks == NULL) {
         return false;
@@ -80,7 +80,7 @@ static bool group_maybe_assign(struct streams_group *group, const struct streams
     return false;
 }
 
-/* --- who is there --- */
+/* --- finding the member --- */
 
 static bool owns_only(const struct member_assignment *owned, const struct member_assignment *assigned)
 {
@@ -96,7 +96,8 @@ static bool owns_only(const struct member_assignment *owned, const struct member
     return true;
 }
 
-/* Who comes with the epoch before has missed the answer with the new one, if he has nothing that he was not given. */
+/* Fences a member with a wrong epoch. The previous epoch is accepted, because the response with the new one may have
+ * been lost, but only if the member reports its tasks and all of them are still assigned to it. */
 static bool beat_check_epoch(const struct beat *beat)
 {
     const int32_t epoch = beat->request->member_epoch;
@@ -139,9 +140,10 @@ static bool beat_find_member(struct beat *beat)
     return true;
 }
 
-/* --- what it says --- */
+/* --- applying the request --- */
 
-/* An application is of one topology; a newer one takes the place of the old when the group is empty. */
+/* A group has one topology, which can be replaced only while the group is empty. A topology with an older epoch is
+ * ignored, and its member gets the status STALE_TOPOLOGY. */
 static bool beat_take_topology(const struct beat *beat)
 {
     const struct streams_group_topology_value *told = beat->request->topology;
@@ -217,7 +219,7 @@ static bool beat_update_member(const struct beat *beat)
     return changed;
 }
 
-/* --- what it is told --- */
+/* --- building the response --- */
 
 static void beat_tell_status(const struct beat *beat, enum streams_status status, struct string detail)
 {
@@ -281,8 +283,9 @@ static void beat_show_tasks(const struct beat *beat)
     response->warmup_tasks_count = 0;
 }
 
-/* A response may have been lost if the member reports another epoch or other tasks than it has. The epoch alone does
- * not tell: it stays the same when the member has to revoke tasks, and when it gets tasks that others have released. */
+/* A response may have been lost if the member reports an epoch or tasks other than its current ones. The epoch alone is
+ * not enough: it stays the same when the member has to revoke tasks, and when it gets tasks that others have
+ * released. */
 static bool beat_may_have_missed_tasks(const struct beat *beat)
 {
     const struct streams_tasks *assigned = &beat->member->assigned;
@@ -293,7 +296,7 @@ static bool beat_may_have_missed_tasks(const struct beat *beat)
              !assignment_same(beat->owned->by_role[TASK_STANDBY], assigned->by_role[TASK_STANDBY])));
 }
 
-/* --- the whole --- */
+/* --- the heartbeat --- */
 
 static void group_session(struct streams_group *group, struct streams_member *member, int64_t end_ms)
 {
@@ -312,7 +315,7 @@ static void group_remove(struct streams_group *group, struct streams_member *mem
 {
     streams_member_remove(group, member);
     if (group->member_count == 0) {
-        free_string(group->stopper); /* whoever starts it again means it */
+        free_string(group->stopper); /* a shutdown request must not stop the application's next start */
         group->stopper = STRING_NULL;
     }
     group->endpoints_epoch++;
@@ -332,7 +335,8 @@ static void beat_leave(struct beat *beat)
     beat->response->member_epoch = beat->request->member_epoch;
 }
 
-/* False: the member is told something else. */
+/* Updates the plan and the target assignment. Returns false, with the error in the response, for an invalid
+ * topology. */
 static bool beat_plan(struct beat *beat)
 {
     struct streams_group *group = beat->group;
@@ -365,7 +369,7 @@ static struct streams_tasks *beat_owned(const struct streams_group_heartbeat_req
             topics[i].count = rows[role][i].partitions_count;
             topics[i].partitions = rows[role][i].partitions;
             if (!streams_id_pack(rows[role][i].subtopology_id, &topics[i].id)) {
-                topics[i].count = 0; /* nobody was given that */
+                topics[i].count = 0; /* no assigned task has such an id */
             }
         }
         owned->by_role[role] = assignment_sort(topics, counts[role], arena);
@@ -424,18 +428,19 @@ int16_t streams_group_check_commit(const struct streams_group *group, struct str
 
     *partitions = false;
     if (epoch < 0 && group->member_count == 0) {
-        return ERROR_NONE; /* an administrator */
+        return ERROR_NONE; /* an admin client */
     }
     member = streams_member_find(group, member_id);
     if (member == NULL) {
         return ERROR_UNKNOWN_MEMBER_ID;
     }
-    /* Who has not heard of his new epoch yet may still commit what he has had since before. */
+    /* A commit can race with the heartbeat that raises the member epoch. With an older epoch, the member may still
+     * commit the partitions of tasks that it has owned since that epoch. */
     *partitions = epoch < member->epoch;
     return epoch > member->epoch ? ERROR_STALE_MEMBER_EPOCH : ERROR_NONE;
 }
 
-/* Whether the tasks have one that reads the partition, and that the member had in that epoch. */
+/* Whether one of the tasks reads the partition and was assigned no later than `epoch`. */
 static bool tasks_read(const struct streams_group *group, const struct member_assignment *tasks, int32_t epoch,
                        struct string topic, int32_t partition)
 {
@@ -486,7 +491,7 @@ int16_t streams_group_check_fetch(const struct streams_group *group, struct stri
     return epoch == member->epoch ? ERROR_NONE : ERROR_STALE_MEMBER_EPOCH;
 }
 
-/* --- time --- */
+/* --- timeouts --- */
 
 void streams_group_tick(struct streams_group *group, const struct group_step *step)
 {
@@ -508,7 +513,7 @@ void streams_group_tick(struct streams_group *group, const struct group_step *st
 
 void streams_group_begin(struct streams_group *group, int32_t session_timeout_ms, int64_t now_ms)
 {
-    consumer_departed_free(&group->departed); /* the log knows it */
+    consumer_departed_free(&group->departed); /* replay queued these from tombstones that are already in the log */
     group->next_ms = GROUP_NEVER;
     LIST_EACH(link, &group->members)
     {

@@ -1,4 +1,4 @@
-/* Members of a streams group, and the tasks that they have. */
+/* The members of a streams group and their sets of tasks. Used by both the rules and replay. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
@@ -12,7 +12,8 @@ struct streams_group *streams_group_create(void)
     list_init(&group->changed);
     list_init(&group->departed);
     map_init(&group->by_id);
-    /* 0 would tell a member that waits for its first tasks that it is to join. */
+    /* Epochs start at 1: a member that waits for its first tasks gets this epoch, and 0 would mean that it is
+     * joining. */
     group->epoch = 1;
     group->assignment_epoch = 1;
     group->validated_epoch = -1;

@@ -1,18 +1,19 @@
-/* How many partitions the internal topics of an application need, and how many tasks that makes. */
+/* Derives the partition counts of an application's internal topics and the number of tasks of each subtopology, and
+ * finds the topics that are missing or partitioned incorrectly. */
 #include "storage-node/coordinator/group/streams/streams_topology.h"
 
 #include "common/base/map.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
-/* Names in a text for people. */
+/* The most topic names in a status message. */
 #define NAMES_SHOWN 3
 
 /* A repartition topic. */
 struct planned {
     struct string name;
     int32_t partitions; /* 0: not known yet */
-    bool fixed;         /* by the application */
+    bool fixed;         /* the application specified the partition count */
 };
 
 struct planning {
@@ -32,7 +33,7 @@ static struct planned *planned_find(const struct planning *planning, struct stri
     return map_find(&planning->topics, hash_keyed(name.data, name.size), planned_is, &name);
 }
 
-/* Why the application has to wait. False, for the caller to return. */
+/* Records why tasks cannot be assigned. Always returns false, for the caller to pass on. */
 static bool plan_stop(const struct planning *planning, enum streams_status status, struct string detail)
 {
     planning->plan->status = status;
@@ -40,7 +41,7 @@ static bool plan_stop(const struct planning *planning, enum streams_status statu
     return false;
 }
 
-/* 0: not known, or there is no such topic. */
+/* Returns 0 if the count is not known yet or the topic does not exist. */
 static int32_t topic_partitions(const struct planning *planning, struct string name)
 {
     const struct planned *planned = planned_find(planning, name);
@@ -53,7 +54,7 @@ static int32_t topic_partitions(const struct planning *planning, struct string n
     return topic != NULL ? topic_image_partition_count(topic) : 0;
 }
 
-/* The most that any topic has which the subtopology reads. */
+/* A subtopology has as many tasks as its largest input topic has partitions. */
 static int32_t part_tasks(const struct planning *planning,
                           const struct streams_group_topology_value_subtopologies *part)
 {
@@ -94,7 +95,8 @@ static void gather_topics(struct planning *planning)
     }
 }
 
-/* A subtopology writes to as many partitions as it has tasks. True: something was found out. */
+/* A repartition topic without a partition count gets one partition per task of the subtopology that writes to it.
+ * Returns whether any count was set. */
 static bool decide_sinks(const struct planning *planning, const struct streams_group_topology_value_subtopologies *part)
 {
     const int32_t tasks = part_tasks(planning, part);
@@ -135,11 +137,11 @@ static bool decide_topics(const struct planning *planning)
     return true;
 }
 
-/* --- topics with equal partitions --- */
+/* --- copartitioned topics --- */
 
 struct equal_topics {
-    int32_t partitions; /* 0: none was seen */
-    struct string name; /* of the one that said so */
+    int32_t partitions; /* 0: no topic seen yet */
+    struct string name; /* the last topic seen with that count */
 };
 
 static bool equal_add(const struct planning *planning, struct equal_topics *equal, struct string name)
@@ -156,7 +158,8 @@ static bool equal_add(const struct planning *planning, struct equal_topics *equa
     return true;
 }
 
-/* Topics that were there decide, else those that the application has fixed, else the largest. */
+/* Gives the repartition topics of a copartition group one partition count. Source topics and fixed repartition topics
+ * must agree and determine it; without any, the largest count wins. */
 static bool equal_decide(const struct planning *planning, const struct streams_group_topology_value_subtopologies *part,
                          const struct streams_group_topology_value_subtopologies_copartition_groups *group)
 {
@@ -198,7 +201,7 @@ static bool equal_decide_all(const struct planning *planning)
     return true;
 }
 
-/* --- what is missing --- */
+/* --- missing topics --- */
 
 static bool check_sources(const struct planning *planning)
 {
@@ -244,7 +247,8 @@ static void wish_for(struct streams_plan *plan,
     }
 }
 
-/* Internal topics that are not there, or are not as they have to be. `tasks`: 0 for repartition topics. */
+/* Lists the missing internal topics in the plan. Returns false if an existing one has the wrong partition count.
+ * `tasks` is the count that changelog topics need, or 0 for repartition topics. */
 static bool check_internal(const struct planning *planning,
                            const struct streams_group_topology_value_subtopologies_state_changelog_topics *topics,
                            int32_t count, int32_t tasks)

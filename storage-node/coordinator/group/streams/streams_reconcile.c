@@ -1,5 +1,6 @@
-/* A member's way to its tasks: first it gives back what it is not to have any more, then it gets what nobody has, and
- * the rest as others give it back. */
+/* Reconciliation moves a member towards its target tasks. First the member revokes the tasks that are not in its
+ * target, at its old epoch. Once it confirms that, it advances to the assignment epoch and gets the target tasks that
+ * are free, and the rest as other members release them. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
@@ -8,14 +9,15 @@ struct reconcile {
     struct streams_member *member;
     const struct streams_tasks *owned;
     struct arena arena;
-    /* By role; in the arena. */
+    /* Allocated in `arena`. */
     struct streams_tasks kept;
     struct streams_tasks lost;
     struct streams_tasks gained;
-    bool unreleased; /* others still have some of its target */
+    bool unreleased; /* other members still block part of the target */
 };
 
-/* Tasks of `from` that `by` has as well, or that it has not; with the epochs of `from`, or `epoch` if it has none. */
+/* The tasks of `from` that are in `by` (`common` true) or not in it (false). They keep their epochs, or get `epoch` if
+ * `from` has none. */
 static struct member_assignment *select_tasks(struct arena *arena, const struct member_assignment *from,
                                               const struct member_assignment *by, bool common, int32_t epoch)
 {
@@ -61,7 +63,7 @@ static bool any_tasks(const struct streams_tasks *tasks)
            assignment_topic_count(tasks->by_role[TASK_STANDBY]) > 0;
 }
 
-/* Whether the member may still work on any of these: also if it does not say what it has. */
+/* Whether the member may still run any of `tasks`. Assumed if it did not report what it owns. */
 static bool still_owned(const struct streams_tasks *owned, const struct streams_tasks *tasks)
 {
     if (owned == NULL) {
@@ -71,7 +73,8 @@ static bool still_owned(const struct streams_tasks *owned, const struct streams_
            tasks_meet(tasks->by_role[TASK_STANDBY], owned->by_role[TASK_STANDBY]);
 }
 
-/* Of what the member is to gain, what `holder` has in its way is left for later. */
+/* Postpones the gains that conflict with the tasks `held` by another member. An active task has only one owner, and a
+ * process must not have a task twice in any role. */
 static void leave_held(struct reconcile *reconcile, const struct streams_member *holder, enum task_role role,
                        const struct member_assignment *held)
 {
@@ -105,7 +108,7 @@ static void find_changes(struct reconcile *reconcile)
     {
         const struct streams_member *holder = LIST_ENTRY(link, struct streams_member, link);
 
-        /* What the member itself gives up it has given back before it gains anything. */
+        /* The member's own tasks do not conflict: it revokes them before it gains any. */
         for (int role = 0; holder != member && role < TASK_ROLES; role++) {
             leave_held(reconcile, holder, (enum task_role)role, holder->assigned.by_role[role]);
             leave_held(reconcile, holder, (enum task_role)role, holder->revoking.by_role[role]);
@@ -113,7 +116,7 @@ static void find_changes(struct reconcile *reconcile)
     }
 }
 
-/* Replaces what the member has by these, of which any may be NULL. */
+/* Replaces `into` with the union of `one` and `other`, either of which may be NULL. */
 static void take_over(struct reconcile *reconcile, struct streams_tasks *into, const struct streams_tasks *one,
                       const struct streams_tasks *other)
 {

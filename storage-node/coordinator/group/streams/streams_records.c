@@ -1,4 +1,4 @@
-/* Streams groups in Kafka's records. */
+/* Encodes the changes of a streams group as Kafka's records; ../persistence.c appends them. */
 #include "storage-node/coordinator/group/streams/streams_records.h"
 
 #include "storage-node/coordinator/group/consumer/record_writer.h"
@@ -96,7 +96,7 @@ static void put_target(struct record_writer *record, const struct streams_member
     record_put(record);
 }
 
-/* Only active tasks have the epochs in which the member got them. */
+/* Only active tasks are stored with their assignment epochs. */
 static struct streams_group_current_member_assignment_value_active_tasks *
 current_rows(const struct member_assignment *tasks, bool epochs, struct arena *arena, int32_t *count)
 {
@@ -151,7 +151,7 @@ static void put_changed(struct record_writer *record, const struct streams_group
     }
 }
 
-/* --- all of it --- */
+/* --- the whole group --- */
 
 bool streams_group_is_dirty(const struct streams_group *group)
 {

@@ -1,12 +1,12 @@
-/* What of a streams group stands in __consumer_offsets, in Kafka's own records; the same calls as for consumer groups,
- * see consumer_records.h. */
+/* A streams group's records in __consumer_offsets, in Kafka's formats. streams_records.c builds them and
+ * streams_replay.c replays them. Each function has the contract of its counterpart in consumer_records.h. */
 #ifndef COORDINATOR_STREAMS_RECORDS_H
 #define COORDINATOR_STREAMS_RECORDS_H
 
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
-/* What a record's key begins with. */
+/* Record types: the int16 at the start of a key. */
 enum streams_record {
     STREAMS_RECORD_GROUP = 17,
     STREAMS_RECORD_MEMBER = 19,

@@ -1,4 +1,5 @@
-/* A streams group from its records. */
+/* Rebuilds a streams group from its records while a coordinator loads. Compaction can remove a member's first record,
+ * so any of its records may create the member. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
@@ -69,7 +70,7 @@ static bool replay_member(struct streams_group *group, struct string id, struct 
     return true;
 }
 
-/* False: that cannot be. */
+/* Returns false if the subtopology id or a partition number is out of range. */
 static bool take_task(struct assigned_topic *topic, struct string id, int32_t count, int32_t *partitions)
 {
     *topic = (struct assigned_topic){.count = count, .partitions = partitions};
@@ -159,7 +160,7 @@ static bool replay_group(struct streams_group *group, struct reader *reader)
     group->epoch = value.epoch;
     group->topics_hash = (uint64_t)value.metadata_hash;
     group->validated_epoch = value.validated_topology_epoch;
-    group->standby_count = -1; /* as it is set now: if that is another number, tasks are dealt out anew */
+    group->standby_count = -1; /* the next heartbeat bumps the epoch if the current setting differs */
     for (int32_t i = 0; i < value.last_assignment_configs_count; i++) {
         const struct string text = value.last_assignment_configs[i].value;
         int32_t number = 0;
@@ -196,7 +197,7 @@ static bool replay_topology(struct streams_group *group, struct bytes value)
     return true;
 }
 
-/* Takes back what the key names. */
+/* Applies a tombstone. */
 static void replay_end(struct streams_group *group, const struct streams_record_key *key)
 {
     struct streams_member *member = key->member_id.data != NULL ? streams_member_find(group, key->member_id) : NULL;

@@ -1,4 +1,4 @@
-/* A topology as it is told, written down and read again. */
+/* Validates, encodes and decodes a topology, and finds the topics that it uses. */
 #include "storage-node/coordinator/group/streams/streams_topology.h"
 
 #include "common/base/hash.h"
@@ -23,7 +23,7 @@ struct string streams_id_text(const struct uuid *id)
     return (struct string){(const char *)id->data, id->data[STREAMS_ID_MAX]};
 }
 
-/* --- what a member tells --- */
+/* --- validation --- */
 
 static struct string name_problem(struct string name, struct arena *arena)
 {
@@ -67,7 +67,7 @@ static bool places_good(const int16_t *places, int32_t count, int32_t end)
     return true;
 }
 
-/* Its id, and the places in its lists. */
+/* Whether the subtopology's id fits and the topic indexes of its copartition groups are in range. */
 static bool part_good(const struct streams_group_topology_value_subtopologies *part)
 {
     struct uuid id;

@@ -1,8 +1,9 @@
-/* What a Kafka Streams application is made of (KIP-1071), and what it needs of the cluster's topics.
+/* The topology of a Kafka Streams application (KIP-1071), and the plan that derives its internal topics and tasks from
+ * the cluster's topics. Pure: the request handler creates the topics that a plan lists.
  *
- * A subtopology reads some topics; partition N of all of them makes its task N. Between subtopologies lie repartition
- * topics, behind stores changelogs: those are made for the application, with as many partitions as it turns out to
- * need. */
+ * A subtopology ("part") reads some topics, and its task N processes partition N of each. Repartition topics connect
+ * subtopologies, and changelog topics back state stores. Both are internal topics, which are created for the
+ * application with the partition counts that the plan derives. */
 #ifndef COORDINATOR_STREAMS_TOPOLOGY_H
 #define COORDINATOR_STREAMS_TOPOLOGY_H
 
@@ -12,13 +13,13 @@
 #include "wire/create_topics.h"
 #include "wire/streams_group_records.h"
 
-/* Subtopologies, and the topics that they name: to find out what they need is to go over them again and again.
- * Applications have a few dozen. */
+/* The most subtopologies and topic names in a topology, together. Planning iterates over them repeatedly on the loop;
+ * real applications have a few dozen. */
 #define STREAMS_NAMES_MAX 2000
-/* Characters of a subtopology's id; Kafka Streams numbers them. */
+/* The most bytes in a subtopology id, which must fit into a struct uuid with its length. Kafka Streams uses numbers. */
 #define STREAMS_ID_MAX 15
 
-/* As a member is told why the group does not get on; the numbers are the protocol's. */
+/* The status codes of a heartbeat response, which tell a member why the group is not making progress. */
 enum streams_status {
     STREAMS_STATUS_STALE_TOPOLOGY = 0,
     STREAMS_STATUS_MISSING_SOURCE_TOPICS = 1,
@@ -29,42 +30,42 @@ enum streams_status {
 };
 
 struct streams_topology {
-    struct buffer encoded; /* as in its record, without the version */
+    struct buffer encoded; /* the value of its record, without the version */
     struct arena arena;
-    struct streams_group_topology_value value; /* borrows from both */
+    struct streams_group_topology_value value; /* borrows from `encoded` and `arena` */
 };
 
-/* What is wrong with a topology that a member tells; null: nothing. In `arena`. */
+/* Validates a topology that a member sent. Returns an error message, static or in `arena`, or null if it is valid. */
 struct string streams_topology_problem(const struct streams_group_topology_value *told, struct arena *arena);
-/* Of one without a problem; copies. */
+/* Copies a validated topology. */
 struct streams_topology *streams_topology_make(const struct streams_group_topology_value *told);
-/* From its record; NULL: not understood. */
+/* Copies and decodes a record's value, without the version. Returns NULL if it is malformed. */
 struct streams_topology *streams_topology_read(struct bytes encoded);
 void streams_topology_destroy(struct streams_topology *topology); /* NULL is allowed */
 bool streams_topology_same(const struct streams_topology *a, const struct streams_topology *b);
-/* Whether the application, or one subtopology, reads the topic. */
+/* Whether the topology, or one subtopology, has the topic as a source or repartition source. */
 bool streams_topology_reads(const struct streams_topology *topology, struct string topic);
 bool streams_part_reads(const struct streams_group_topology_value_subtopologies *part, struct string topic);
 
-/* A subtopology's id in the place of a topic's, for struct member_assignment; false: too long. */
+/* Packs a subtopology id into a topic id, for struct member_assignment. Returns false if it is empty or too long. */
 bool streams_id_pack(struct string text, struct uuid *id);
-/* The text lives in `*id`. */
+/* Unpacks a subtopology id. The result borrows from `*id`. */
 struct string streams_id_text(const struct uuid *id);
 
-/* What the topology comes to with the topics that there are. */
+/* A topology evaluated against the existing topics. It borrows names from the topology. */
 struct streams_plan {
     struct arena arena;
-    int32_t *tasks;       /* by subtopology: how many; NULL: they cannot be dealt out */
-    int status;           /* enum streams_status; -1: all is well */
+    int32_t *tasks;       /* by subtopology: the number of tasks; NULL: they cannot be assigned yet */
+    int status;           /* enum streams_status, explained in `detail`; -1: none */
     struct string detail;
-    int16_t error;        /* the topology cannot work, whatever topics there are */
+    int16_t error;        /* not 0: the topology cannot work with any topics; explained in `detail` */
     int32_t missing_count;
-    struct create_topics_request_topics *missing; /* internal topics that are to be made */
+    struct create_topics_request_topics *missing; /* the internal topics to create */
 };
 
 struct streams_plan *streams_plan_make(const struct streams_topology *topology, const struct image *image);
 void streams_plan_destroy(struct streams_plan *plan); /* NULL is allowed */
-/* Of all topics that the topology names, as they are now. */
+/* A hash of the ids and partition counts of the topology's existing topics, to detect an outdated plan. */
 uint64_t streams_topics_hash(const struct streams_topology *topology, const struct image *image);
 
 #endif

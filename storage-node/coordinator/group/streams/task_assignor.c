@@ -1,11 +1,12 @@
-/* Who works on which task of a streams application, and who keeps it ready. Every member gets as many as any other, or
- * one more. In this order:
+/* The sticky task assignor of streams groups. The members' numbers of active tasks differ by at most one. Within that
+ * quota, a task goes to:
  *
- *     1. who works on a task goes on
- *     2. who has kept it ready takes it over: he has its state
- *     3. what is left goes round: from process to process first, then from member to member
+ *     1. its previous active member
+ *     2. a previous standby member, which has its state
+ *     3. the next member in round-robin order, which alternates between processes
  *
- * Then the standbys likewise, on processes that do not have the task. */
+ * Then the standbys of stateful tasks go to previous standby members, to the previous active member, and round-robin,
+ * always on a process that does not have the task yet. A "seat" is a member's position in the round-robin order. */
 #include "common/base/memory.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
@@ -13,7 +14,7 @@
 
 #define NOBODY (-1)
 
-/* How many each may have: `least`, and one more for as many as `extra` says. */
+/* Every member may have `least` tasks, and `extra` members may have one more. */
 struct quota {
     int32_t least;
     int32_t extra;
@@ -21,8 +22,8 @@ struct quota {
 
 struct seat {
     struct streams_member *member;
-    int32_t process; /* a number for each */
-    int32_t rank;    /* among the members of its process */
+    int32_t process; /* the index of its process */
+    int32_t rank;    /* its index among the members of its process */
     int32_t active;
     int32_t standby;
 };
@@ -30,16 +31,16 @@ struct seat {
 struct assigning {
     struct streams_group *group;
     struct arena arena;
-    struct seat *seats; /* from process to process */
+    struct seat *seats; /* in round-robin order: by rank, then by process */
     int32_t seat_count;
     int32_t part_count;
-    struct uuid *ids;    /* of subtopologies; they ascend in no order */
-    int32_t *first;      /* number of a subtopology's first task */
+    struct uuid *ids;    /* by subtopology, in the topology's order; not sorted */
+    int32_t *first;      /* by subtopology: the index of its first task */
     int32_t task_count;
-    int32_t *active;     /* by task: the seat */
+    int32_t *active;     /* by task: the seat, or NOBODY */
     int32_t standby_count;
-    int32_t *standby;    /* by task, so many each */
-    int32_t next;        /* seat whose turn it is */
+    int32_t *standby;    /* by task: `standby_count` seats each */
+    int32_t next;        /* the next seat in the round-robin */
 };
 
 /* --- seats --- */
@@ -105,7 +106,7 @@ static void gather_tasks(struct assigning *assigning, int32_t standby_count)
     memset(assigning->standby, 0xff, (size_t)assigning->task_count * (size_t)standby_count * sizeof(int32_t));
 }
 
-/* The number of a task that somebody had; NOBODY: there is no such task any more. */
+/* The index of a previously assigned task; NOBODY if the task no longer exists. */
 static int32_t task_number(const struct assigning *assigning, struct uuid id, int32_t partition)
 {
     for (int32_t i = 0; i < assigning->part_count; i++) {
@@ -116,7 +117,7 @@ static int32_t task_number(const struct assigning *assigning, struct uuid id, in
     return NOBODY;
 }
 
-/* Calls `each` with the tasks that the members were to have in a role until now. */
+/* Calls `each` for every task that has the role in a member's previous target. */
 static void each_before(struct assigning *assigning, enum task_role role, struct quota *quota,
                         void (*each)(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota))
 {
@@ -137,14 +138,14 @@ static void each_before(struct assigning *assigning, enum task_role role, struct
     }
 }
 
-/* --- dealing out --- */
+/* --- assignment --- */
 
 static struct quota quota_make(int32_t tasks, int32_t members)
 {
     return (struct quota){tasks / members, tasks % members};
 }
 
-/* One more for somebody who has `has`. */
+/* Whether a member with `has` tasks may take another. Uses up an extra if that is needed. */
 static bool quota_take(struct quota *quota, int32_t has)
 {
     if (has == quota->least && quota->extra > 0) {
@@ -192,7 +193,8 @@ static bool part_has_state(const struct assigning *assigning, int32_t part)
     return assigning->group->topology->value.subtopologies[part].state_changelog_topics_count > 0;
 }
 
-/* False: it has all its standbys, or the process has the task. `quota` NULL: whatever the member has already. */
+/* Returns false if the task has all its standbys, the seat's process has the task, or the member's quota is full. A
+ * NULL `quota` is unlimited. */
 static bool add_standby(struct assigning *assigning, int32_t task, int32_t seat, struct quota *quota)
 {
     int32_t *standby = &assigning->standby[(size_t)task * (size_t)assigning->standby_count];
@@ -222,7 +224,7 @@ static void take_standby(struct assigning *assigning, int32_t task, int32_t seat
     }
 }
 
-/* Goes round once to those who may have one more, then to anybody: with few processes some have to have more. */
+/* Tries all seats within the quota, then without it: with few processes, some members must exceed the quota. */
 static void fill_standby(struct assigning *assigning, int32_t task, struct quota *quota)
 {
     for (int32_t i = 0; i < assigning->standby_count; i++) {
@@ -233,7 +235,7 @@ static void fill_standby(struct assigning *assigning, int32_t task, struct quota
             assigning->next = (assigning->next + 1) % assigning->seat_count;
         }
         if (!found) {
-            return; /* no other process */
+            return; /* every process has the task, or the task has all its standbys */
         }
     }
 }
@@ -248,7 +250,7 @@ static void deal_standby(struct assigning *assigning)
     }
     quota = quota_make(tasks * assigning->standby_count, assigning->seat_count);
     each_before(assigning, TASK_STANDBY, &quota, take_standby);
-    each_before(assigning, TASK_ACTIVE, &quota, take_standby); /* who worked on it has its state */
+    each_before(assigning, TASK_ACTIVE, &quota, take_standby); /* the previous active member has the state */
     for (int32_t part = 0; part < assigning->part_count; part++) {
         const int32_t end = part_has_state(assigning, part) ? assigning->first[part + 1] : 0;
 
@@ -260,8 +262,8 @@ static void deal_standby(struct assigning *assigning)
 
 /* --- the result --- */
 
-/* Tasks of a role by seat and subtopology: `holders` has `width` seats for each task. The first time they are
- * counted. */
+/* Distributes one role's tasks into `rows`, by seat and subtopology. `holders` has `width` seats per task. The first
+ * call counts the tasks; the second, with `counted`, allocates and fills the rows. */
 static void fill_rows(struct assigning *assigning, const int32_t *holders, int32_t width, struct assigned_topic *rows,
                       bool counted)
 {
