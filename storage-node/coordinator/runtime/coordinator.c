@@ -1,4 +1,4 @@
-/* A machine and its partition: begins, writes, ends. coordinator_load.c replays the log. */
+/* A coordinator's life cycle and its writes. coordinator_load.c replays the log. */
 #include "storage-node/coordinator/runtime/coordinator.h"
 
 #include "common/base/assert.h"
@@ -7,19 +7,19 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/coordinator_private.h"
 
-/* Of the records of one write. A group's metadata may be larger than what clients may produce. */
+/* Size limit of one write. A group's metadata may be larger than the batches that clients may produce. */
 #define WRITE_SIZE_MAX ((size_t)64 * 1024 * 1024)
 
 struct coordinator_write {
-    struct list link; /* in the coordinator's writes, in the order of the log */
+    struct list link; /* in the coordinator's `writes` or `failed` */
     struct coordinator *coordinator;
     struct append_wait wait;
     struct batch_builder builder;
     struct space batch;
-    uint8_t marker[TRANSACTION_MARKER_SIZE]; /* of one that says how a transaction ended */
+    uint8_t marker[TRANSACTION_MARKER_SIZE]; /* the batch, if this writes a transaction marker */
     uint64_t deadline_ns;
-    int16_t error; /* of one that was not appended */
-    void (*done)(void *context, int16_t error); /* NULL: it was told that it takes too long */
+    int16_t error;                              /* why the batch was not appended */
+    void (*done)(void *context, int16_t error); /* NULL: already called, for example on timeout */
     void *context;
 };
 
@@ -62,7 +62,7 @@ void coordinators_deinit(struct coordinators *set)
     map_deinit(&set->by_partition);
 }
 
-/* --- the end --- */
+/* --- ending --- */
 
 static void write_end(struct coordinator_write *write, int16_t error)
 {
@@ -90,7 +90,8 @@ void coordinator_release(struct coordinator *coordinator)
     }
 }
 
-/* The node does not lead the partition any more, or stops. A job or a write that is under way keeps the rest. */
+/* Called when the node loses the leadership or stops. Jobs and writes in flight hold references, so the coordinator and
+ * its machine are freed only after the last of them. */
 static void coordinator_end(struct coordinator *coordinator)
 {
     struct coordinators *set = coordinator->set;
@@ -131,7 +132,7 @@ void coordinators_stop(struct coordinators *set)
     }
 }
 
-/* --- the beginning --- */
+/* --- starting --- */
 
 static bool coordinator_leads(const struct coordinator *coordinator)
 {
@@ -144,12 +145,12 @@ void coordinator_watch(struct coordinator *coordinator, int64_t offset)
 {
     list_remove(&coordinator->role.link);
     coordinator->role.offset = offset;
-    /* Nothing that is appended is of interest to who waits for another role only. */
+    /* A coordinator that only waits for a role change is not woken by appends. */
     coordinator->role.appended = offset == INT64_MAX ? UINT64_MAX : 0;
     partition_watch(coordinator->partition, &coordinator->role);
 }
 
-/* The partition has changed its state or role, or its high watermark has come to where loading goes on. */
+/* The partition has changed its state or role, or its high watermark has passed the offset that loading waits for. */
 static void coordinator_woken(struct fetch_watch *watch)
 {
     struct coordinator *coordinator = CONTAINER_OF(watch, struct coordinator, role);
@@ -278,7 +279,7 @@ struct coordinator_write *coordinator_write_begin_in(struct coordinator *coordin
     options.transactional = true;
     options.producer_id = producer_id;
     options.producer_epoch = producer_epoch;
-    options.base_sequence = 0; /* as Kafka's coordinators write it in each batch */
+    options.base_sequence = 0; /* Kafka's coordinators also write 0 in every batch */
     return write_create(coordinator, &options);
 }
 
@@ -308,7 +309,7 @@ void coordinator_write_drop(struct coordinator_write *write)
     write_free(write);
 }
 
-/* What a client of the coordinator gets for what happened to the write. */
+/* Maps the outcome of an append to the error that the coordinator's client gets. */
 static int16_t write_error_of(enum status status)
 {
     switch (status) {
@@ -364,7 +365,8 @@ static void coordinator_fail_writes(void *context)
     }
 }
 
-/* The oldest write may wait for too long; or it is time to try again to load. */
+/* Timer callback: retries loading, or fails the writes that have timed out. A timed-out write stays in the list,
+ * because it may still be committed and must be replayed then. */
 static void coordinator_time(void *context)
 {
     struct coordinator *coordinator = context;
@@ -407,7 +409,7 @@ static int16_t write_append(struct coordinator_write *write)
         return ERROR_NOT_COORDINATOR;
     }
     if (partition_lacks_replicas(partition)) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE; /* as what was not replicated in time */
+        return ERROR_COORDINATOR_NOT_AVAILABLE; /* as for a write that times out */
     }
     if (write->batch.data == NULL) {
         write->batch = batch_builder_finish(&write->builder);

@@ -1,15 +1,16 @@
-/* Ties a state machine to the partition of an internal topic that it stands on, on the loop that owns the partition.
- * This is the only file that knows both; what a machine decides is in pure files.
+/* The coordinator runtime, shared by the group and transaction coordinators. It binds a state machine to one partition
+ * of an internal topic and runs on the loop that owns that partition. The machine makes the decisions; the runtime
+ * appends and replays its records.
  *
- *     decide -> records -> append -> high watermark -> replay -> answer
+ *     decide -> records -> append -> high watermark -> replay -> respond
  *
- * The machine's state changes by replay alone: of the whole log when the node begins to lead the partition, of each
- * batch when it is committed. So a new leader has what the old one had told anybody. What a machine keeps beside that
- * (who waits for what) is lost with the leadership, and those who wait are told.
+ * The machine's persistent state changes only by replay: of the whole log when this node becomes the partition's
+ * leader, and of each batch when it is committed. A new leader therefore has everything that the previous one
+ * acknowledged. Other state, such as waiting requests, is lost with the leadership, and those requests fail.
  *
- * A log is replayed in parts by workers: nobody on the loop waits for it, however large it is.
+ * Workers replay the log in parts, so loading never blocks the loop, however large the log is.
  *
- * Another kind of coordinator is another struct coordinator_kind. */
+ * To add a kind of coordinator, define another struct coordinator_kind. */
 #ifndef COORDINATOR_COORDINATOR_H
 #define COORDINATOR_COORDINATOR_H
 
@@ -19,75 +20,81 @@
 struct coordinator;
 
 struct coordinator_kind {
-    const char *topic; /* whose partitions it stands on */
-    /* An empty machine; `context` is that of coordinators_init. */
+    const char *topic; /* the internal topic that stores the state */
+    /* Creates an empty machine. `context` is the one passed to coordinators_init. */
     void *(*create)(void *context);
-    /* Takes in a committed record: on a worker while the log is loaded, `live` on the loop later. */
+    /* Applies a committed record: on a worker while the log is loaded, afterwards on the loop with `live` set. */
     void (*replay)(void *machine, const struct record *record, bool live);
-    /* The same for a record of a producer's transaction, which counts if that commits; and how it ended. NULL: there
-     * are none. */
+    /* replay_pending applies a transactional record, which takes effect only if the transaction commits; replay_end
+     * applies the transaction's marker. Both are NULL if the kind has no transactional records. */
     void (*replay_pending)(void *machine, int64_t producer_id, const struct record *record);
     void (*replay_end)(void *machine, int64_t producer_id, bool commit, bool live);
-    /* Everything was replayed; on a worker. `now_ns` is a recent moment of the loop's clock. */
+    /* Called on a worker after the log has been replayed; not called for an empty log. `now_ns` is a recent reading of
+     * the loop's clock. */
     void (*loaded)(void *machine, uint64_t now_ns);
-    /* On the loop: from now on the machine is asked. */
+    /* Called on the loop when the machine starts to receive requests. */
     void (*serve)(void *machine, struct coordinator *coordinator);
-    /* On the loop: the node does not lead any more. Answers all that wait; `destroy` follows. */
+    /* Called on the loop when a serving machine loses the leadership or the node stops. Must complete all waiting
+     * requests; `destroy` follows. */
     void (*leave)(void *machine);
-    void (*destroy)(void *machine); /* also of one that never served, on the loop */
+    void (*destroy)(void *machine); /* on the loop; also for a machine that never served */
 };
 
-/* The coordinators of one kind and one loop. */
+/* All coordinators of one kind on one loop. */
 struct coordinators {
     const struct coordinator_kind *kind; /* borrowed */
     struct env *env;
     struct replica_set *replicas;
     void *context;
-    uint64_t write_ns_max; /* how long a write may wait for the replicas */
+    uint64_t write_ns_max;   /* how long a write may wait for replication */
     struct map by_partition; /* of struct coordinator */
-    size_t jobs; /* under way */
+    size_t jobs;             /* load jobs in flight */
     bool stopping;
 };
 
 void coordinators_init(struct coordinators *set, const struct coordinator_kind *kind, struct env *env,
                        struct replica_set *replicas, void *context, uint64_t write_ns_max);
-/* After coordinators_stop, when `jobs` is 0. */
+/* Call after coordinators_stop, once `jobs` is 0. */
 void coordinators_deinit(struct coordinators *set);
-/* The node stops: everybody who waits is told. */
+/* Ends all coordinators at shutdown. Waiting writes fail with NOT_COORDINATOR. */
 void coordinators_stop(struct coordinators *set);
-/* The partition may be led now: its coordinator begins, unless there is one. */
+/* Starts loading the partition's coordinator if this node leads the partition, it is online and it has none yet. */
 void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t partition);
-/* The same for a partition that came online or has another role, if it is one of the kind's topic. */
+/* Call when any partition comes online or changes its role. Starts loading if it belongs to the kind's topic and this
+ * node leads it. */
 void coordinators_on_role_change(struct coordinators *set, const struct partition *partition);
-/* The machine of a partition: 0, NOT_COORDINATOR, or COORDINATOR_LOAD_IN_PROGRESS. */
+/* Finds the machine of a partition, and starts loading it if necessary. Returns 0, NOT_COORDINATOR or
+ * COORDINATOR_LOAD_IN_PROGRESS; `*machine` may be used only after 0. */
 int16_t coordinators_find(struct coordinators *set, struct uuid topic_id, int32_t partition, void **machine);
-/* The next of them, `*at` being 0 at first; NULL at the end. One that begins or ends between two calls may be passed
- * over. `*loading` becomes true if one does not serve yet, which is passed over too. */
+/* Iterates over the serving machines: start with `*at` = 0; returns NULL at the end. A coordinator that starts or ends
+ * between two calls may be skipped. One that is still loading is skipped and sets `*loading`. */
 void *coordinators_next(const struct coordinators *set, size_t *at, bool *loading);
 
-/* One batch on its way into the partition. */
+/* One record batch that is being built or awaits its commit. */
 struct coordinator_write;
 
-/* Begins a batch, which ends with coordinator_write_commit, if there is a record in it, or coordinator_write_drop. */
+/* Begins a batch. Finish it with coordinator_write_commit, which needs at least one record, or
+ * coordinator_write_drop. */
 struct coordinator_write *coordinator_write_begin(struct coordinator *coordinator);
-/* The same in a producer's transaction. */
+/* Like coordinator_write_begin, for a batch that belongs to a producer's transaction. */
 struct coordinator_write *coordinator_write_begin_in(struct coordinator *coordinator, int64_t producer_id,
                                                      int16_t producer_epoch);
-/* Writes down how a producer's transaction ended; `done` as below. */
+/* Appends a transaction marker. `done` is called as for coordinator_write_commit. */
 void coordinator_write_marker(struct coordinator *coordinator, const struct transaction_marker *marker,
                               void (*done)(void *context, int16_t error), void *context);
-/* A null value takes back what the key names. Copies both. */
+/* Adds a record, copying key and value. A null value makes it a tombstone. */
 void coordinator_write_add(struct coordinator_write *write, struct bytes key, struct bytes value);
-/* Appends it. `done` is called once, never inside this call: after the replay, or with the error that clients get:
- * COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR, UNKNOWN_SERVER_ERROR. After COORDINATOR_NOT_AVAILABLE the records may
- * still come to be committed, and are replayed then. */
+/* Appends the batch and takes ownership of `write`. `done` is called once, never inside this call: with 0 after the
+ * batch has been committed and replayed, or with the error for the client: COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR,
+ * INVALID_PRODUCER_EPOCH (the producer is fenced) or UNKNOWN_SERVER_ERROR (the batch is too large). After
+ * COORDINATOR_NOT_AVAILABLE the records may still be committed later, and are replayed then. */
 void coordinator_write_commit(struct coordinator_write *write, void (*done)(void *context, int16_t error),
                               void *context);
 
 void coordinator_write_drop(struct coordinator_write *write);
 
 struct env *coordinator_env(const struct coordinator *coordinator);
-/* The leader epoch in which it serves. */
+/* The coordinator epoch, which is the leader epoch of the partition. */
 int32_t coordinator_epoch(const struct coordinator *coordinator);
 
 #endif

@@ -1,29 +1,29 @@
-/* The log of a coordinator's partition is replayed by workers, a part at a time: what they read nobody changes, and the
- * machine is theirs until it is back. Reading and replaying are jobs of their own: a slow disk holds up nobody's
- * computing, a long replay nobody's reading. */
+/* Loads a coordinator: workers replay its partition's log one part at a time. They read only committed records, which
+ * do not change, and own the machine until the job returns. Reading and replaying are separate jobs, so a slow disk
+ * does not occupy a compute worker and a long replay does not occupy a read worker. */
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/coordinator/runtime/coordinator_private.h"
 
-/* So much of the log is one part. */
+/* Bytes of the log per job. */
 #define PART_SIZE THRESHOLD("coordinator.load_bytes", (size_t)1024 * 1024, 1, 2000)
 #define RETRY_NS NS_PER_SECOND
 #define LOG_AWAY_NS (10 * NS_PER_MS)
-/* Of one batch; our own are not compressed, but the topic may have been Kafka's. */
+/* Limit for one decompressed batch. Coordinators do not compress, but Kafka may have written the topic. */
 #define DECOMPRESSED_MAX ((size_t)256 * 1024 * 1024)
 
 struct load_job {
     struct env_job job;
-    uint8_t *data; /* of the slice, when it was read */
+    uint8_t *data; /* the contents of the slice, once read */
     size_t size;
     struct coordinator *coordinator;
     const struct coordinator_kind *kind;
     void *machine;
-    struct log_slice slice; /* file NULL: all is replayed */
-    bool cold;              /* only to be brought into memory, so that it can be found */
-    int64_t start;          /* records below were replayed */
+    struct log_slice slice; /* file NULL: the whole log has been replayed */
+    bool cold;              /* only prefetch the slice, which the log needs to locate the next part */
+    int64_t start;          /* records below this offset are already replayed */
     uint64_t now_ns;
     enum status status;
 };
@@ -107,8 +107,8 @@ static void load_replay(struct env_job *base)
     buffer_deinit(&scratch);
 }
 
-/* Without what lies there it does not serve: groups would go back to what they had committed before, or to nothing.
- * Another replica may take over. */
+/* Retries after a failed read or replay. Serving without those records would reset groups to older committed offsets,
+ * or to none. Another replica may take over meanwhile. */
 static void load_again(struct coordinator *coordinator, enum status why)
 {
     trace_error("coordinator_not_loaded", T_TEXT("topic", coordinator->set->kind->topic),
@@ -143,7 +143,7 @@ static void load_done(struct env_job *base)
     coordinator_release(coordinator);
 }
 
-/* What was read is replayed, unless nobody wants it any more. */
+/* Replays the part that was read, unless the coordinator has ended meanwhile. */
 static void load_was_read(struct env_job *base)
 {
     struct load_job *load = CONTAINER_OF(base, struct load_job, job);
@@ -197,14 +197,14 @@ void coordinator_load(struct coordinator *coordinator)
     coordinator->loaded = coordinator->loaded < start ? start : coordinator->loaded;
     if (coordinator->loaded >= coordinator->load_end) {
         if (coordinator->load_end == start) {
-            coordinator_serve(coordinator); /* nothing was replayed */
+            coordinator_serve(coordinator); /* the log is empty */
         } else {
             load_submit(coordinator, &slice, false);
         }
         return;
     }
     if (coordinator->loaded >= partition->high_watermark) {
-        /* What is not committed yet is waited for: woken when it is. */
+        /* Only committed records may be replayed: wait for the high watermark to advance. */
         coordinator_watch(coordinator, coordinator->loaded);
         return;
     }
@@ -217,7 +217,8 @@ void coordinator_load(struct coordinator *coordinator)
     } else if (status == STATUS_OK && slice.file != NULL) {
         load_submit(coordinator, &slice, false);
     } else {
-        /* Committed records that the log lacks: it has lost them, and will not lead for long. */
+        /* The read failed or committed records are missing. A replica that has lost records soon loses the
+         * leadership. */
         load_again(coordinator, status == STATUS_OK ? STATUS_NOT_FOUND : status);
     }
 }

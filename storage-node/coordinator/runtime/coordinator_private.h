@@ -1,13 +1,13 @@
-/* A coordinator, for the two files that make it. */
+/* The runtime's state of one coordinator, shared by coordinator.c and coordinator_load.c. */
 #ifndef COORDINATOR_COORDINATOR_PRIVATE_H
 #define COORDINATOR_COORDINATOR_PRIVATE_H
 
 #include "storage-node/coordinator/runtime/coordinator.h"
 
 enum coordinator_state {
-    COORDINATOR_LOADING, /* its log is replayed; the machine may be a worker's */
+    COORDINATOR_LOADING, /* the log is being replayed; a worker may own the machine */
     COORDINATOR_SERVING,
-    COORDINATOR_LEFT, /* only a job or a write still knows it */
+    COORDINATOR_LEFT, /* ended; only a job or a write still refers to it */
 };
 
 struct coordinator {
@@ -15,28 +15,29 @@ struct coordinator {
     struct uuid topic_id;
     int32_t index;
     enum coordinator_state state;
-    struct partition *partition; /* unless it has left */
+    struct partition *partition; /* invalid in COORDINATOR_LEFT */
     void *machine;
-    uint32_t references; /* the set's, one for the job, one for each write */
+    uint32_t references; /* one for the set, one for the job, one for each write */
     struct fetch_watch role;
-    bool loading;        /* a job is under way */
-    int64_t loaded;      /* below: replayed */
-    int64_t load_end;    /* where the log ended when the node began to lead */
-    struct list writes;  /* of struct coordinator_write, as in the log */
-    struct list failed;  /* of those that were not appended and have not been told */
+    bool loading;       /* a load job is in flight */
+    int64_t loaded;     /* the next offset to replay */
+    int64_t load_end;   /* the log end offset when loading began */
+    struct list writes; /* of struct coordinator_write, in log order */
+    struct list failed; /* writes that were not appended and whose `done` is still to be called */
     struct env_hook failed_hook;
-    struct env_timer timer; /* of the oldest write */
+    struct env_timer timer; /* timeout of the oldest write, or the next attempt to load */
 };
 
-/* Wakes it when the partition's role or state changes, or when its high watermark passes `offset`. */
+/* Wakes the coordinator when its partition changes role or state, or when the high watermark passes `offset`. Pass
+ * INT64_MAX to wait for role and state only. */
 void coordinator_watch(struct coordinator *coordinator, int64_t offset);
 void coordinator_release(struct coordinator *coordinator);
-/* Everything is replayed. */
+/* Starts serving requests, once the log has been replayed. */
 void coordinator_serve(struct coordinator *coordinator);
-/* coordinator_load.c: replays the records of a batch from `start` on. CORRUPT: not all of them. */
+/* coordinator_load.c: replays a batch's records from offset `start` on. STATUS_CORRUPT: some could not be read. */
 enum status coordinator_replay(const struct coordinator_kind *kind, void *machine, const struct batch_header *header,
                                struct bytes records, int64_t start, bool live);
-/* coordinator_load.c: goes on with the log. No job is under way. */
+/* coordinator_load.c: starts or continues loading. No load job may be in flight. */
 void coordinator_load(struct coordinator *coordinator);
 
 #endif

@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <new>
 
-// What a compiled pattern and its automaton may take; a pattern that needs more is refused.
+// Memory limit for a compiled pattern and its automaton. A pattern that needs more is rejected.
 static const int64_t MEMORY_MAX = 2 * 1024 * 1024;
 
 struct topic_pattern {

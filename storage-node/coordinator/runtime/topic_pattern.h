@@ -1,5 +1,5 @@
-/* Regular expressions over names, of topics and of transactional ids, in RE2's language, as Kafka's clients send them.
- * Matching takes time in proportion to the name, whatever the pattern; what a pattern may take of memory is bounded. */
+/* Regular expressions over topic names and transactional ids, in the RE2 syntax that Kafka's clients send. Matching
+ * takes time linear in the length of the name for any pattern, and a pattern's memory is limited to 2 MiB. */
 #ifndef COORDINATOR_TOPIC_PATTERN_H
 #define COORDINATOR_TOPIC_PATTERN_H
 
@@ -12,7 +12,8 @@ extern "C" {
 
 struct topic_pattern;
 
-/* NULL: `text` is no regular expression, or too large a one; `problem`, of `problem_size` bytes, says why. */
+/* Returns NULL if `text` is not a valid expression or is too large; the reason is then written to `problem`, a buffer
+ * of `problem_size` bytes. */
 struct topic_pattern *topic_pattern_create(const char *text, size_t size, char *problem, size_t problem_size);
 void topic_pattern_destroy(struct topic_pattern *pattern);
 /* Whether the whole name matches. */

@@ -1,4 +1,4 @@
-/* Each marker finds its leader, is sent, and sent again. */
+/* Routes each marker to its partition's leader and retries it. See marker_sender.h. */
 #include "storage-node/coordinator/transaction/marker_sender.h"
 
 #include "common/base/assert.h"
@@ -11,11 +11,12 @@
 #include "wire/write_txn_markers.h"
 
 #define MARKERS_PER_REQUEST THRESHOLD("transactions.markers_per_request", 512, 1, 2)
-/* Of a request; the leader answers sooner, if it is there. */
+/* Request timeout. A live leader responds sooner, even if it cannot commit the markers. */
 #define MARKERS_TIMEOUT_MS 5000
-/* The pause before markers are sent again. */
+/* Back-off before markers are sent again. */
 #define MARKERS_RETRY_NS (50 * NS_PER_MS)
-/* A topic that the metadata do not have is gone, unless they are late: for so long it is looked for. */
+/* A partition missing from the metadata was deleted, or this node's metadata lags. Its marker is dropped after this
+ * time. */
 #define TOPIC_PATIENCE_NS (2 * NS_PER_SECOND)
 /* Elections and restarts delay markers routinely. One that is not written after this time is logged, and again at this
  * interval. */
@@ -23,14 +24,14 @@
 
 /* A marker for one partition. */
 struct marker {
-    struct peer_queue_item errand; /* at its node, or in the sender's list `paused` */
+    struct peer_queue_item errand; /* in its leader's queue, or in the sender's `paused` */
     struct list link;              /* in its order's list */
-    struct marker_order *order;    /* NULL: taken back while it was under way */
-    struct string topic;           /* the order's */
+    struct marker_order *order;    /* NULL: the order was cancelled while the marker was in flight */
+    struct string topic;           /* borrowed from the order */
     int32_t partition;
-    int32_t leader_epoch; /* of the leader that it was routed to */
+    int32_t leader_epoch; /* the epoch of the leader that it was routed to */
     uint64_t given_ns;
-    uint64_t reported_ns; /* when it was last logged as overdue, or given */
+    uint64_t reported_ns; /* when it was last logged as overdue, initially given_ns */
     bool under_way;
     bool refused; /* an error that is not retriable was logged */
 };
@@ -50,7 +51,7 @@ static void marker_free(struct marker *marker)
     memory_free(marker);
 }
 
-/* It is committed, or there is no such partition any more. */
+/* The marker needs no retry: it is committed or fenced, or its partition no longer exists. */
 static void marker_done(struct marker *marker)
 {
     struct marker_order *order = marker->order;
@@ -120,7 +121,7 @@ static void markers_again(void *context)
 
 /* --- requests --- */
 
-/* One row for each marker: the answer has them in the same order. */
+/* Writes one entry per marker; the response has its entries in the same order. */
 static const void *markers_write(void *context, struct list *errands, int16_t version, struct arena *arena)
 {
     struct write_txn_markers_request *request = arena_need(arena, 1, sizeof(*request));
@@ -157,7 +158,7 @@ static const void *markers_write(void *context, struct list *errands, int16_t ve
     return request;
 }
 
-/* What the leader said of the marker in row `index`. */
+/* The leader's error code for the marker in entry `index`. */
 static int16_t markers_error(const struct write_txn_markers_response *response, int32_t index)
 {
     const struct write_txn_markers_response_markers *row;
@@ -189,7 +190,8 @@ static void markers_answered(void *context, struct list *errands, const void *re
         switch (error) {
         case ERROR_INVALID_PRODUCER_EPOCH:
         case ERROR_TRANSACTION_COORDINATOR_FENCED:
-            /* A newer one of the producer, or of the coordinator, was there: what this one is to end has ended. */
+            /* The partition has seen a newer producer epoch or coordinator epoch, so the transaction has already ended
+             * there. */
             marker_report(marker, "marker_refused", error);
             marker_done(marker);
             break;
@@ -226,7 +228,7 @@ static void sender_give(void *context, struct marker_order *order)
     }
     LIST_EACH(link, &order->markers)
     {
-        /* None of them is done yet. */
+        /* No marker is done in this call, so the list does not change and `done` is not called. */
         marker_route(sender, LIST_ENTRY(link, struct marker, link));
     }
 }

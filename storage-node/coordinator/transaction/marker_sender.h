@@ -1,5 +1,6 @@
-/* Markers of transactions on their way to the leaders of their partitions, on whatever loop or node those are: sent
- * again until each is committed. For the coordinators of one loop (replica/marker_order.h). */
+/* Sends transaction markers to the leaders of their partitions with WriteTxnMarkers, whichever node or loop those are
+ * on, and retries each marker until it is committed. One sender serves the transaction coordinators of one loop,
+ * through the interface in replica/marker_order.h. */
 #ifndef COORDINATOR_MARKER_SENDER_H
 #define COORDINATOR_MARKER_SENDER_H
 
@@ -10,15 +11,15 @@
 struct marker_sender;
 struct peer_settings;
 
-/* `listener`: inter.broker.listener.name, or null; borrowed. */
+/* `way` says how to connect to other nodes. It is copied; what it points to is borrowed. */
 struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way);
-/* The way to it. */
+/* The interface through which coordinators submit and cancel marker orders. */
 struct marker_sink marker_sender_sink(struct marker_sender *sender);
-/* Who leads, and where. */
+/* Supplies the metadata with partition leaders and their endpoints. Takes a reference to `image`. */
 void marker_sender_set_image(struct marker_sender *sender, const struct image *image);
-/* When all orders are taken back: connections are closed ... */
+/* Starts closing the connections. All orders must have been cancelled. */
 void marker_sender_stop(struct marker_sender *sender);
-/* ... until nothing is left. */
+/* After marker_sender_stop: whether the connections are closed, so that the sender may be destroyed. */
 bool marker_sender_idle(const struct marker_sender *sender);
 void marker_sender_destroy(struct marker_sender *sender);
 

@@ -1,4 +1,4 @@
-/* Decisions on transactions, carried out: written down, then answered, then told to the transaction's partitions. */
+/* Applies decisions on transactions: commits them to the log, then responds and has the markers sent. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
@@ -6,30 +6,30 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
 
-/* What a decision may take: a transaction may have a hundred thousand partitions. */
+/* Memory limit for one decision. A transaction may have a hundred thousand partitions. */
 #define STEP_ARENA_MAX ((size_t)64 * 1024 * 1024)
-/* A write is waited for however long it takes. It may still be committed when its client has given up, and what is
- * decided next must not be decided without it. */
+/* Writes never time out. A timed-out write could still be committed, and a decision made in the meantime would rest on
+ * the state before it. The transactional id therefore stays busy until the outcome is known. */
 #define WRITE_NS_MAX (UINT64_MAX / 4)
-/* Until it is tried again to write down what could not be. */
+/* Back-off before a failed write is retried. */
 #define RETRY_MS 100
-/* Transactions that are aborted, or whose markers are sent anew, in one turn. */
+/* Transactions that are aborted, or whose markers are sent again, per loop iteration. */
 #define TRANSACTIONS_PER_TURN THRESHOLD("transactions.per_turn", 64, 1, 2)
 
-/* The markers of one transaction on their way. */
+/* A transaction in a prepare state, whose markers are being written. */
 struct transaction_ending {
     struct marker_order order;
     struct transaction_coordinator *transactions;
     struct transaction *transaction;
-    bool marked; /* all are written, but that is not written down yet */
+    bool marked; /* all markers are committed, but the complete state is not yet */
 };
 
-/* A change on its way into the log. */
+/* A state change that awaits its commit. */
 struct transaction_change {
     struct transaction_coordinator *transactions;
     struct transaction *transaction;
-    struct transaction_wait *wait; /* NULL: nobody waits */
-    int16_t answer;                /* when it is written down */
+    struct transaction_wait *wait; /* NULL: no request waits */
+    int16_t answer;                /* the error code to return after the commit */
     int16_t last_epoch;
 };
 
@@ -59,7 +59,7 @@ static void transactions_arm(struct transaction_coordinator *transactions)
     env_timer_start(env, &transactions->due_timer, at_ms >= now_ms ? (uint64_t)(at_ms - now_ms + 1) * NS_PER_MS : 0);
 }
 
-/* --- the end of a transaction --- */
+/* --- completing a transaction --- */
 
 static void change_write(struct transaction_coordinator *transactions, struct transaction *transaction,
                          const struct transaction_step *step, struct transaction_wait *wait, int16_t answer);
@@ -94,7 +94,7 @@ static bool has_partitions(const struct transaction_log_value *value)
     return false;
 }
 
-/* Its decision is written down: now its partitions hear of it. */
+/* Sends the markers of a transaction whose prepare record is committed. */
 static void ending_start(struct transaction_coordinator *transactions, struct transaction *transaction)
 {
     const struct transaction_log_value *value = &transaction->view.value;
@@ -114,13 +114,13 @@ static void ending_start(struct transaction_coordinator *transactions, struct tr
                                           .done = ending_marked};
     transaction->owner = ending;
     if (!has_partitions(value)) {
-        ending_marked(&ending->order); /* a producer has aborted what he had not begun */
+        ending_marked(&ending->order); /* the producer aborted a transaction without partitions */
         return;
     }
     transactions->service->markers.give(transactions->service->markers.context, &ending->order);
 }
 
-/* Nothing of it is left to be written: the markers are not sent any more. */
+/* Frees the transaction's ending state, if any, and cancels markers that are still being sent. */
 static void ending_free(struct transaction *transaction)
 {
     struct transaction_ending *ending = transaction->owner;
@@ -134,7 +134,8 @@ static void ending_free(struct transaction *transaction)
     memory_free(ending);
 }
 
-/* Those that were ending when the log was loaded, and those whose end could not be written down. */
+/* Resumes transactions that were in a prepare state when the log was loaded, and those whose complete record could not
+ * be written. */
 static void transactions_end_more(void *context)
 {
     struct transaction_coordinator *transactions = context;
@@ -173,7 +174,7 @@ static void wait_answer(struct transaction_wait *wait, int16_t error, struct tra
     }
 }
 
-/* What the log says now is true: goes on with it. */
+/* Acts on a committed state change: updates the timeout, and sends the markers if the state is a prepare state. */
 static void change_settle(struct transaction_coordinator *transactions, struct transaction *transaction)
 {
     struct transaction_service *service = transactions->service;
@@ -203,15 +204,15 @@ static void change_written(void *context, int16_t error)
     } else if (!transactions->left && transaction->owner != NULL) {
         ending_again(transactions, transaction);
     } else if (!transactions->left && transaction->view.value.producer_id < 0) {
-        transaction_table_remove(&transactions->table, transaction); /* the log does not know it */
+        transaction_table_remove(&transactions->table, transaction); /* its first record was never written */
     } else if (!transactions->left) {
-        transactions_arm(transactions); /* it may be one that was due */
+        transactions_arm(transactions); /* the failed write may have been a timeout's abort */
     }
     memory_free(change);
     wait_answer(wait, answer, producer);
 }
 
-/* Writes down what was decided; `answer` is given when that is done. */
+/* Writes the decided state to the log. `wait` gets `answer` after the commit, or the write's error. */
 static void change_write(struct transaction_coordinator *transactions, struct transaction *transaction,
                          const struct transaction_step *step, struct transaction_wait *wait, int16_t answer)
 {
@@ -235,7 +236,7 @@ static void change_write(struct transaction_coordinator *transactions, struct tr
     buffer_deinit(&value);
 }
 
-/* Carries out what was decided for a request. */
+/* Writes the step's state change if it has one, else responds at once. */
 static void step_carry_out(struct transaction_coordinator *transactions, struct transaction *transaction,
                            const struct transaction_step *step, struct transaction_wait *wait, int16_t error)
 {
@@ -316,7 +317,7 @@ void transaction_coordinator_end(struct transaction_coordinator *transactions, s
     arena_deinit(&arena);
 }
 
-/* Aborts what has been going on for too long; its producer is fenced. */
+/* Aborts transactions that have timed out and fences their producers. */
 static void transactions_tick(void *context)
 {
     struct transaction_coordinator *transactions = context;
@@ -332,7 +333,8 @@ static void transactions_tick(void *context)
         if (transaction == NULL || at_ms > now_ms) {
             break;
         }
-        /* Until the abort is written down, or another change: if that fails it is due again. */
+        /* Postpone rather than remove: if the abort, or the change already in flight, fails or leaves the transaction
+         * open, it is due again. */
         transaction_table_put_off(&transactions->table, transaction, now_ms + RETRY_MS);
         if (transaction->view.busy) {
             continue;
@@ -347,7 +349,7 @@ static void transactions_tick(void *context)
     transactions_arm(transactions);
 }
 
-/* --- the machine on its partition --- */
+/* --- struct coordinator_kind --- */
 
 static void *transactions_create(void *context)
 {

@@ -1,4 +1,4 @@
-/* What administration asks of the coordinator of transactions. */
+/* The coordinator's side of DescribeTransactions and ListTransactions. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/topic_pattern.h"
@@ -51,7 +51,7 @@ static bool is_wanted(const struct transaction_log_value *value, const struct li
     for (int32_t i = 0; i < request->producer_id_filters_count && !wanted; i++) {
         wanted = request->producer_id_filters[i] == value->producer_id;
     }
-    /* Of one that has not begun the start is -1, which is long ago: Kafka lists it, too. */
+    /* A transaction that has not begun has start time -1 and so passes the duration filter, as in Kafka. */
     return wanted && (request->duration_filter < 0 ||
                       wall_ms - value->transaction_start_timestamp_ms > request->duration_filter);
 }

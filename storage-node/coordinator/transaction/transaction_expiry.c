@@ -1,18 +1,18 @@
-/* Transactional ids that nobody has used for long are forgotten. */
+/* Expires transactional ids that were unused for transactional.id.expiration.ms, by writing tombstones. */
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
 
-/* How often is looked, unless ids are to be forgotten sooner. */
+/* The sweep interval is the expiration time, clamped to these bounds. */
 #define SWEEP_MS_MAX INT64_C(3600000)
 #define SWEEP_MS_MIN INT64_C(1000)
-/* Transactions that one turn looks at, and those that it has taken back at most. */
+/* Limits per loop iteration: transactions examined, and tombstones written. */
 #define LOOKS_PER_TURN THRESHOLD("transactions.expiry_looks", 1000, 1, 3)
 #define ERASED_PER_TURN THRESHOLD("transactions.erased_per_turn", 64, 1, 2)
 
 struct expiry {
-    struct transaction *transaction; /* until that is written down */
+    struct transaction *transaction; /* freed when the tombstone is replayed */
 };
 
 static void expiry_written(void *context, int16_t error)
@@ -20,7 +20,7 @@ static void expiry_written(void *context, int16_t error)
     struct expiry *expiry = context;
 
     if (error != ERROR_NONE) {
-        expiry->transaction->view.busy = false; /* it is still there; another sweep comes */
+        expiry->transaction->view.busy = false; /* the id remains, and the next sweep retries */
     }
     memory_free(expiry);
 }

@@ -1,4 +1,4 @@
-/* The coordinator of transactions, for the files that make it. */
+/* The state of one transaction coordinator, shared by the files of this folder. */
 #ifndef COORDINATOR_TRANSACTION_PRIVATE_H
 #define COORDINATOR_TRANSACTION_PRIVATE_H
 
@@ -7,16 +7,16 @@
 
 struct transaction_coordinator {
     struct transaction_service *service;
-    struct coordinator *coordinator; /* NULL: does not serve yet */
+    struct coordinator *coordinator; /* NULL: not serving yet */
     struct transaction_table table;
-    struct env_timer due_timer;    /* of the transaction that is due first */
-    struct env_timer ending_timer; /* goes on with those in the table's list `ending` */
-    struct env_timer sweep_timer;  /* looks for ids that nobody uses */
-    size_t sweep_at;               /* where it goes on in the table */
-    bool left;                     /* another node has the transactions now */
+    struct env_timer due_timer;    /* the earliest transaction timeout */
+    struct env_timer ending_timer; /* resumes the transactions in table.ending */
+    struct env_timer sweep_timer;  /* expires unused transactional ids */
+    size_t sweep_at;               /* the sweep's cursor in the table */
+    bool left;                     /* the node has lost the leadership or is stopping */
 };
 
-/* transaction_expiry.c: the next look is due after some time. */
+/* transaction_expiry.c: schedules the next sweep for expired transactional ids. */
 void transaction_expiry_start(struct transaction_coordinator *transactions);
 
 #endif

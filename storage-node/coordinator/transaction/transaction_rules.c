@@ -1,4 +1,4 @@
-/* The rules of transactions. */
+/* See transaction_rules.h. */
 #include "storage-node/coordinator/transaction/transaction_rules.h"
 
 #include "common/base/threshold.h"
@@ -6,9 +6,9 @@
 
 #include <stdlib.h>
 
-/* The last epoch but one; a producer that has it gets another id next. The very last one is for fencing. */
+/* The highest epoch that a producer gets; the next bump gives it a new id. INT16_MAX is reserved for fencing. */
 #define EPOCH_LAST (INT16_MAX - 1)
-/* Of a new transactional id. A simulation begins near the end, which it would never reach otherwise. */
+/* The epoch of a new transactional id. The simulator starts near exhaustion, which it would never reach otherwise. */
 #define EPOCH_FIRST THRESHOLD("transaction.first_epoch", 0, EPOCH_LAST - 12, EPOCH_LAST)
 #define EPOCH_NONE (-1)
 #define ID_NONE INT64_C(-1)
@@ -28,7 +28,7 @@ static int16_t epoch_after(int16_t epoch)
     return epoch < INT16_MAX ? (int16_t)(epoch + 1) : epoch;
 }
 
-/* The next value begins as the present one. */
+/* Starts the next value as a copy of the present one. */
 static struct transaction_log_value *step_write(struct transaction_step *step, const struct transaction_view *present)
 {
     step->write = true;
@@ -40,7 +40,7 @@ static struct transaction_log_value *step_write(struct transaction_step *step, c
 
 /* --- producers --- */
 
-/* Nothing is left of the transaction before. */
+/* Resets the state to EMPTY, dropping what remains of the previous transaction. */
 static struct transaction_log_value *step_begin(struct transaction_step *step, const struct transaction_view *present,
                                                 int32_t timeout_ms)
 {
@@ -80,7 +80,7 @@ static int16_t begin_unknown(int32_t timeout_ms, struct transaction_step *step)
     return begin_with_fresh_id(&none, EPOCH_NONE, timeout_ms, step);
 }
 
-/* The next epoch of the same id, as long as there are any. */
+/* Bumps the epoch, or switches to a new producer id when the epochs are exhausted. */
 static int16_t begin_next_epoch(const struct transaction_view *present, int16_t expected, int32_t timeout_ms,
                                 struct transaction_step *step)
 {
@@ -88,7 +88,8 @@ static int16_t begin_next_epoch(const struct transaction_view *present, int16_t 
     struct transaction_log_value *next;
 
     if (expected != EPOCH_NONE && expected != epoch) {
-        /* The answer to what he sends again was lost: nobody has begun since. */
+        /* Accept the previous epoch: this is a retry after a lost response, and no other producer has initialized
+         * since. */
         return expected == present->last_epoch ? ERROR_NONE : ERROR_PRODUCER_FENCED;
     }
     if (epoch >= EPOCH_LAST) {
@@ -110,7 +111,8 @@ int16_t transaction_begin_producer(const struct transaction_view *present, struc
         return ERROR_CONCURRENT_TRANSACTIONS;
     }
     if (producer.epoch != EPOCH_NONE && producer.id != present->value.producer_id) {
-        /* He may not have heard that his id was used up; nobody else has begun since. */
+        /* Accept a retry whose lost response replaced an exhausted producer id, unless another producer has initialized
+         * or a transaction has begun since. */
         return producer.id == present->value.previous_producer_id && producer.epoch >= EPOCH_LAST &&
                        producer.epoch == present->last_epoch &&
                        present->value.transaction_status != TRANSACTION_ONGOING
@@ -163,7 +165,7 @@ static struct place *places_add(struct place *at, const struct transaction_topic
     return at;
 }
 
-/* Sorts; each stays once. */
+/* Sorts and removes duplicates; returns the new count. */
 static size_t places_settle(struct place *places, size_t count)
 {
     size_t kept = 0;
@@ -197,14 +199,14 @@ static void places_write(const struct place *places, size_t count, struct arena 
     }
 }
 
-/* Why the producer may do nothing with his transaction now, or 0. */
+/* Returns 0 if the producer may act on its transaction now, else the error for it. */
 static int16_t check_producer(const struct transaction_view *present, struct transaction_producer producer)
 {
     if (present == NULL) {
         return ERROR_INVALID_PRODUCER_ID_MAPPING;
     }
     if (present->busy || transaction_is_ending(&present->value)) {
-        return ERROR_CONCURRENT_TRANSACTIONS; /* he may have been given an id that counts from the end on */
+        return ERROR_CONCURRENT_TRANSACTIONS; /* before the id check: a new id applies only on completion */
     }
     if (present->value.producer_id != producer.id) {
         return ERROR_INVALID_PRODUCER_ID_MAPPING;
@@ -228,7 +230,7 @@ int16_t transaction_join(const struct transaction_view *present, struct transact
         return error;
     }
     if (producer.epoch > EPOCH_LAST && present->value.transaction_status != TRANSACTION_ONGOING) {
-        return ERROR_PRODUCER_FENCED; /* no epoch would be left for its markers; an abort gives a new producer id */
+        return ERROR_PRODUCER_FENCED; /* no epoch is left for its markers; an abort gives a new producer id */
     }
     topics_before = present->value.transaction_status == TRANSACTION_ONGOING
                         ? present->value.transaction_partitions_count
@@ -280,7 +282,7 @@ int16_t transaction_verify(const struct transaction_view *present, struct transa
     return error;
 }
 
-/* --- the end --- */
+/* --- ending a transaction --- */
 
 static struct transaction_log_value *step_prepare(const struct transaction_view *present, bool commit,
                                                   struct transaction_step *step)
@@ -299,15 +301,15 @@ void transaction_fence(const struct transaction_view *present, struct transactio
     step->next.last_epoch = EPOCH_NONE;
 }
 
-/* What an end means for a transaction that has ended. */
+/* EndTxn without an ongoing transaction succeeds only if it repeats the outcome of the last one. */
 static int16_t end_again(int8_t state, bool commit)
 {
     return state == (commit ? TRANSACTION_COMPLETE_COMMIT : TRANSACTION_COMPLETE_ABORT) ? ERROR_NONE
                                                                                         : ERROR_INVALID_TXN_STATE;
 }
 
-/* Whether a producer of version 2 sends an end again whose answer was lost: he was given the next epoch with it, or
- * another id. An end of version 1 gave nothing: the epoch is that of somebody who has begun since. */
+/* Whether a version 2 EndTxn is a retry after a lost response: the first attempt bumped the epoch or replaced the id. A
+ * transaction that ended with version 1 bumped nothing, so a higher epoch then belongs to a newer producer. */
 static bool is_sent_again(const struct transaction_log_value *value, struct transaction_producer producer)
 {
     if (value->client_transaction_version < 2 || (value->transaction_status != TRANSACTION_COMPLETE_COMMIT &&
@@ -327,7 +329,7 @@ struct transaction_producer transaction_goes_on(const struct transaction_log_val
                : (struct transaction_producer){.id = value->producer_id, .epoch = value->producer_epoch};
 }
 
-/* Of version 2: the epoch moves on, also with an abort of nothing. */
+/* Transaction version 2: every EndTxn bumps the epoch, even an abort without an ongoing transaction. */
 static int16_t end_with_next_epoch(const struct transaction_view *present, bool commit, struct transaction_step *step)
 {
     const bool exhausted = present->value.producer_epoch >= EPOCH_LAST;

@@ -1,4 +1,4 @@
-/* The transactional ids of one partition, replayed. */
+/* See transaction_table.h. */
 #include "storage-node/coordinator/transaction/transaction_table.h"
 
 #include "common/base/memory.h"
@@ -6,7 +6,7 @@
 #include "common/wire/reader.h"
 #include "common/wire/writer.h"
 
-/* What decoding one record may take: a transaction may have a hundred thousand partitions. */
+/* Memory limit for decoding one record. A transaction may have a hundred thousand partitions. */
 #define RECORD_ARENA_MAX ((size_t)64 * 1024 * 1024)
 #define KEY_VERSION 0
 #define VALUE_VERSION 1
@@ -58,7 +58,7 @@ struct transaction *transaction_table_make(struct transaction_table *table, stru
     transaction->view.busy = true;
     transaction->view.last_epoch = -1;
     transaction_log_value_init(&transaction->view.value);
-    transaction->view.value.producer_id = -1; /* until the log knows of it */
+    transaction->view.value.producer_id = -1; /* until its first record is replayed */
     list_init(&transaction->ending);
     map_insert(&table->transactions, hash_keyed(id.data, id.size), transaction);
     return transaction;
@@ -114,7 +114,7 @@ void *transaction_value_keep(struct transaction_log_value *value)
     return topics;
 }
 
-/* False: from a later release, or damaged. */
+/* Returns false if the value is corrupt or from a later release. */
 static bool replay_value(struct transaction_table *table, struct string id, int64_t offset, struct reader *reader)
 {
     const int16_t version = read_int16(reader);
@@ -184,7 +184,7 @@ void transaction_table_schedule(struct transaction_table *table, struct transact
         heap_remove(&table->due, &transaction->due);
         return;
     }
-    /* From now on the monotonic clock counts. */
+    /* Convert the remaining time once, so that later jumps of the wall clock do not affect the timeout. */
     if (wall_ms > value->transaction_start_timestamp_ms && value->transaction_start_timestamp_ms >= 0) {
         left_ms -= wall_ms - value->transaction_start_timestamp_ms;
     }

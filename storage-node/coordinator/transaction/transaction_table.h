@@ -1,5 +1,5 @@
-/* All transactional ids of one partition of __transaction_state, as its records tell of them. Pure: replayed on a
- * worker while the log is loaded, on the loop afterwards. */
+/* The transactional ids of one __transaction_state partition, rebuilt from its records, and their timeouts. Free of
+ * I/O. A worker owns the table while the log is loaded, the coordinator's loop afterwards. */
 #ifndef COORDINATOR_TRANSACTION_TABLE_H
 #define COORDINATOR_TRANSACTION_TABLE_H
 
@@ -14,48 +14,51 @@
 struct transaction {
     struct string id; /* owned */
     struct transaction_view view;
-    int64_t offset;        /* of the record that view.value comes from */
-    void *memory;          /* what view.value shows */
-    struct string client;  /* who began the producer, "id/address", owned; null: nobody since the log was loaded */
-    struct heap_node due;  /* key: monotonic ms, when it has been going on for too long */
-    struct list ending;    /* in the table's list of those that were ending when the log was loaded */
-    void *owner;           /* of whoever writes its markers; NULL: nobody does */
+    int64_t offset;       /* of the record that view.value comes from */
+    void *memory;         /* holds the partitions that view.value points to */
+    struct string client; /* "client id/address" of the last InitProducerId, owned; null: none since loading */
+    struct heap_node due; /* key: when the transaction times out, in monotonic ms */
+    struct list ending;   /* in the table's `ending` */
+    void *owner;          /* the coordinator's state for writing the markers; NULL: none */
 };
 
 struct transaction_table {
     struct map transactions; /* of struct transaction */
-    struct heap due;         /* of those that are going on */
+    struct heap due;         /* the ongoing transactions, by timeout */
     struct list ending;
-    int64_t begun_ms;        /* wall clock when the table was made */
-    size_t skipped;          /* records that were not understood */
+    int64_t begun_ms; /* wall clock when the table was created */
+    size_t skipped;   /* records that could not be decoded */
 };
 
 void transaction_table_init(struct transaction_table *table, int64_t wall_ms);
 void transaction_table_deinit(struct transaction_table *table);
 
 struct transaction *transaction_table_find(const struct transaction_table *table, struct string id); /* or NULL */
-/* Made with a value that the log does not have yet, and `busy`: its first one is on its way. */
+/* Adds an id that is not in the log yet. It has producer id -1 and is `busy` until its first record is committed. */
 struct transaction *transaction_table_make(struct transaction_table *table, struct string id);
 void transaction_table_remove(struct transaction_table *table, struct transaction *transaction);
 
-/* Takes in a committed record; one that is not understood is counted and passed over. */
+/* Applies a committed record; a tombstone removes the id. A record that cannot be decoded is counted and skipped. */
 void transaction_table_replay(struct transaction_table *table, const struct record *record);
-/* Everything was replayed. Those that are going on have the rest of their time from `now_ms` on. */
+/* Call after loading. Ongoing transactions get the remainder of their timeout, counted from `now_ms` (monotonic), and
+ * those in a prepare state are put on the list `ending`. */
 void transaction_table_begin(struct transaction_table *table, int64_t now_ms);
-/* After a change: it is found when it is due. `wall_ms`: the clock of its record. */
+/* Call after a state change: starts the timeout of a transaction that has become ongoing, or cancels that of one that
+ * no longer is. `now_ms` is monotonic; `wall_ms` is compared with the start time in the record. */
 void transaction_table_schedule(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
                                 int64_t wall_ms);
-/* One that is due is so again at `at_ms`, unless it ends before. */
+/* Postpones the timeout of an ongoing transaction to `at_ms` (monotonic). */
 void transaction_table_put_off(struct transaction_table *table, struct transaction *transaction, int64_t at_ms);
-/* The transaction that is due first, or NULL; `*at_ms` when. */
+/* Returns the transaction that times out first and sets `*at_ms` to that time; NULL if none is ongoing. */
 struct transaction *transaction_table_next(const struct transaction_table *table, int64_t *at_ms);
 
-/* Copies what `value` shows to one piece of memory, which is the caller's (memory_free); NULL if it shows nothing. */
+/* Copies the partitions that `value` points to into one allocation, and points `value` at the copy. Returns the
+ * allocation, which the caller releases with memory_free, or NULL if there are no partitions. */
 void *transaction_value_keep(struct transaction_log_value *value);
-/* A record as it is written down, appended to the buffers. */
+/* Appends the encoded key and value of a __transaction_state record to the buffers. */
 void transaction_record(struct string id, const struct transaction_log_value *value, struct buffer *key,
                         struct buffer *body);
-/* The key alone: the id is forgotten. */
+/* Appends the encoded key alone, for a tombstone. */
 void transaction_record_key(struct string id, struct buffer *key);
 
 #endif
