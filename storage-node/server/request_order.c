@@ -3,14 +3,14 @@
 
 #include "storage-node/coordinator/group/group_coordinator.h"
 
-/* From this version on AddPartitionsToTxn comes from nodes, for many producers in one connection. */
+/* From this version on AddPartitionsToTxn comes from nodes, for many producers on one connection. */
 #define ADD_PARTITIONS_NODE_VERSION 4
 
 enum rpc_order node_request_order(const struct rpc_request *request)
 {
     switch (request->api->key) {
     case API_PRODUCE:      /* appends reach each partition in order, and share its syncs */
-    case API_LIST_OFFSETS: /* this and the next only read */
+    case API_LIST_OFFSETS: /* ListOffsets and OffsetFetch only read */
     case API_OFFSET_FETCH:
         return RPC_ORDER_SAME_API;
     case API_OFFSET_COMMIT:
@@ -18,7 +18,8 @@ enum rpc_order node_request_order(const struct rpc_request *request)
         return request->named <= GROUP_COMMITS_PER_BATCH ? RPC_ORDER_SAME_API : RPC_ORDER_NOTHING;
     case API_ADD_PARTITIONS_TO_TXN:
         return request->version >= ADD_PARTITIONS_NODE_VERSION ? RPC_ORDER_ANYTHING : RPC_ORDER_NOTHING;
-    /* Between nodes, about unrelated partitions. The handler of a consumer's Fetch holds back by itself. */
+    /* Sent between nodes, about unrelated partitions. The handler of a consumer's Fetch holds back later requests
+     * itself. */
     case API_FETCH:
     case API_OFFSET_FOR_LEADER_EPOCH:
     case API_WRITE_TXN_MARKERS:
@@ -30,7 +31,7 @@ enum rpc_order node_request_order(const struct rpc_request *request)
     case API_METADATA:
     case API_FIND_COORDINATOR:
     case API_API_VERSIONS:
-    /* Authentication holds back by itself. */
+    /* The authenticator holds back later requests itself. */
     case API_SASL_HANDSHAKE:
     case API_SASL_AUTHENTICATE:
         return RPC_ORDER_ANYTHING;

@@ -4,11 +4,11 @@
 
 #include "common/rpc/server/access.h"
 
-/* For members if the request has a replica id. */
+/* Members only if the request has a replica id, else clients. */
 enum rpc_class fetch_access(const struct rpc_request *request);
-/* For members from version 4 on. */
+/* Members only from version 4 on, which partition leaders send; earlier versions are for clients. */
 enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request);
-/* For members if any marker commits. Clients may abort: that is how Kafka's tools end a hanging transaction
+/* Members only if any marker is a commit. Clients may abort: that is how Kafka's tools end a hanging transaction
  * (KIP-664). */
 enum rpc_class write_txn_markers_access(const struct rpc_request *request);
 

@@ -1,5 +1,5 @@
-/* Access rules, of which there are none: the answers are those of a Kafka without an authorizer, so that consoles and
- * tools show that instead of failing. */
+/* The ACL APIs. There are no ACLs, so the responses are those of a Kafka broker without an authorizer, which consoles
+ * and tools display instead of failing. */
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/wire/error.h"

@@ -19,9 +19,10 @@ void handle_renew_delegation_token(struct rpc_request *request);
 void handle_expire_delegation_token(struct rpc_request *request);
 void handle_describe_delegation_token(struct rpc_request *request);
 void handle_describe_client_quotas(struct rpc_request *request);
-/* Passed on to the active controller: CreateTopics, DeleteTopics, CreatePartitions, AlterConfigs and so on. */
+/* Forwards the request to the active controller: CreateTopics, DeleteTopics, CreatePartitions, AlterConfigs, etc. */
 void handle_forward(struct rpc_request *request);
-/* The same; `amend`, unless it is NULL, is called on the first loop with the response that is about to leave. */
+/* Like handle_forward. `amend`, unless NULL, is called on the first loop and may edit the response before it is
+ * sent. */
 void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_request *request, void *context),
                        void *context);
 void handle_incremental_alter_configs(struct rpc_request *request);

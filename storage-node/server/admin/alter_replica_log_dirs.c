@@ -1,5 +1,5 @@
-/* AlterReplicaLogDirs (KIP-113): replicas go to other log directories of this node. Answered when the moves have begun.
- * The first loop knows the directories, then every loop is visited for its partitions. */
+/* AlterReplicaLogDirs (KIP-113): moves replicas to other log directories of this node, and responds once the moves have
+ * started. The first loop resolves the directories; then the loops that own the partitions are visited in turn. */
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/log_dirs/directories.h"
@@ -9,14 +9,14 @@
 #include "storage-node/server/shard/service.h"
 #include "wire/alter_replica_log_dirs.h"
 
-/* A directory of the request. */
+/* A destination directory named in the request. */
 struct target {
     uint16_t directory;
     const char *path;
     int16_t error;
 };
 
-/* A partition that is to go there. */
+/* A partition and its destination. */
 struct wanted_move {
     const struct target *target;
     int32_t partition;
@@ -32,7 +32,7 @@ static void move_visit(struct shard *shard, struct tour *tour, struct tour_stop 
     if (partition != NULL && partition->state == PARTITION_OFFLINE) {
         answer->error_code = ERROR_KAFKA_STORAGE_ERROR;
     } else if (partition == NULL || shard->replicas.stopping ||
-               /* It arrives elsewhere just now. */
+               /* Fails while an earlier move is being completed. */
                !replica_set_move(&shard->replicas, partition, wanted->target->directory, wanted->target->path)) {
         answer->error_code = ERROR_REPLICA_NOT_AVAILABLE;
     }
@@ -92,7 +92,7 @@ static void move_come_home(struct rpc_request *request)
     rpc_request_look(request, shard_of_request(request)->image, request->named, move_plan);
 }
 
-/* On the first loop. */
+/* Runs on the first loop, which owns the state of the log directories. */
 static void move_find_targets(struct rpc_request *request)
 {
     const struct alter_replica_log_dirs_request *body = request->body;

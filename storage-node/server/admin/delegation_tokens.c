@@ -1,4 +1,5 @@
-/* Delegation tokens, of which there are none: the answers are those of a Kafka that was given no key for them. */
+/* The delegation token APIs. Tokens are not supported, so the responses are those of a Kafka broker without a token
+ * secret key. */
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/wire/error.h"
@@ -7,7 +8,7 @@
 #include "wire/expire_delegation_token.h"
 #include "wire/renew_delegation_token.h"
 
-/* Nobody gets one who has not signed in himself. */
+/* As in Kafka, an unauthenticated caller is rejected before it learns that tokens are disabled. */
 static int16_t no_tokens(const struct rpc_request *request)
 {
     return string_equal(request->principal, RPC_ANONYMOUS) ? ERROR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED

@@ -1,5 +1,5 @@
-/* DescribeClientQuotas (KIP-546). There are none in this version, which is an answer: Kafka's tools ask for them before
- * they show a user's credentials. */
+/* DescribeClientQuotas (KIP-546). There are no quotas, so the result is empty. It must not be an error: Kafka's tools
+ * ask for quotas before they show a user's credentials. */
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "wire/describe_client_quotas.h"

@@ -10,7 +10,7 @@ struct next_leaders {
     struct env_timer timer;
     struct rpc_request *request;
     void (*look)(struct rpc_request *request);
-    bool decided; /* a pause ago: by now the next leaders have heard of it too */
+    bool decided; /* the election is over; one more pause lets the new leaders learn of it too */
 };
 
 static bool leader_is_lost(const struct shard *shard)

@@ -1,12 +1,14 @@
-/* Clients whose connection broke ask at once who leads now, and keep the answer for a second or longer. The controllers
- * need a few hundredths of a second to decide: so the question waits for them. */
+/* Delays a metadata lookup while a leader election is imminent. When a node dies, its clients refresh their metadata at
+ * once and then cache it for a second or longer, but the controllers need some tens of milliseconds to elect new
+ * leaders. An immediate response would leave those clients with the dead leader until their next refresh. */
 #ifndef SERVER_ELECTION_WAIT_H
 #define SERVER_ELECTION_WAIT_H
 
 #include "common/rpc/server/server.h"
 
-/* Calls `look` once no node leads anything whose connection to this one broke a moment ago: mostly at once, and 150 ms
- * after the request came at the latest. On the request's own loop; `look` ends with what rpc/server/server.h wants. */
+/* Calls `look` as soon as no partition is led by a node whose connection to this node has just broken: usually at once,
+ * and at most about 150 ms after the request arrived. Runs on the request's own loop. `look` continues as the request's
+ * handler (rpc/server/server.h). */
 void election_wait(struct rpc_request *request, void (*look)(struct rpc_request *request));
 
 #endif

@@ -1,5 +1,6 @@
-/* IncrementalAlterConfigs is the controllers' to decide. But the limits of a group's settings are in the nodes'
- * configuration, so a group whose settings pass them is refused here, and only the other resources go on. */
+/* IncrementalAlterConfigs. The controllers decide it, but the limits for group settings are in the nodes'
+ * configuration. A group whose new settings exceed them is therefore rejected here, and only the other resources are
+ * forwarded. */
 #include "common/config/group_config.h"
 #include "common/metadata/image.h"
 #include "common/wire/error.h"
@@ -9,13 +10,13 @@
 
 #define OPERATION_SET 0
 
-/* In the request's arena. */
+/* The results for rejected groups, in the request's arena. */
 struct refused_groups {
     struct incremental_alter_configs_response_responses *results;
     int32_t count;
 };
 
-/* Null: nothing that a node knows speaks against the resource's changes. */
+/* Why this node rejects the resource's changes, or null. */
 static struct string resource_problem(struct rpc_request *request,
                                       const struct incremental_alter_configs_request_resources *resource)
 {

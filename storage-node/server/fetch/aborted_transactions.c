@@ -1,5 +1,5 @@
-/* Which records of a slice were aborted: a reader of committed data gets them, and is told to leave them out
- * (KIP-98). */
+/* Lists the aborted transactions that overlap a fetched slice. A read_committed consumer receives their records too,
+ * and uses the list to drop them (KIP-98). */
 #include "common/base/memory.h"
 #include "storage-node/server/fetch/fetch.h"
 #include "wire/fetch.h"
@@ -42,13 +42,13 @@ void fetch_find_aborted(struct fetch_item *item, struct partition *partition)
         return;
     }
     if (status != STATUS_OK) {
-        /* Without it the reader would take what was aborted for good. */
+        /* Without the list the consumer would treat aborted records as committed. */
         fetch_drop_slice(item);
         item->error = shard_error_of(status);
         return;
     }
     if (item->aborted_count > 1) {
-        /* The log has them by their ends; clients go through them by their beginnings. */
+        /* The log lists transactions by their last offset, but clients process them by their first. */
         qsort(item->aborted, (size_t)item->aborted_count, sizeof(*item->aborted), aborted_compare);
     }
 }

@@ -1,4 +1,4 @@
-/* The feeds of a reader, from home. */
+/* See fetch_subscriber.h. */
 #include "storage-node/server/fetch/fetch_subscriber.h"
 
 #include "common/base/assert.h"
@@ -8,10 +8,10 @@
 #include <string.h>
 
 struct subscription_slot {
-    struct fetch_subscription *subscription; /* NULL: the reader follows nothing there */
-    struct fetch_update *order;              /* the next; NULL: there is nothing to say yet */
-    uint32_t room;                           /* for wishes in it */
-    bool asked;                              /* for a report that was not taken yet */
+    struct fetch_subscription *subscription; /* NULL: nothing was ever sent to this loop */
+    struct fetch_update *order;              /* the next update; NULL: none yet */
+    uint32_t room;                           /* capacity of `order`, in positions */
+    bool asked;                              /* a result was requested and not taken yet */
 };
 
 void fetch_subscriber_init(struct fetch_subscriber *reader)
@@ -58,7 +58,7 @@ static void reader_feed_ended(void *context, struct fetch_subscription *subscrip
     reader_free_if_done(reader);
 }
 
-/* The loop's next order, with room for another wish. */
+/* Returns the next update for the slot's loop, with capacity for one more position. */
 static struct fetch_update *reader_next_order(struct subscription_slot *subscription)
 {
     if (subscription->order == NULL) {

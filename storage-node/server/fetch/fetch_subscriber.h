@@ -1,5 +1,6 @@
-/* The home side of fetch_subscription.h: a reader's feeds, one on each loop that owns partitions it follows, and what
- * they have reported. Embedded in its owner: the session of a follower's connection, or a consumer's. */
+/* The home loop's side of fetch_subscription.h. A subscriber has one subscription on each loop that owns partitions it
+ * fetches, and queues the results that those send. It is embedded in a follower's session (replica_fetch.c) or a
+ * consumer's (subscribed_fetch.c), and is used on the home loop only. */
 #ifndef SERVER_FETCH_SUBSCRIBER_H
 #define SERVER_FETCH_SUBSCRIBER_H
 
@@ -9,23 +10,25 @@ struct fetch_subscriber {
     struct shard *home;
     int32_t follower_id; /* -1: a consumer */
     int64_t broker_epoch;
-    void (*reported)(struct fetch_subscriber *reader); /* there is something in `reports` */
-    void (*ended)(struct fetch_subscriber *reader);    /* the last call, after fetch_subscriber_end */
-    struct list reports;                               /* of struct fetch_result, as they came */
-    uint32_t subscription_count;                       /* that have not ended */
+    void (*reported)(struct fetch_subscriber *reader); /* a result was added to `reports` */
+    void (*ended)(struct fetch_subscriber *reader);    /* the last callback, after fetch_subscriber_end */
+    struct list reports;                               /* of struct fetch_result, in order of arrival */
+    uint32_t subscription_count;                       /* subscriptions that have not ended */
     bool ending;
     struct subscription_slot *subscriptions; /* one for each loop */
 };
 
-/* The owner has filled the first five. */
+/* The owner must have set `home`, `follower_id`, `broker_epoch`, `reported` and `ended`. */
 void fetch_subscriber_init(struct fetch_subscriber *reader);
-/* Adds to what the next orders say. */
+/* Adds a copy of the position to the next update for the loop that owns its partition. */
 void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct fetch_position *fetch_position);
-/* Sends the orders. If `report`, every feed whose last report was taken is asked for one, of at most `bytes_max`. */
+/* Sends the pending updates. If `report` is set, each subscription whose last result has been taken is asked for
+ * another, with at most `bytes_max` bytes of records. `reported` may be called inside this call. */
 void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report, int64_t bytes_max);
-/* Partitions in the reports. */
+/* The number of partition entries in the queued results. */
 uint32_t fetch_subscriber_count(const struct fetch_subscriber *reader);
-/* The oldest report, for the caller to free, if it has no more than `bytes_left` in records. NULL: none. */
+/* Takes the oldest result, which the caller frees with fetch_result_free. Returns NULL if there is none or its records
+ * exceed `bytes_left`. */
 struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int64_t bytes_left);
 void fetch_subscriber_end(struct fetch_subscriber *reader);
 

@@ -1,4 +1,5 @@
-/* News of a loop's partitions for a reader. */
+/* See fetch_subscription.h. Apart from the public functions and their callbacks, this runs on the loop that owns the
+ * partitions. */
 #include "storage-node/server/fetch/fetch_subscription.h"
 
 #include "common/base/assert.h"
@@ -8,62 +9,62 @@
 #include "common/wire/error.h"
 #include "storage-node/server/shard/service.h"
 
-/* A high watermark that moved alone is told after this time, unless something else is told before. */
+/* A change of the high watermark alone is reported after this delay, unless another result carries it earlier. */
 #define SUBSCRIPTION_LATE_NS (100 * NS_PER_MS)
-/* ... or after this, where consumers may wait for it at the follower. */
+/* The delay for a high watermark when consumers may fetch from followers (KIP-392) and wait for it there. */
 #define SUBSCRIPTION_LATE_SHOWN_NS (2 * NS_PER_MS)
 
-/* While a loop is busy every turn has records for a follower, and each answer costs both sides about as much as many of
- * them. So as long as more come in the next turn the answer waits for them, up to this. */
+/* On a busy loop every iteration appends records, and one response costs both nodes about as much as many records. A
+ * follower's result is therefore held back as long as each iteration brings more, up to this time. */
 #define SUBSCRIPTION_GATHER_NS (300 * NS_PER_MS / 1000)
 
-/* A partition that the reader follows. */
+/* One partition of a subscription. */
 struct followed {
     struct partition_reader reader; /* linked while `partition` is set */
-    struct list link;               /* in one of the feed's lists, or in none */
+    struct list link;               /* in the subscription's `news`, `late` or `throttled`, or in none */
     struct fetch_subscription *subscription;
-    struct partition *partition; /* NULL: it is not here */
+    struct partition *partition; /* NULL: this loop has no such replica */
     struct fetch_position fetch_position;
-    struct warming *warming;  /* what is read for it from the disk */
+    struct warming *warming; /* the prefetch in flight; NULL: none */
     int64_t told_watermark;
     int64_t told_replicated;
-    int64_t told_start; /* of our log */
-    int64_t lent;       /* where the slice begins that a follower was sent last; -1: it has all */
-    int32_t lent_epoch; /* in which we led then */
-    bool named; /* the reader waits for an answer */
-    bool heard; /* what a follower has kept is known to the partition */
-    bool stuck; /* a follower that was sent records has named the same offset again */
-    bool hot;   /* it was at the end of the log: what it gets is in memory */
+    int64_t told_start; /* the log start offset that was last reported */
+    int64_t lent;       /* first offset of the slice last sent to a follower; -1: none outstanding */
+    int32_t lent_epoch; /* the leader epoch in which that slice was sent */
+    bool named;         /* the position is pending: the reader waits for a result */
+    bool heard;         /* the position has been passed to the partition */
+    bool stuck;         /* a follower was sent records but fetches the same offset again */
+    bool hot;           /* the next records are taken to be in the page cache */
 };
 
-/* Brings into memory what a follower that is far behind needs. */
+/* Prefetches records into the page cache for a reader that lags far behind. */
 struct warming {
     struct env_job job;
     struct fetch_subscription *subscription;
-    struct followed *followed; /* NULL: it does not follow any more */
+    struct followed *followed; /* NULL: the partition has left the subscription */
     struct log_slice slice;
 };
 
 struct fetch_subscription {
     struct fetch_subscription_options options;
     struct map partitions; /* of struct followed */
-    struct list orders;    /* of struct fetch_update, that are not taken in yet */
-    struct list news;      /* of struct followed: to be looked at */
-    struct list late;      /* ... of which only the high watermark has moved */
-    struct list throttled; /* ... that wait until what the node has sent is paid for */
+    struct list orders;    /* of struct fetch_update, not yet fully applied */
+    struct list news;      /* of struct followed that may have something to report */
+    struct list late;      /* of struct followed that have new offsets to report but no records */
+    struct list throttled; /* of struct followed that wait for the replication throttle */
     struct env_step order_step;
-    struct env_message gather; /* to the next turn */
-    bool gathering;            /* it is on its way */
+    struct env_message gather; /* posted to this loop, to wait for one iteration */
+    bool gathering;            /* `gather` is in flight */
     struct env_hook report_hook;
-    uint64_t gather_ns;  /* since when news are gathered; 0: they are not */
-    uint32_t came;       /* counts news, ... */
-    uint32_t gathered;   /* ... as of the last turn */
+    uint64_t gather_ns; /* since when the result is held back; 0: it is not */
+    uint32_t came;      /* counts additions to `news` */
+    uint32_t gathered;  /* the value of `came` in the previous iteration */
     struct env_timer late_timer;
     struct env_timer throttle_timer;
     struct env_message end;
     uint32_t warmings;
     int64_t bytes_max;
-    bool asked; /* for a report */
+    bool asked; /* a result was requested and not sent yet */
     bool late_due;
     bool ending;
 };
@@ -112,7 +113,7 @@ static void subscription_has_news(struct followed *followed)
     }
 }
 
-/* --- partitions come and go --- */
+/* --- attaching to partitions --- */
 
 static void followed_leave(struct followed *followed)
 {
@@ -151,9 +152,10 @@ static struct followed *subscription_find(const struct fetch_subscription *subsc
                     followed_is, &key);
 }
 
-/* --- what the reader says --- */
+/* --- fetch positions --- */
 
-/* KIP-320: our log differs from the reader's in front of where that ends. */
+/* KIP-320: whether the reader's log diverges from this one below its fetch offset. If so, `*epoch` and `*end` tell it
+ * where to truncate. */
 static bool followed_diverges(const struct followed *followed, int32_t *epoch, int64_t *end)
 {
     const struct fetch_position *fetch_position = &followed->fetch_position;
@@ -173,12 +175,12 @@ static bool followed_diverges(const struct followed *followed, int32_t *epoch, i
 }
 
 enum followed_state {
-    FOLLOWED_WAITS, /* until our metadata or the partition's log is there */
-    FOLLOWED_FAILS, /* with the item's error, or a diverging epoch */
-    FOLLOWED_AGREES /* the reader's log is the beginning of ours */
+    FOLLOWED_WAITS, /* for this node's metadata, or for the log to come online */
+    FOLLOWED_FAILS, /* report the item's error or diverging epoch */
+    FOLLOWED_AGREES /* the reader's log is a prefix of this one */
 };
 
-/* First whether we lead it in the epoch that the reader believes in, then whether the logs agree, then the offset. */
+/* Validates the position: first leadership and leader epoch, then divergence, then the offset range. */
 static enum followed_state followed_judge(struct followed *followed, struct fetch_result_item *item)
 {
     const struct replica_set *replicas = &followed->subscription->options.shard->replicas;
@@ -210,7 +212,7 @@ static enum followed_state followed_judge(struct followed *followed, struct fetc
     if (fetch_position->offset < partition_log_start_offset(partition->log) ||
         fetch_position->offset > partition_log_end_offset(partition->log)) {
         item->error = ERROR_OFFSET_OUT_OF_RANGE;
-        item->log_start_offset = partition_log_start_offset(partition->log); /* where the follower begins anew */
+        item->log_start_offset = partition_log_start_offset(partition->log); /* where the follower restarts its log */
         return FOLLOWED_FAILS;
     }
     return FOLLOWED_AGREES;
@@ -233,7 +235,7 @@ static struct followed *followed_latest(const struct partition *partition, int32
     return NULL;
 }
 
-/* Tells the partition how far the follower has come. False: it is no replica, as far as we know yet.
+/* Passes a follower's position to the partition. Returns false if this node's metadata does not list it as a replica.
  *
  * A position can wait a long time for this node's metadata, and the follower may have sent a newer one in another
  * session by then. The older one must not replace it: after a power cut of the follower nothing closes the older
@@ -258,8 +260,9 @@ static bool followed_hear(struct followed *followed)
     return followed->heard;
 }
 
-/* A follower may have two connections for a while: requests of the older one can arrive last, from a time when it had
- * less. Once that is gone the other one's words count again. */
+/* A follower may have two connections for a while. A request on the older one can arrive last and replace the
+ * follower's position with a lower one. When a session goes away, the position of the remaining one is therefore
+ * applied again: the follower will not repeat it for an idle partition. */
 static void followed_make_way(struct followed *followed)
 {
     struct partition *partition = followed->partition;
@@ -300,7 +303,9 @@ static void subscription_forget(struct fetch_subscription *subscription, struct 
     followed_free(followed);
 }
 
-/* A follower that has come further has received what it was sent. */
+/* A higher fetch offset proves that the follower has received the last slice, so no socket refers to it any more and
+ * the log may reuse its segment. Only in the same leader epoch: in a later one the offset may belong to other
+ * records. */
 static void followed_take_back(struct followed *followed, const struct fetch_position *fetch_position)
 {
     const struct partition *partition = followed->partition;
@@ -350,7 +355,7 @@ static void subscription_take_wish(struct fetch_subscription *subscription, cons
         list_append(&followed->partition->readers, &followed->reader.link);
     }
     if (followed_judge(followed, &item) == FOLLOWED_AGREES) {
-        (void)followed_hear(followed); /* now: producers wait for it, whenever the next report is due */
+        (void)followed_hear(followed); /* now, not with the next result: acks=all producers wait for it */
     }
     subscription_has_news(followed);
 }
@@ -389,7 +394,7 @@ static void subscription_order_arrived(struct env_message *message)
     }
 }
 
-/* --- what the reader is told --- */
+/* --- results --- */
 
 static void warming_work(struct env_job *job)
 {
@@ -407,7 +412,7 @@ static void warming_done(struct env_job *job)
 
     if (warming->followed != NULL) {
         warming->followed->warming = NULL;
-        warming->followed->hot = true; /* if it is gone again, memory is very short: then the loop waits */
+        warming->followed->hot = true; /* if the pages are evicted again before the read, the loop blocks */
         subscription_has_news(warming->followed);
     }
     file_unref(warming->slice.file);
@@ -416,7 +421,7 @@ static void warming_done(struct env_job *job)
     subscription_check_ended(subscription);
 }
 
-/* Others go on meanwhile. */
+/* Starts a prefetch on a worker. The subscription's other partitions are served meanwhile. */
 static void followed_warm(struct followed *followed, const struct log_slice *cold)
 {
     struct warming *warming = memory_alloc_zero(1, sizeof(*warming));
@@ -431,7 +436,8 @@ static void followed_warm(struct followed *followed, const struct log_slice *col
     env_submit_to(subscription_env(followed->subscription), ENV_LANE_READ, cold->file->drive, &warming->job);
 }
 
-/* KIP-73: of partitions that are being moved the node sends so much a second; not to those who are in sync. */
+/* KIP-73: whether the leader's replication throttle, set during a reassignment, applies. It never applies to a follower
+ * in the ISR. */
 static bool followed_is_throttled(const struct followed *followed)
 {
     const struct fetch_subscription *subscription = followed->subscription;
@@ -451,7 +457,7 @@ static bool followed_is_throttled(const struct followed *followed)
                           followed->partition->index, shard->node_id);
 }
 
-/* True: not now, its turn comes by itself. */
+/* Returns true if the throttle is exhausted. A timer then puts the partition back on `news`. */
 static bool followed_wait_for_throttle(struct followed *followed)
 {
     struct fetch_subscription *subscription = followed->subscription;
@@ -482,7 +488,8 @@ static int64_t followed_end(const struct followed *followed)
                                                             : followed->partition->high_watermark;
 }
 
-/* What the reader may have. Consumers do not tell when they have it. */
+/* Reads the next slice. A follower's is lent (partition_log_lend), because its next position confirms the receipt; a
+ * consumer gives no such confirmation. */
 static enum status followed_slice(struct followed *followed, size_t size_max, struct log_slice *slice)
 {
     struct partition_log *log = followed->partition->log;
@@ -517,7 +524,7 @@ static int32_t followed_first_epoch(const struct followed *followed, const struc
     return header.partition_leader_epoch > followed->partition->role.leader_epoch ? header.partition_leader_epoch : 0;
 }
 
-/* False: it has to be read from the disk first. */
+/* Reads the partition's records into the item. Returns false if they must be prefetched from disk first. */
 static bool followed_read(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
 {
     struct partition_log *log = followed->partition->log;
@@ -551,7 +558,7 @@ static bool followed_read(struct followed *followed, int64_t size_max, struct fe
     return true;
 }
 
-/* Whether there is an answer for the partition now. */
+/* Fills the item. Returns whether the partition has something to report now. */
 static bool followed_look(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
 {
     enum followed_state state;
@@ -571,7 +578,7 @@ static bool followed_look(struct followed *followed, int64_t size_max, struct fe
         return state == FOLLOWED_FAILS;
     }
     if (!followed_hear(followed)) {
-        return false; /* until our metadata has it */
+        return false; /* wait until this node's metadata lists the replica */
     }
     throttled = followed_is_throttled(followed);
     if (followed_end(followed) > followed->fetch_position.offset &&
@@ -611,15 +618,16 @@ static void subscription_send_report(struct fetch_subscription *subscription, st
     env_post(subscription->options.home, &report->message);
 }
 
-/* Whether we lead what the follower was heard of. A log that is being cut is away from its loop; when it is back, that
- * is news. */
+/* Whether the follower's position was accepted and this node still leads the partition. While a worker truncates the
+ * log the partition is not online; its readers are notified when the log is back. */
 static bool followed_is_led(const struct followed *followed)
 {
     return followed->heard && followed->partition != NULL && followed->partition->state == PARTITION_ONLINE &&
            followed->partition->role.leader;
 }
 
-/* Only the high watermark may have moved: that a follower can wait for. */
+/* For a partition without records to send: schedules a delayed report if the follower lacks the current high watermark,
+ * log start offset or replicated end. */
 static void subscription_put_off(struct fetch_subscription *subscription, struct followed *followed)
 {
     int64_t start;
@@ -631,7 +639,8 @@ static void subscription_put_off(struct fetch_subscription *subscription, struct
     if (followed->partition->high_watermark > followed->told_watermark || start > followed->fetch_position.log_start ||
         followed->partition->replicated_end != followed->told_replicated) {
         subscription_move(followed, &subscription->late);
-        /* Who has deleted records waits until all have, and who has led for what the next leader commits. */
+        /* Send at once in two cases: DeleteRecords waits for every replica's log start offset, and the previous leader
+         * waits for this node's high watermark to acknowledge its last appends. */
         subscription->late_due =
             subscription->late_due || start > followed->told_start || partition_leads_newly(followed->partition);
         if (!env_timer_active(&subscription->late_timer) && !subscription->late_due) {
@@ -652,7 +661,7 @@ static void subscription_add_news(struct fetch_subscription *subscription, struc
         struct fetch_result_item *item = &report->items[report->count];
 
         if (!followed->named) {
-            continue; /* its own position was news */
+            continue; /* already reported: wait for the reader's next position */
         }
         if (!followed_look(followed, subscription->bytes_max - report->bytes, item)) {
             subscription_put_off(subscription, followed);
@@ -667,7 +676,7 @@ static void subscription_add_news(struct fetch_subscription *subscription, struc
     }
 }
 
-/* Whatever else changes takes a partition from the list of these. */
+/* Adds the delayed offset reports. Any other change to a pending partition moves it from `late` to `news`. */
 static void subscription_add_late(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
 {
     struct list *link;
@@ -690,7 +699,7 @@ static void subscription_add_late(struct fetch_subscription *subscription, struc
         followed->told_watermark = followed->partition->high_watermark;
         followed->told_replicated = followed->partition->replicated_end;
         followed->told_start = partition_log_start_offset(followed->partition->log);
-        /* It names the partition again when it has deleted what we have. */
+        /* A follower with a lower log start offset sends a new position once it has deleted those records. */
         followed->named = followed->told_start <= followed->fetch_position.log_start;
     }
 }
@@ -705,7 +714,7 @@ static uint32_t subscription_count(const struct list *list, uint32_t most)
     return count;
 }
 
-/* The turn's handlers come first, and may bring more. */
+/* Reports at the end of the iteration, after its request handlers, which may append more records. */
 static void subscription_gather_on(struct env_message *message)
 {
     struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, gather);
@@ -718,7 +727,7 @@ static void subscription_gather_on(struct env_message *message)
     }
 }
 
-/* True: more may come in the next turn. */
+/* Returns true if the result is held back because the next loop iteration may bring more records. */
 static bool subscription_gathers(struct fetch_subscription *subscription)
 {
     const uint64_t now_ns = env_now_ns(subscription_env(subscription));
@@ -760,7 +769,7 @@ static void subscription_report_news(void *context)
     if (report->count > 0 || subscription->late_due) {
         subscription_add_late(subscription, report, room);
     }
-    /* High watermarks that did not fit go into the next report, unless the timer will make them due. */
+    /* High watermarks that did not fit go into the next result, unless the timer will make them due. */
     subscription->late_due =
         !list_empty(&subscription->late) && (subscription->late_due || !env_timer_active(&subscription->late_timer));
     if (report->count > 0) {
@@ -781,7 +790,7 @@ static void subscription_late_is_due(void *context)
     subscription_report_news(subscription);
 }
 
-/* --- the feed --- */
+/* --- life cycle --- */
 
 struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options)
 {

@@ -1,13 +1,15 @@
-/* What the partitions of one loop have for one reader, a follower's connection or a consumer's fetch session: those
- * that have news are in a list, so a fetch costs what changed, however many partitions the reader follows.
+/* A fetch subscription tracks the partitions of one loop for one reader: a follower's replica fetcher or a consumer's
+ * fetch session. Partitions that may have something to send are kept in a list, so the cost of a fetch depends on what
+ * has changed and not on how many partitions the reader fetches.
  *
- * The reader's loop (home) sends orders: what a fetch says of this loop's partitions. A report comes back, one for each
- * order that asks for one, as soon as there is something to tell. What a partition was reported with is its answer:
- * nothing more is told of it before an order names it again.
+ * The loop of the reader's connection (home) sends updates, which hold the fetch positions for this loop's partitions.
+ * For each update that requests one, a result is sent back as soon as there is something to report. A partition that
+ * was reported with records or an error is not read again until an update names it again.
  *
- * A follower gets everything up to the log's end, and says by each order how far it has kept a partition. A moved high
- * watermark it is told a little later, which is no answer unless the log begins later than the follower's. What does
- * not concern it yet, because one of both nodes has older metadata, waits for ours. */
+ * A follower receives records up to the end of the written log, and each of its positions acknowledges what it has made
+ * durable. A change of the high watermark alone is reported after a short delay. That report leaves the position
+ * pending, unless the leader's log start offset is above the follower's. A position that is ahead of this node's
+ * metadata (a newer leader epoch, or a replica not yet known here) waits for that metadata. */
 #ifndef SERVER_FETCH_SUBSCRIPTION_H
 #define SERVER_FETCH_SUBSCRIPTION_H
 
@@ -21,19 +23,19 @@
 struct shard;
 struct fetch_subscription;
 
-/* Partitions in a report, and bytes of their records in one unless the first batch is larger. */
+/* The maximum number of partitions in one result. */
 #define FETCH_RESULT_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
 
-/* What a fetch says of one partition. */
+/* What a Fetch request says about one partition. */
 struct fetch_position {
     struct uuid topic_id;
     int32_t partition;
-    int32_t leader_epoch;       /* that the reader believes in; -1: it does not say */
-    int32_t last_fetched_epoch; /* of its last batch, -1: it has none */
+    int32_t leader_epoch;       /* the reader's current leader epoch; -1: not given */
+    int32_t last_fetched_epoch; /* the epoch of the reader's last batch; -1: none */
     int32_t bytes_max;
-    int64_t offset;    /* where it goes on: a follower has kept all below */
-    int64_t log_start; /* a follower's */
-    bool forget;    /* it follows the partition no longer */
+    int64_t offset;       /* the fetch offset; a follower has made everything below it durable */
+    int64_t log_start;    /* the follower's log start offset */
+    bool forget;          /* remove the partition from the subscription */
     bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
 };
 
@@ -41,9 +43,9 @@ struct fetch_update {
     struct env_message message;
     struct fetch_subscription *subscription;
     struct list link;
-    bool report;     /* asks for one */
+    bool report; /* requests a result */
     int64_t bytes_max;
-    uint32_t done; /* so many wishes are taken in */
+    uint32_t done; /* positions that have been applied */
     uint32_t count;
     struct fetch_position positions[];
 };
@@ -51,23 +53,23 @@ struct fetch_update {
 struct fetch_result_item {
     struct uuid topic_id;
     int32_t partition;
-    int64_t offset; /* as named */
+    int64_t offset; /* the fetch offset that this item responds to */
     int16_t error;
     int64_t high_watermark;
-    int64_t last_stable_offset; /* -1 if high_watermark is */
+    int64_t last_stable_offset; /* -1 if high_watermark is -1 */
     int64_t log_start_offset;
-    int64_t replicated_end; /* for followers: replica_purge.h */
+    int64_t replicated_end; /* this and purged_end are for followers: see replica_purge.h */
     int64_t purged_end;
-    int32_t first_batch_epoch; /* for followers: of the slice, if it is known to be above the leader epoch; else 0 */
-    int32_t diverging_epoch; /* -1: the logs agree */
+    int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
+    int32_t diverging_epoch;   /* -1: the logs do not diverge */
     int64_t diverging_end;
-    struct log_slice slice; /* whoever has the report releases the file */
+    struct log_slice slice; /* fetch_result_free releases the file */
 };
 
 struct fetch_result {
     struct env_message message;
     struct fetch_subscription *subscription;
-    struct list link;          /* for home, and the next */
+    struct list link; /* `link` and `next` are for the home loop's use */
     struct fetch_result *next;
     int64_t bytes;
     uint32_t count;
@@ -75,20 +77,20 @@ struct fetch_result {
 };
 
 struct fetch_subscription_options {
-    struct shard *shard; /* that owns the partitions */
+    struct shard *shard; /* the shard that owns the partitions */
     struct env *home;
-    int32_t follower_id;  /* -1: a consumer */
-    int64_t broker_epoch; /* of the follower */
-    void (*reported)(void *context, struct fetch_result *report); /* at home, who frees it */
-    void (*ended)(void *context, struct fetch_subscription *subscription);     /* at home: the last word */
+    int32_t follower_id;                                                   /* -1: a consumer */
+    int64_t broker_epoch;                                                  /* of the follower */
+    void (*reported)(void *context, struct fetch_result *report);          /* the home loop then owns the result */
+    void (*ended)(void *context, struct fetch_subscription *subscription); /* the last callback, on the home loop */
     void *context;
 };
 
-/* At home; so are the next three. */
+/* The functions below are called on the home loop. fetch_subscription_send takes ownership of the update. */
 struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options);
-struct fetch_update *fetch_update_create(uint32_t room); /* without wishes yet */
+struct fetch_update *fetch_update_create(uint32_t room); /* empty, with capacity for `room` positions */
 void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *order);
-/* No more orders come; what is on its way still arrives before `ended`, where the feed is destroyed. */
+/* No update may follow. Results in flight still arrive before `ended`, which must destroy the subscription. */
 void fetch_subscription_end(struct fetch_subscription *subscription);
 void fetch_subscription_destroy(struct fetch_subscription *subscription);
 void fetch_result_free(struct fetch_result *report);

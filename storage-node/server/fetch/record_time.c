@@ -5,7 +5,7 @@
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 
-/* Workers bring in so much at once; who finds no place asks again. */
+/* Prefetches in flight per loop. Further ones are dropped, and the caller asks again later. */
 #define WARMINGS_MAX 16
 
 struct time_warming {
@@ -30,7 +30,7 @@ static void time_warmed(struct env_job *job)
     memory_free(warming);
 }
 
-/* Takes the slice. */
+/* Takes over the slice's file reference. */
 static void time_warm_later(struct shard *shard, const struct log_slice *slice)
 {
     struct time_warming *warming;

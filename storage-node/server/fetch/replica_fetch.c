@@ -1,11 +1,12 @@
-/* Fetch of a follower (KIP-227, KIP-903): what it has kept comes in, what it lacks goes out.
+/* The leader's side of replication (KIP-227, KIP-903). A follower's Fetch acknowledges what it has made durable, and
+ * the response carries the records it lacks.
  *
- *     home loop      the session of the connection; which loop owns the partitions that the fetch names
- *     owning loops   fetch_subscription.c: take in what the follower has kept, report what is new
- *     home loop      the first report answers the fetch that waits; others wait for the next one
+ *     home loop      keeps the connection's session; sends each position to the loop that owns its partition
+ *     owning loops   fetch_subscription.c: apply the positions and report what is new
+ *     home loop      the first result completes the waiting fetch; later ones are queued for the next fetch
  *
- * A fetch names what has changed, and costs that. It waits for no other request. Two may wait: one more ends the first,
- * with what there is. */
+ * A fetch names only the partitions that have changed, and its cost depends only on those. It does not wait for other
+ * requests of its connection. Two fetches may wait at a time; a third completes the oldest with what is available. */
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
@@ -14,25 +15,25 @@
 #include "storage-node/server/shard/shard.h"
 #include "wire/fetch.h"
 
-/* The first version that says which life of a node fetches. */
+/* The first version that carries the follower's broker epoch. */
 #define REPLICA_FETCH_VERSION 15
 #define REPLICA_WAIT_MAX_MS 30000
-/* Fetches that may wait at a time. With one alone each acknowledgement would cost an empty answer. */
+/* Fetches that may wait at a time. With only one, each acknowledgement would cost an empty response. */
 #define REPLICA_FETCHES_WAITING 2
 
 struct replica_session {
     struct fetch_subscriber reader;
     int32_t id;
     int32_t epoch;               /* of the next request */
-    /* In the order in which they came. */
+    /* Oldest first. */
     struct rpc_request *waiting[REPLICA_FETCHES_WAITING];
     uint32_t waiting_count;
-    int64_t bytes_max;      /* of an answer */
+    int64_t bytes_max; /* of a response */
     uint64_t wait_ns;
-    struct env_timer timer; /* the time of the first is up */
+    struct env_timer timer; /* max_wait_ms of the oldest fetch */
 };
 
-/* --- answers --- */
+/* --- responses --- */
 
 static void replica_fetch_release(struct rpc_request *request)
 {
@@ -67,7 +68,7 @@ static void answer_item(const struct fetch_result_item *item, struct fetch_respo
     }
 }
 
-/* Partitions of a topic that follow each other share its entry. */
+/* Adds a result to the response. Consecutive partitions of one topic share a topic entry. */
 static void answer_report(struct rpc_request *request, const struct fetch_result *report)
 {
     struct fetch_response *response = request->response;
@@ -87,7 +88,8 @@ static void answer_report(struct rpc_request *request, const struct fetch_result
     }
 }
 
-/* Answers the fetch that waits with what has been reported, as far as it may hold that. */
+/* Completes the oldest waiting fetch with the queued results that fit into max_bytes. The first result is always
+ * included, so that an oversized batch cannot stall replication. */
 static void session_answer(struct replica_session *session)
 {
     struct rpc_request *request = session->waiting[0];
@@ -143,7 +145,7 @@ static void session_reported(struct fetch_subscriber *reader)
         session_answer(session);
     }
     if (session->waiting_count > 0) {
-        fetch_subscriber_send_updates(reader, true, session->bytes_max); /* for the next */
+        fetch_subscriber_send_updates(reader, true, session->bytes_max); /* for the fetch that still waits */
     }
 }
 
@@ -152,7 +154,7 @@ static void session_ended(struct fetch_subscriber *reader)
     memory_free(CONTAINER_OF(reader, struct replica_session, reader));
 }
 
-/* Its connection is gone, or has another one. */
+/* Ends a session whose connection has closed or has started a new session. */
 static void session_gone(void *context)
 {
     struct replica_session *session = context;
@@ -168,8 +170,9 @@ static void session_gone(void *context)
 
 /* --- requests --- */
 
-/* Tells each loop what the request says of its partitions. The forgotten ones come first: if the leadership went away
- * and came back between two fetches, the request both forgets and names the partition, and the follower waits. */
+/* Sends the request's positions to the owning loops. Forgotten partitions go first: if the leadership went away and
+ * came back between two fetches, the request both forgets and names the partition. In the other order the partition
+ * would be dropped while the follower waits for its records. */
 static void session_order(struct replica_session *session, const struct fetch_request *body)
 {
     for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
@@ -200,7 +203,8 @@ static void session_order(struct replica_session *session, const struct fetch_re
     fetch_subscriber_send_updates(&session->reader, true, body->max_bytes);
 }
 
-/* Whether this life of the node may be one of the cluster: it may have registered after what we know. */
+/* Validates the follower's id and broker epoch. A higher epoch than this node knows is accepted, because the follower's
+ * registration may be newer than this node's metadata. */
 static int16_t check_follower(const struct rpc_request *request)
 {
     const struct fetch_request *body = request->body;
@@ -230,7 +234,7 @@ static struct replica_session *session_create(struct rpc_request *request)
     return session;
 }
 
-/* The session that the request goes on with, or begins. */
+/* Finds the session that the request continues, or creates one for session epoch 0. */
 static int16_t find_session(struct rpc_request *request, struct replica_session **session)
 {
     const struct fetch_request *body = request->body;
@@ -241,8 +245,9 @@ static int16_t find_session(struct rpc_request *request, struct replica_session 
         *place = session_create(request);
     }
     *session = *place;
-    /* A node may fetch before it has heard of its new registration: partitions that it has named before that would be
-     * those of an earlier life, and nobody would take it in sync. */
+    /* A session is bound to one broker epoch. A follower may start fetching before it learns the epoch of its new
+     * registration. If the session went on, the positions sent until then would keep the old epoch, and the follower
+     * would never be added to the ISR of those partitions. */
     if (*session == NULL || (body->session_epoch != 0 && body->session_id != (*session)->id) ||
         body->replica_state.replica_epoch != (*session)->reader.broker_epoch) {
         return ERROR_FETCH_SESSION_ID_NOT_FOUND;

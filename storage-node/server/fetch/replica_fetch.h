@@ -1,10 +1,10 @@
-/* Fetch by a follower: what handle_fetch leaves to replica_fetch.c. */
+/* Serves Fetch requests from followers' replica fetchers. handle_fetch passes them here. */
 #ifndef SERVER_REPLICA_FETCH_H
 #define SERVER_REPLICA_FETCH_H
 
 struct rpc_request;
 
-/* A request whose replica state names a replica. */
+/* Handles a Fetch whose replica state has a replica id, on the request's own loop. */
 void handle_replica_fetch(struct rpc_request *request);
 
 #endif

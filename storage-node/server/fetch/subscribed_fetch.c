@@ -1,9 +1,9 @@
-/* A consumer's session that follows thousands of partitions (KIP-227): a fetch costs what has changed.
+/* Serves a consumer's fetch session (KIP-227) of thousands of partitions, at a cost that depends only on what changed.
  *
- *     home loop      tells the owning loops of the partitions that the client has named, and of those that the last
- *                    answer told of: they may be wanted again
- *     owning loops   fetch_subscription.c: report what has records, or an error
- *     home loop      the first report answers the fetch, if there is anything in it that the client does not know
+ *     home loop      sends the owning loops the positions of the partitions that the request names, and of those in
+ *                    the last response, which the client may want again
+ *     owning loops   fetch_subscription.c: report the partitions that have records or an error
+ *     home loop      the first result with anything new for the client completes the fetch
  *
  * An error is checked again with every fetch, but sent at most once per max_wait_ms: a client that got it in every
  * response would fetch in a busy loop. It is repeated because it may have changed, or the client may have discarded the
@@ -20,24 +20,24 @@
 #include "storage-node/server/shard/shard.h"
 #include "wire/fetch.h"
 
-/* With fewer partitions it is cheaper to look at all. */
+/* With fewer partitions it is cheaper to read them all. */
 #define NEWS_PARTITIONS_MIN THRESHOLD("fetch.news_partitions", 32, 1, 3)
-/* A client that does not wait wants to know what is there now, not what was when it asked last. */
+/* A client that hardly waits expects the current state, not the results that were queued after its last fetch. */
 #define NEWS_WAIT_MIN_MS 10
 
 struct fetch_news {
     struct session_news base;
     struct fetch_subscriber reader;
     struct fetch_session *session;
-    struct rpc_request *request; /* that waits; NULL: none */
-    struct env_timer timer;      /* its time is up */
-    struct list unserved;        /* of struct session_partition: this node does not lead them, and has said so */
-    int64_t unserved_at;         /* by the image with this offset */
+    struct rpc_request *request; /* the waiting fetch; NULL: none */
+    struct env_timer timer;      /* max_wait_ms of the waiting fetch */
+    struct list unserved;        /* of struct session_partition that this node does not serve */
+    int64_t unserved_at;         /* offset of the metadata image that `unserved` is based on */
     uint64_t arrived_ns;         /* when the last fetch arrived */
-    uint64_t expires_ns;         /* when its max_wait_ms is over */
-    uint32_t answer;             /* counts them */
-    bool taken_in;               /* all that the request says */
-    bool hurry;                  /* then it is to be answered at once */
+    uint64_t expires_ns;         /* when the last fetch's max_wait_ms ends */
+    uint32_t answer;             /* the number of the response being built */
+    bool taken_in;               /* all positions of the request have been sent */
+    bool hurry;                  /* respond as soon as `taken_in` is set */
 };
 
 bool subscribed_fetch_applies(const struct rpc_request *request, const struct fetch_session *session)
@@ -49,7 +49,7 @@ bool subscribed_fetch_applies(const struct rpc_request *request, const struct fe
            !replica_selector_applies(shard_of_request(request), body->rack_id);
 }
 
-/* --- the answer --- */
+/* --- the response --- */
 
 static void news_release(struct rpc_request *request)
 {
@@ -63,7 +63,8 @@ static void news_release(struct rpc_request *request)
     }
 }
 
-/* The session's partition that a report is about. A topic that is gone has no name any more. */
+/* Finds the session's partition for a result item. If the session uses topic names and the topic was deleted, the
+ * metadata no longer maps its id to a name, so the session is searched. */
 static struct session_partition *news_find(const struct fetch_news *news, const struct fetch_result_item *item)
 {
     const struct topic_image *topic = image_topic_by_id(news->reader.home->image, item->topic_id);
@@ -83,15 +84,15 @@ static struct session_partition *news_find(const struct fetch_news *news, const 
     return NULL;
 }
 
-/* An answer in the making. */
+/* A response under construction. */
 struct news_answer {
     struct rpc_request *request;
-    struct fetch_response_responses_partitions *next; /* free places */
-    struct fetch_result *reports;                     /* that it shows */
-    bool leaderless;                                  /* it says of a partition that another node leads it */
+    struct fetch_response_responses_partitions *next; /* the next unused partition entry */
+    struct fetch_result *reports;                     /* the results whose slices the response refers to */
+    bool leaderless;                                  /* an error in the response calls for a leader hint */
 };
 
-/* Partitions that follow each other and are of one topic share its entry. */
+/* Adds a partition entry. Consecutive partitions of one topic share a topic entry. */
 static struct fetch_response_responses_partitions *answer_add(struct news_answer *answer,
                                                               const struct session_partition *partition)
 {
@@ -135,7 +136,7 @@ static void answer_add_error(struct news_answer *answer, const struct fetch_news
     partition->sent_high_watermark = -1;
 }
 
-/* Why the partition that an owning loop does not serve is not served. */
+/* Refines an owning loop's NOT_LEADER_OR_FOLLOWER with the metadata, which can tell that the topic is unknown. */
 static int16_t news_error(const struct fetch_news *news, const struct session_partition *partition, int16_t error)
 {
     const struct shard *home = news->reader.home;
@@ -151,7 +152,8 @@ static int16_t news_error(const struct fetch_news *news, const struct session_pa
     return known != ERROR_NONE ? known : error;
 }
 
-/* Adds what the client does not know yet: what was asked for before it named another offset is nothing to it. */
+/* Adds a result item to the response, unless the client has changed its fetch offset since or the response already has
+ * the partition. */
 static void answer_add_item(struct news_answer *answer, struct fetch_news *news, const struct fetch_result_item *item)
 {
     struct session_partition *partition = news_find(news, item);
@@ -161,7 +163,7 @@ static void answer_add_item(struct news_answer *answer, struct fetch_news *news,
     if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == news->answer) {
         return;
     }
-    fetch_session_name(news->session, partition); /* if the client does not name it again, it wants the same again */
+    fetch_session_name(news->session, partition); /* the position stays unless the next fetch changes it */
     if (item->error != ERROR_NONE) {
         if (news_error_is_due(news, partition)) {
             partition->answer = news->answer;
@@ -199,7 +201,7 @@ static uint32_t news_count_unserved(const struct fetch_news *news)
     return count;
 }
 
-/* Puts what there is into the fetch's answer. */
+/* Adds the errors that are due and the queued results to the response. */
 static void news_fill(struct fetch_news *news, struct news_answer *answer)
 {
     struct fetch_response *response = answer->request->response;
@@ -228,7 +230,7 @@ static void news_fill(struct fetch_news *news, struct news_answer *answer)
     }
 }
 
-/* Answers the fetch that waits, if there is anything to tell or `anyway`. */
+/* Completes the waiting fetch if there is anything to send or `anyway` is set. Otherwise requests more results. */
 static void news_answer(struct fetch_news *news, bool anyway)
 {
     struct shard *home = news->reader.home;
@@ -285,7 +287,7 @@ static void news_cancel(struct rpc_request *request)
     }
 }
 
-/* Tells the loop that owns the partition, unless this node does not serve it. */
+/* Queues the partition's position for its owning loop, or puts the partition on `unserved`. */
 static void news_name(struct fetch_news *news, struct session_partition *partition)
 {
     const struct shard *home = news->reader.home;
@@ -336,7 +338,7 @@ static void news_take_in(struct rpc_request *request)
     }
 }
 
-/* --- the session's news --- */
+/* --- the session's subscription --- */
 
 static void news_forget(struct session_news *base, const struct session_partition *partition)
 {

@@ -1,9 +1,9 @@
-/* ConsumerGroupHeartbeat: all that a member of a consumer group sends but its commits. */
+/* ConsumerGroupHeartbeat (KIP-848): members join, leave and receive their assignment through this one request. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/group_request.h"
 
-/* From this version on members make up their ids themselves. */
+/* From this version on members generate their own member ids. */
 #define OWN_ID_VERSION 1
 
 static void heartbeat_refuse(struct rpc_request *request, int16_t error, struct string message)
@@ -29,7 +29,7 @@ static bool is_empty(struct string text)
     return text.data != NULL && text.size == 0;
 }
 
-/* What is wrong with the request, whatever the group; null: nothing. */
+/* Validates the request without looking at the group. Returns the error message, or null. */
 static struct string heartbeat_problem(const struct consumer_group_heartbeat_request *body, int16_t version)
 {
     if (body->member_id.size == 0 && (version >= OWN_ID_VERSION || body->member_epoch > 0 ||

@@ -1,4 +1,4 @@
-/* DeleteGroups: groups without members, and all that they have committed. */
+/* DeleteGroups: deletes empty groups and their committed offsets. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/group_request.h"

@@ -4,7 +4,7 @@
 #include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/group_request.h"
 
-/* From this version on a group that is not there is an error; before it is a dead one. */
+/* From this version on an unknown group is an error. Earlier versions report it in the state Dead. */
 #define NOT_FOUND_VERSION 6
 
 static void describe_each(struct group_request *group, int16_t error)

@@ -1,5 +1,5 @@
-/* FindCoordinator: which node has a group, or a transactional id. Their topics are made when the first is looked
- * for. */
+/* FindCoordinator: the node that coordinates a group or a transactional id. The first lookup creates the internal
+ * topic. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
@@ -37,7 +37,7 @@ static struct string find_node(struct rpc_request *request, struct string topic,
     answer->node_id = place.leader;
     answer->host = endpoint->host;
     answer->port = endpoint->port;
-    /* Kafka's own words for "no error", which its versions have in two ways. */
+    /* Kafka's error message on success, which depends on the version. */
     return request->version >= 4 ? STRING("") : STRING("NONE");
 }
 

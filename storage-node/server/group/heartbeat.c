@@ -12,7 +12,7 @@ static void heartbeat_answer(struct rpc_request *request, int16_t error)
 static void heartbeat_run(struct group_request *group, int16_t error)
 {
     if (error == ERROR_COORDINATOR_LOAD_IN_PROGRESS) {
-        /* It is not thrown out: its time begins when the group's log is read. */
+        /* Do not make the member rejoin: its session timeout starts only when the group has been loaded. */
         error = ERROR_NONE;
     } else if (error == ERROR_NONE) {
         error = group_coordinator_heartbeat(group->coordinator, group->request->body);

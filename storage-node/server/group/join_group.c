@@ -1,4 +1,4 @@
-/* JoinGroup: waits until the group's next generation begins. */
+/* JoinGroup: the response waits until the rebalance starts the group's next generation. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/group_request.h"

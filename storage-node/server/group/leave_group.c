@@ -9,7 +9,7 @@ static void leave_refuse(struct rpc_request *request, int16_t error)
     rpc_request_complete(request);
 }
 
-/* The error of the one member is that of the whole answer. */
+/* Before version 3 the single member's error is the error of the whole response. */
 static void leave_answered(struct group_wait *wait)
 {
     struct rpc_request *request = CONTAINER_OF(wait, struct group_request, wait)->request;

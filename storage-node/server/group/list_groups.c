@@ -1,16 +1,16 @@
-/* ListGroups: of this node, by state and type if asked. Every loop has some. */
+/* ListGroups: the groups that this node coordinates, optionally filtered by state and type. Visits every loop. */
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/serial_visit.h"
 
-/* Groups that are looked at in one turn. */
+/* Groups examined per loop iteration. */
 #define GROUPS_PER_TURN THRESHOLD("groups.listed_per_turn", 500, 1, 2)
 
-/* How far the list has come. */
+/* The partial result and the cursor of the listing. */
 struct list_walk {
     struct group_list list;
-    struct group_coordinator *groups; /* of the loop that is visited; NULL: the next one's turn is to come */
+    struct group_coordinator *groups; /* the coordinator being listed; NULL: take the next one */
     size_t coordinator;
     size_t group;
     bool loading;
@@ -37,7 +37,7 @@ static void list_visit(struct shard *shard, struct tour *tour)
     struct rpc_request *request = tour->request;
 
     if (walk->groups != NULL && !group_service_has(&shard->groups, walk->groups)) {
-        walk->groups = NULL; /* it has left since the last turn */
+        walk->groups = NULL; /* the coordinator has ended since the last iteration */
         walk->loading = true;
     }
     for (;;) {

@@ -54,7 +54,7 @@ void offset_commit_prepare(struct arena *arena, const struct image *image, bool 
     }
 }
 
-/* Whether there is a partition among them. A commit of nothing makes no group. */
+/* Whether any partition of the request exists. A commit without one must not create the group. */
 static bool commit_has_any(const struct offset_commit_response *response)
 {
     for (int32_t i = 0; i < response->topics_count; i++) {

@@ -4,7 +4,7 @@
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/group_request.h"
 
-/* In the request's arena. */
+/* The request and its results in the multi-group form, in the request's arena. */
 struct offset_fetch {
     int32_t group_count;
     struct offset_fetch_request_groups *groups;
@@ -39,7 +39,7 @@ static void fetch_refuse_partitions(struct rpc_request *request, int16_t error)
     }
 }
 
-/* Old answers have one group, which is the whole answer. */
+/* Completes the request. Before version 8 the single group's result becomes the whole response. */
 static void fetch_finish(struct group_request *visit)
 {
     const struct offset_fetch *fetch = visit->context;
@@ -82,7 +82,7 @@ static void fetch_finish(struct group_request *visit)
     rpc_request_complete(request);
 }
 
-/* Topics that were asked for by an id that nobody knows. The coordinator has found nothing for them. */
+/* Sets UNKNOWN_TOPIC_ID for topics whose id could not be resolved. The coordinator has found no offsets for them. */
 static void fetch_refuse_unknown(const struct offset_fetch_request_groups *wanted,
                                  struct offset_fetch_response_groups *answer)
 {
@@ -112,7 +112,7 @@ static void fetch_each(struct group_request *visit, int16_t error)
     group_request_next(visit);
 }
 
-/* The request of an old version as one group. */
+/* Converts a request before version 8 to the multi-group form. */
 static void fetch_read_old(struct rpc_request *request, struct offset_fetch *fetch)
 {
     const struct offset_fetch_request *body = request->body;

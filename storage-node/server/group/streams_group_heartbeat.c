@@ -1,4 +1,5 @@
-/* StreamsGroupHeartbeat: all that a member of a Kafka Streams application sends but its commits. */
+/* StreamsGroupHeartbeat (KIP-1071): members of a Kafka Streams application join, leave and receive their tasks through
+ * this one request. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
@@ -35,7 +36,7 @@ static bool is_empty(struct string text)
     return text.data != NULL && text.size == 0;
 }
 
-/* Parts of the protocol that its clients do not use yet, and neither does anybody else. */
+/* Rejects the parts of the protocol that no client uses yet. Returns the error message, or null. */
 static struct string heartbeat_unsupported(const struct streams_group_heartbeat_request *body)
 {
     if (body->instance_id.data != NULL) {
@@ -47,7 +48,7 @@ static struct string heartbeat_unsupported(const struct streams_group_heartbeat_
     return STRING_NULL;
 }
 
-/* What is wrong with the request, whatever the group; null: nothing. */
+/* Validates the request without looking at the group. Returns the error message, or null. */
 static struct string heartbeat_problem(const struct streams_group_heartbeat_request *body)
 {
     const bool joins = body->member_epoch == MEMBER_EPOCH_JOIN;

@@ -1,4 +1,4 @@
-/* SyncGroup: waits until the group's leader has dealt out the work. */
+/* SyncGroup: the response waits until the group's leader has sent the assignment. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/group_request.h"
@@ -18,7 +18,7 @@ static void sync_run(struct group_request *group, int16_t error)
     group_coordinator_sync(group->coordinator, group->request->body, &group->wait);
 }
 
-/* From this version on a member says what it takes part in (KIP-559). */
+/* From this version on a member must send its protocol type and name (KIP-559). */
 #define PROTOCOL_VERSION 5
 
 void handle_sync_group(struct rpc_request *request)

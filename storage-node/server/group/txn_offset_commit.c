@@ -6,26 +6,26 @@
 #include "storage-node/server/shard/group_request.h"
 #include "wire/txn_offset_commit.h"
 
-/* The first version whose clients leave it to us to have the group's partition join the transaction (KIP-890). */
+/* From this version on the node, not the client, adds the group's partition to the transaction (KIP-890). */
 #define JOINING_VERSION 5
-/* Members of all protocols may commit as with this version of OffsetCommit. */
+/* The coordinator validates the commit as for this OffsetCommit version, which admits members of all protocols. */
 #define COMMIT_VERSION 10
-/* The first that knows TRANSACTION_ABORTABLE. */
+/* The first version with TRANSACTION_ABORTABLE. */
 #define ABORTABLE_VERSION 4
-/* The first that knows topics by their ids. */
+/* The first version with topic ids. */
 #define TOPIC_ID_VERSION 6
 
-/* The same as an ordinary commit. In the request's arena. */
+/* The request converted to an ordinary OffsetCommit, in the request's arena. */
 struct txn_offset_commit {
     struct rpc_request *request;
     struct verification visitor;
     struct group_request *group;
-    struct shard *shard; /* that has the group */
+    struct shard *shard; /* the shard that owns the group */
     struct offset_commit_request commit;
     struct offset_commit_response answer;
 };
 
-/* Clients know no other word for a member that is not up to date before they know topics by their ids. */
+/* Before TOPIC_ID_VERSION, ILLEGAL_GENERATION is the only error that clients know for an outdated member. */
 static int16_t commit_told_error(const struct txn_offset_commit *offsets, int16_t error)
 {
     return (error == ERROR_STALE_MEMBER_EPOCH || error == ERROR_GROUP_ID_NOT_FOUND) &&
@@ -63,13 +63,13 @@ static void commit_answered(struct group_wait *wait)
     commit_complete(CONTAINER_OF(wait, struct group_request, wait)->context, ERROR_NONE);
 }
 
-/* An error of the transaction gate as this request's clients know it. */
+/* Maps an error of the transaction verification to one that clients of this request version understand. */
 static int16_t commit_gate_error(const struct txn_offset_commit *offsets, int16_t error)
 {
     if (error == ERROR_TRANSACTION_ABORTABLE && offsets->request->version < ABORTABLE_VERSION) {
         return ERROR_INVALID_TXN_STATE;
     }
-    return error == ERROR_NOT_ENOUGH_REPLICAS ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : error; /* which they retry */
+    return error == ERROR_NOT_ENOUGH_REPLICAS ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : error; /* clients retry this */
 }
 
 /* A large request is written as several batches, and the transaction's marker can arrive between two of them. */
@@ -85,7 +85,8 @@ static int16_t commit_check_write(struct group_wait *wait)
     return commit_gate_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
 }
 
-/* The coordinator of the transaction knows that the group's partition takes part. The group may have moved since. */
+/* The transaction verification has finished. It may have taken a while, so the group's coordinator is looked up
+ * again. */
 static void commit_passed(struct verification *visitor, int16_t error)
 {
     struct txn_offset_commit *offsets = CONTAINER_OF(visitor, struct txn_offset_commit, visitor);

@@ -7,21 +7,23 @@
 #include "storage-node/peer/peer_queue.h"
 #include "wire/produce.h"
 
-/* A leader that does not answer within this is in trouble, and the producer has its own patience. */
+/* A healthy leader responds well within this time, and the producer has a request timeout of its own. */
 #define RELAY_TIMEOUT_MS 5000
-/* The only one that names topics by id: a new topic of the old name is another one. */
+/* The version with topic ids, so that the batches cannot reach a re-created topic of the same name. */
 #define RELAY_VERSION 13
 
-/* A request on its way; in its arena. */
+/* A request being relayed, in its own arena. */
 struct relayed {
     struct peer_queue_item errand;
     struct rpc_request *request;
     bool sent;
 };
 
-/* As a client would send it now: what our log has made of the batch before the other one led is undone, in a copy,
- * since the log may still be writing it. False for batches of idempotent producers: one that reaches the next leader by
- * this way and the next that goes there straight could change places, which ends some of them. */
+/* Restores a batch to the form in which a client sends it. If the local log assigned offsets or a timestamp before the
+ * leader changed, that is undone in a copy, because the log may still be writing the original.
+ *
+ * Returns false for a batch of an idempotent producer. The producer's next batch could go straight to the new leader
+ * and overtake the relayed one, and the resulting sequence error is fatal to some clients. */
 static bool relay_restore(struct records *records, struct arena *arena)
 {
     struct batch_header header;
@@ -42,7 +44,7 @@ static bool relay_restore(struct records *records, struct arena *arena)
     return true;
 }
 
-/* False: it is nothing to pass on. */
+/* Converts the request to RELAY_VERSION. Returns false if it must not be relayed. */
 static bool relay_prepare(struct rpc_request *request, const struct image *image)
 {
     const struct produce_request *body = request->body;
@@ -75,7 +77,7 @@ static const void *relay_write(void *context, struct list *errands, int16_t vers
     return relayed->request->body;
 }
 
-/* What the leader says of one batch. Its texts are copied: the answer goes before the request does. */
+/* Copies the leader's result for one batch, including the message: the leader's response is freed first. */
 static void relay_take_result(struct produce_response_responses_partition_responses *answer,
                               const struct produce_response_responses_partition_responses *said, struct arena *arena)
 {
@@ -87,7 +89,8 @@ static void relay_take_result(struct produce_response_responses_partition_respon
                                                              : STRING_NULL;
 }
 
-/* The leader may have stored the batches: an error that says "not the leader" would deny it. */
+/* The request was sent but got no response. The leader may have stored the batches, which NOT_LEADER_OR_FOLLOWER would
+ * deny. */
 static void relay_lose_results(const struct rpc_request *request)
 {
     const struct produce_response *answer = request->response;

@@ -1,6 +1,6 @@
-/* A producer hears from an answer that another node leads a partition, and whoever is told so by an error waits for its
- * back-off first. So for a moment the node that has led passes its requests on to the next leader: the producer hears
- * that its batches are stored, and, since version 10, where they are. For one loop. */
+/* Relays Produce requests from a former leader to the new one, for a moment after a leader change. A producer that
+ * learns of the change from an error backs off before it retries. With the relay it gets a successful response instead,
+ * which from version 10 on also names the new leader. Each loop has one relay; produce.c decides when to use it. */
 #ifndef SERVER_PRODUCE_RELAY_H
 #define SERVER_PRODUCE_RELAY_H
 
@@ -15,17 +15,18 @@ struct produce_relay {
     bool stopping;
 };
 
-/* Borrows `way`. */
+/* Copies `way`; what it points to is borrowed. */
 void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_settings *way);
 void produce_relay_set_image(struct produce_relay *relay, const struct image *image);
-/* `request` is a Produce that asks for an answer, and its answer is complete: all of its batches were refused because
- * the node `leader` leads. Passes them on and completes the request with what that node says of them, or, if it does
- * not say anything, as it is. `image`: the loop's. */
+/* Relays a Produce with acks != 0 whose response is already filled in and rejects all batches because node `leader`
+ * leads their partitions. Always completes the request: with that node's results, with REQUEST_TIMED_OUT if it was sent
+ * and no response came, or unchanged if it was not sent. Batches of idempotent producers are never relayed. `image` is
+ * the loop's metadata. */
 void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request, const struct image *image,
                         int32_t leader);
-/* What is under way is answered; then the connections close ... */
+/* Completes the requests in flight and starts closing the connections. */
 void produce_relay_stop(struct produce_relay *relay);
-/* ... until nothing is left. */
+/* After produce_relay_stop: whether the connections are closed, so that the relay may be deinitialized. */
 bool produce_relay_idle(const struct produce_relay *relay);
 void produce_relay_deinit(struct produce_relay *relay);
 

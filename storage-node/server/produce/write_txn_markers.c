@@ -1,7 +1,6 @@
-/* WriteTxnMarkers: a coordinator tells how a transaction ended, and its partitions write that down between its records
- * (KIP-98). Answered when the markers are committed, or cannot be for a while: then they are sent again, and the same
- * end twice is one end. A copy that the network has delayed must not end the producer's next transaction: see
- * marker_check. */
+/* WriteTxnMarkers (KIP-98): appends the commit or abort markers that a transaction coordinator sends. Responds when the
+ * markers are committed or have timed out. The coordinator retries after a timeout, and a repeated marker has no
+ * effect. A copy that the network has delayed must not end the producer's next transaction: see marker_check. */
 #include "common/batch/control_record.h"
 #include "common/rpc/server/access.h"
 #include "common/trace/trace.h"
@@ -11,13 +10,13 @@
 #include "storage-node/server/shard/shard.h"
 #include "wire/write_txn_markers.h"
 
-/* How long an answer waits for replicas. What comes behind it in the coordinator's connection waits too. */
+/* How long a response waits for replication. Later responses on the coordinator's connection wait behind it. */
 #define MARKERS_PATIENCE_NS NS_PER_SECOND
 #define MARKER_COST 2
 
 struct markers_part;
 
-/* One marker for one partition. In the request's arena, as the rest. */
+/* One marker for one partition. Like the other structures here, it lives in the request's arena. */
 struct marker_write {
     struct append_wait wait;
     struct markers_part *part;
@@ -26,21 +25,21 @@ struct marker_write {
     struct uuid topic_id;
     struct transaction_marker marker;
     struct marker_origin origin;
-    int32_t leader_epoch; /* that the marker is addressed to; -1: any */
+    int32_t leader_epoch; /* the leader epoch that the marker is addressed to; -1: any */
     int32_t index;
     int16_t *error;
     bool waiting;
     uint8_t batch[TRANSACTION_MARKER_SIZE];
 };
 
-/* What one loop does of the request. */
+/* The markers of the request whose partitions one loop owns. */
 struct markers_part {
     struct env_message message;
     struct markers *markers;
     struct shard *shard;
     struct marker_write *first;
     struct marker_write *last;
-    struct marker_write *next; /* where it goes on */
+    struct marker_write *next; /* the next marker to append */
     struct env_step step;
     struct env_timer timer;
     uint32_t pending;
@@ -80,7 +79,8 @@ static void marker_told(void *context, int16_t error)
     struct marker_write *write = context;
     struct partition *partition;
 
-    /* Before the response: once the coordinator has that, the producer's next transaction can begin. */
+    /* Record the commit before responding. Once the coordinator has the response, the producer's next transaction can
+     * begin, and a delayed copy of this marker must by then be recognized as a duplicate. */
     if (error == ERROR_NONE &&
         shard_partition(write->part->shard, write->topic_id, write->index, &partition) == ERROR_NONE) {
         partition_log_marker_committed(partition->log, &write->marker, write->origin);
@@ -97,7 +97,8 @@ static void marker_written(struct append_wait *wait, enum status status)
     marker_told(write, shard_error_of(status));
 }
 
-/* Offsets count when their transaction commits: the groups of the partition have to hear of that. */
+/* A marker for __consumer_offsets is written by the group coordinator, which must apply or discard the transaction's
+ * pending offsets. */
 static int16_t marker_tell_groups(struct marker_write *write)
 {
     struct group_coordinator *groups;
@@ -214,7 +215,7 @@ static void part_arrive(struct env_message *message)
     part_go_on(&part->step);
 }
 
-/* Puts one marker to the loop that owns the partition, or says what is wrong with it. */
+/* Assigns one marker to the loop that owns its partition, or sets `*error`. */
 static void markers_add(struct markers *markers, const struct write_txn_markers_request_markers *marker,
                         struct string topic, int32_t index, int16_t *error)
 {

@@ -1,10 +1,10 @@
-/* The way to a group. */
+/* See group_request.h. */
 #include "storage-node/server/shard/group_request.h"
 
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 
-/* A request may name thousands. */
+/* Groups handled per loop iteration. A request may name thousands. */
 #define GROUPS_PER_TURN THRESHOLD("groups.requested_per_turn", 32, 1, 2)
 
 struct coordinator_location group_location_find(const struct image *image, struct string group_id)
@@ -91,8 +91,8 @@ static struct group_request *group_request_make(struct rpc_request *request, voi
                                       .version = request->version,
                                       .answered = group_request_answered};
     list_init(&group->wait.link);
-    /* Not cancelled when the connection closes: the group notices by the member's silence. The place is free to find
-     * the rest by. */
+    /* The request has no cancel callback: when the connection closes, the group notices by the member's session
+     * timeout. That leaves cancel_context free to carry this state. */
     request->cancel_context = group;
     return group;
 }
@@ -121,7 +121,7 @@ void group_request_start_all(struct rpc_request *request, const struct string *g
     group_request_visit(group, places);
 }
 
-/* In another turn. */
+/* Continues with the next group in a later loop iteration. */
 static void group_request_go_on(struct rpc_request *request)
 {
     struct group_request *group = request->cancel_context;

@@ -1,48 +1,49 @@
-/* A request to the coordinator of a group: it goes to the loop that owns the group's partition of __consumer_offsets,
- * and may wait there for long. What waits there is not ended by pressure on memory, only by its group. */
+/* Routes a request to a group's coordinator, on the loop that owns the group's partition of __consumer_offsets. The
+ * request may wait there for a long time. Only the coordinator ends that wait: neither memory pressure nor a closed
+ * connection cancels it. */
 #ifndef SERVER_GROUP_REQUEST_H
 #define SERVER_GROUP_REQUEST_H
 
 #include "storage-node/server/shard/shard.h"
 
-/* The partition of __consumer_offsets that a group belongs to. */
+/* The partition of an internal topic that stores a group or a transactional id, and its leader. */
 struct coordinator_location {
     struct uuid topic_id;
     int32_t partition;
     int32_t leader;
-    int16_t error; /* COORDINATOR_NOT_AVAILABLE: there is no such topic, or nobody leads the partition */
+    int16_t error; /* COORDINATOR_NOT_AVAILABLE: the topic does not exist, or the partition has no leader */
 };
 
 struct coordinator_location group_location_find(const struct image *image, struct string group_id);
-/* The same for what another kind of coordinator knows by `key`, on the partitions of `topic`. */
+/* Like group_location_find, for any coordinator's `key` and internal `topic`. */
 struct coordinator_location coordinator_location_find(const struct image *image, struct string topic,
                                                       struct string key);
 
-/* Who sends the request, for a group that he joins; in the request's arena. */
+/* The sender's client id and host, which a group records for a joining member. Allocated in the request's arena. */
 struct classic_client *group_request_client(struct rpc_request *request);
 
 struct group_request {
     struct rpc_request *request;
-    struct group_wait wait;                /* completes the request when it is answered */
-    struct group_coordinator *coordinator; /* of the loop that is visited */
+    struct group_wait wait;                /* by default its `answered` completes the request */
+    struct group_coordinator *coordinator; /* valid only on the loop that owns the group */
     struct coordinator_location place;
-    void *context; /* the handler's */
+    void *context; /* for the handler's use */
     void (*run)(struct group_request *group, int16_t error);
-    /* Of a request about several groups. */
+    /* Only for a request about several groups; `number` is the index of the current one. */
     int32_t number;
     int32_t count;
     const struct coordinator_location *places;
     void (*finish)(struct group_request *group);
 };
 
-/* For a request about one group, on the request's own loop: `run` is called where the group is, to complete the request
- * or to have the coordinator answer group->wait. With an error (NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS) there is
- * no coordinator, and only the answer is to be completed; on any loop. */
+/* Starts a request about one group; call it on the request's own loop. `run` is called on the loop that owns the group,
+ * and either completes the request or passes group->wait to the coordinator. If `run` gets an error (NOT_COORDINATOR,
+ * COORDINATOR_LOAD_IN_PROGRESS), it may be on any loop, has no coordinator and only completes the request. */
 void group_request_start(struct rpc_request *request, struct string group_id, void *context,
                          void (*run)(struct group_request *group, int16_t error));
-/* The same for a request about several groups: `each` is called for one after the other, where it is, with its number;
- * it ends with group_request_next, at once or later, but on that loop. `finish` completes the request, on any loop.
- * There must be a group. */
+/* Starts a request about several groups; `count` must be at least 1. `each` is called for one group after the other,
+ * like `run` of group_request_start, and must call group_request_next on the same loop, at once or later. After the
+ * last group `finish` is called, on any loop, to complete the request. */
 void group_request_start_all(struct rpc_request *request, const struct string *group_ids, int32_t count, void *context,
                              void (*each)(struct group_request *group, int16_t error),
                              void (*finish)(struct group_request *group));

@@ -22,7 +22,7 @@ static void producer_id_home(struct env_message *message)
     wish->taken(wish);
 }
 
-/* To the first who waits. */
+/* Completes the oldest waiting request. */
 static void producer_id_give(struct shard *shard, int64_t id)
 {
     struct producer_id_request *wish =

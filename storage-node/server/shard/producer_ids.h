@@ -1,17 +1,18 @@
-/* Ids for producers (KIP-98). They come from blocks that the controller hands out, so none is ever given twice, through
- * any crash: what is left of a block is lost with the process. All blocks of a node are the first loop's. */
+/* Allocates producer ids (KIP-98) from blocks that the controller assigns to this node. An id is never issued twice,
+ * even across crashes, because the rest of a block is discarded with the process. The first loop owns the node's block;
+ * any loop may request an id. */
 #ifndef SERVER_PRODUCER_IDS_H
 #define SERVER_PRODUCER_IDS_H
 
 #include "storage-node/server/shard/shard.h"
 
-/* Somebody who needs an id. Embedded in its owner. */
+/* A request for one producer id. Embedded in its owner, which sets `taken`. */
 struct producer_id_request {
     struct env_message message;
     struct list link;
     struct shard *home;
-    /* On the loop that asked; never inside the call. `id` is one that nobody has, or -1 if the controllers cannot be
-     * asked now. */
+    /* Called on the requesting loop, never inside producer_id_take. `id` is an unused producer id, or -1 if no block
+     * could be obtained from the controllers. */
     void (*taken)(struct producer_id_request *wish);
     int64_t id;
 };

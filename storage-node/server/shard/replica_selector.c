@@ -1,4 +1,4 @@
-/* Who reads from where. */
+/* See replica_selector.h. */
 #include "storage-node/server/shard/replica_selector.h"
 
 #include "storage-node/server/shard/service.h"

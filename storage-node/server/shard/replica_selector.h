@@ -1,5 +1,5 @@
-/* Reading from the nearest replica (KIP-392), where replica.selector.class asks for it: the leader sends a consumer
- * that says in which rack it is to a replica in sync there. */
+/* Fetching from the closest replica (KIP-392), if replica.selector.class enables it. The leader redirects a consumer
+ * that sends its rack to an in-sync replica in that rack. */
 #ifndef SERVER_REPLICA_SELECTOR_H
 #define SERVER_REPLICA_SELECTOR_H
 
@@ -7,9 +7,9 @@
 
 struct shard;
 
-/* Whether the client may read from followers. `rack` is what it says, null or empty: nothing. */
+/* Whether the client may fetch from followers. `rack` is from its request; null or empty means none. */
 bool replica_selector_applies(const struct shard *home, struct string rack);
-/* The replica of a partition that we lead which such a client is to read from; -1: this one. */
+/* The preferred read replica for a client in `rack`, of a partition that this node leads; -1: the leader itself. */
 int32_t replica_selector_select(const struct shard *home, const struct image *image, const struct partition_image *row,
                                 struct string rack);
 /* Whether this node has a replica of the partition. */

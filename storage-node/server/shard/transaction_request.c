@@ -3,7 +3,7 @@
 
 #include "common/wire/error.h"
 
-/* The first pause before it is asked again, and the last; each is twice the one before. */
+/* The first and the last back-off after CONCURRENT_TRANSACTIONS. It doubles with each retry. */
 #define PAUSE_NS (2 * NS_PER_MS)
 #define PAUSE_NS_MAX (64 * NS_PER_MS)
 
@@ -14,7 +14,7 @@ static void visit_has_id(struct producer_id_request *wish)
     struct transaction_request *visit = CONTAINER_OF(wish, struct transaction_request, wish);
 
     if (wish->id < 0) {
-        visit->wait.error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* which clients repeat */
+        visit->wait.error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* clients retry this */
         visit->answered(visit);
         return;
     }

@@ -14,14 +14,14 @@
 
 #define QUESTIONS_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
 #define QUESTIONS_TIMEOUT_MS 5000
-/* The transaction before may not have ended everywhere: so often, and for so long, it is asked again. Then the client
- * tries again. */
+/* Retry interval and time limit while the previous transaction is still completing or the coordinator is unavailable.
+ * After the limit the client gets a retriable error. */
 #define AGAIN_NS (5 * NS_PER_MS)
 #define PATIENCE_NS NS_PER_SECOND
 
-/* One producer at one partition. */
+/* The pending verification of one producer for one partition. */
 struct gate_question {
-    struct peer_queue_item errand; /* at its node, or in the gate's list `again` */
+    struct peer_queue_item errand; /* in its coordinator's queue, or in the verifier's `again` */
     struct list visitors;          /* of struct verification */
     struct uuid topic_id;
     struct string topic; /* owned */
@@ -61,7 +61,8 @@ static struct verification *question_first(const struct gate_question *question)
     return LIST_ENTRY(question->visitors.next, struct verification, link);
 }
 
-/* All who wait pass. One that is let in may come again at once, with another question. */
+/* Completes all writes that wait for the question. It is removed from the map first, because a callback may start
+ * another verification for the same producer and partition. */
 static void question_answer(struct transaction_verifier *verifier, struct gate_question *question, int16_t error)
 {
     const int16_t epoch = question_first(question)->producer_epoch;
@@ -72,7 +73,8 @@ static void question_answer(struct transaction_verifier *verifier, struct gate_q
     map_remove(&verifier->questions, question_hash(question), question);
     while ((link = list_take_first(&question->visitors)) != NULL) {
         struct verification *visitor = LIST_ENTRY(link, struct verification, link);
-        /* The question was about the transaction of the first: of its epoch, and in version 1 before any marker. */
+        /* The result holds only for the first write's transaction: the same epoch and, in version 1, no marker in
+         * between. Other writes get a retriable error. */
         const bool meant = visitor->producer_epoch == epoch && (visitor->joins || visitor->last_marker == last_marker);
 
         visitor->passed(visitor, meant ? error : ERROR_NOT_ENOUGH_REPLICAS);
@@ -120,7 +122,7 @@ static void gate_ask_again(void *context)
 
 /* --- requests --- */
 
-/* One row for each question: the answer has them in the same order. */
+/* Writes one entry per question; the response has its entries in the same order. */
 static const void *gate_write(void *context, struct list *errands, int16_t version, struct arena *arena)
 {
     struct add_partitions_to_txn_request *request = arena_need(arena, 1, sizeof(*request));
@@ -162,12 +164,12 @@ static int16_t gate_error(const struct add_partitions_to_txn_response *response,
                : ERROR_NOT_COORDINATOR;
 }
 
-/* What the producer is told. */
+/* Maps the coordinator's error to the one that the producer gets. */
 static int16_t gate_told_error(int16_t error)
 {
     switch (error) {
     case ERROR_PRODUCER_FENCED:
-        return ERROR_INVALID_PRODUCER_EPOCH; /* as produce has it */
+        return ERROR_INVALID_PRODUCER_EPOCH; /* Produce does not use PRODUCER_FENCED */
     case ERROR_NONE:
     case ERROR_INVALID_PRODUCER_ID_MAPPING:
     case ERROR_INVALID_TXN_STATE:
@@ -198,7 +200,7 @@ static void gate_answered(void *context, struct list *errands, const void *respo
     }
 }
 
-/* --- the gate --- */
+/* --- the verifier --- */
 
 void transaction_verifier_init(struct transaction_verifier *verifier, struct env *env, int32_t node_id,
                                const struct peer_settings *way, struct image *const *image)
@@ -278,7 +280,7 @@ void transaction_verifier_enter(struct transaction_verifier *verifier, const str
     question->since_ns = env_now_ns(verifier->env);
     map_insert(&verifier->questions, question_hash(question), question);
     if (verifier->stopping) {
-        question_put_off(verifier, question); /* nobody passes inside this call */
+        question_put_off(verifier, question); /* `passed` must not be called inside this call */
     } else {
         question_ask(verifier, question);
     }
@@ -286,8 +288,10 @@ void transaction_verifier_enter(struct transaction_verifier *verifier, const str
 
 void transaction_verifier_admit(const struct partition *partition, struct verification *visitor)
 {
-    /* While the coordinator only verifies, a marker can overtake its response, so markers count from the question on.
-     * A partition that joins has waited for the marker of the previous transaction, which must not count. */
+    /* Chooses the marker after which any further one invalidates the verification. In version 1 the coordinator may
+     * verify the partition and then abort, and that marker can arrive before the response, so the value from
+     * transaction_verifier_enter is kept. In version 2 the coordinator adds the partition only after the previous
+     * transaction's marker is written; that marker must not count, so the value is read now. */
     if (!visitor->entered || visitor->joins) {
         visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
     }
@@ -303,6 +307,6 @@ int16_t transaction_verifier_check(const struct partition *partition, const stru
     if (partition_log_fences_producer(partition->log, visitor->producer_id, visitor->producer_epoch)) {
         return ERROR_INVALID_PRODUCER_EPOCH;
     }
-    /* In version 2 a marker of the visitor's own epoch is a repeated marker of the previous transaction. */
+    /* In version 2 a marker with the write's own epoch is a repeated marker of the previous transaction. */
     return visitor->joins || last_marker < 0 ? ERROR_NOT_ENOUGH_REPLICAS : ERROR_INVALID_TXN_STATE;
 }

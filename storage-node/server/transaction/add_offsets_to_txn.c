@@ -1,4 +1,4 @@
-/* AddOffsetsToTxn: the partition of __consumer_offsets that a group belongs to joins a transaction. */
+/* AddOffsetsToTxn: adds a group's partition of __consumer_offsets to a transaction. */
 #include "common/wire/error.h"
 #include "storage-node/server/shard/transaction_request.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
@@ -41,7 +41,7 @@ void handle_add_offsets_to_txn(struct rpc_request *request)
     struct add_offsets *add = arena_need(&request->arena, 1, sizeof(*add));
 
     if (topic == NULL || topic_image_partition_count(topic) == 0) {
-        response->error_code = ERROR_COORDINATOR_NOT_AVAILABLE; /* nobody has looked for the group yet */
+        response->error_code = ERROR_COORDINATOR_NOT_AVAILABLE; /* no FindCoordinator has created the topic yet */
         rpc_request_complete(request);
         return;
     }

@@ -1,6 +1,5 @@
-/* AddPartitionsToTxn: partitions join a transaction before anything of it is written to them. Producers say so
- * themselves up to version 3, of one transaction; the leaders of partitions do it for them from version 4 on
- * (KIP-890), of many. */
+/* AddPartitionsToTxn: adds partitions to a transaction before its records are written to them. Up to version 3 a
+ * producer sends it for one transaction. From version 4 on partition leaders send it, for many (KIP-890). */
 #include "common/wire/error.h"
 #include "storage-node/server/shard/transaction_request.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
@@ -21,7 +20,7 @@ struct add_row {
     struct transaction_topic *topics;
     int32_t topics_count;
     bool verify_only;
-    struct topic_result *results; /* a row for each of them */
+    struct topic_result *results; /* one for each of `topics` */
 };
 
 struct add_partitions {
@@ -37,7 +36,7 @@ static void add_release(struct add_partitions *add)
     }
 }
 
-/* Says `error` of every partition that has none. */
+/* Sets `error` for every partition that has no error yet. */
 static void row_tell(const struct add_row *row, int16_t error)
 {
     for (int32_t i = 0; i < row->topics_count; i++) {
@@ -78,7 +77,7 @@ static void row_answered(struct transaction_request *visit)
     add_release(row->add);
 }
 
-/* Prepares the answer. False: some partition does not exist, so none is added. */
+/* Allocates the results. Returns false if a partition does not exist, in which case none is added. */
 static bool row_resolve(struct add_row *row, const struct image *image, struct arena *arena)
 {
     bool good = true;
@@ -115,14 +114,14 @@ static void row_start(struct add_partitions *add, struct add_row *row)
         return;
     }
     row->add = add;
-    row->visit.patient = add->request->version < SEVERAL_VERSION; /* leaders ask again themselves */
+    row->visit.patient = add->request->version < SEVERAL_VERSION; /* leaders retry by themselves */
     row->visit.ask = row_ask;
     row->visit.answered = row_answered;
     add->pending++;
     transaction_request_start(home, &row->visit);
 }
 
-/* The same fields have another name and place in each version. */
+/* A macro, because the two request forms have the same fields in different generated types. */
 #define ROW_TAKE_TOPICS(row, source, source_count, arena)                                               \
     do {                                                                                                \
         (row)->topics_count = (source_count);                                                           \
@@ -145,7 +144,7 @@ static void add_one(struct add_partitions *add)
                                                   .epoch = body->v3_and_below_producer_epoch};
     ROW_TAKE_TOPICS(row, body->v3_and_below_topics, body->v3_and_below_topics_count, &add->request->arena);
     row_start(add, row);
-    /* Both versions have rows of one form. */
+    /* The two generated result types have the same layout. */
     response->results_by_topic_v3_and_below = (void *)row->results;
     response->results_by_topic_v3_and_below_count = row->topics_count;
 }

@@ -1,4 +1,4 @@
-/* DescribeTransactions (KIP-664): what the coordinator knows of transactional ids. */
+/* DescribeTransactions (KIP-664): the coordinator's state of the given transactional ids. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/transaction_request.h"

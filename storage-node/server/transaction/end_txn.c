@@ -1,10 +1,10 @@
-/* EndTxn: a producer commits or aborts. From version 5 on he gets a new epoch with it (KIP-890). */
+/* EndTxn: a producer commits or aborts its transaction. From version 5 on it gets a new epoch in return (KIP-890). */
 #include "common/wire/error.h"
 #include "storage-node/server/shard/transaction_request.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
 #include "wire/end_txn.h"
 
-/* The first version of producers whose epoch moves on with each transaction. */
+/* The first request version that uses transaction version 2, which bumps the epoch with each transaction. */
 #define NEXT_EPOCH_VERSION 5
 
 struct end_txn {

@@ -1,19 +1,19 @@
-/* ListTransactions (KIP-664, KIP-994, KIP-1152): those that this node coordinates. Every loop has some. */
+/* ListTransactions (KIP-664, KIP-994, KIP-1152): the transactions that this node coordinates. Visits every loop. */
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "storage-node/server/shard/serial_visit.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
 
-/* Transactions that are looked at in one turn. */
+/* Transactions examined per loop iteration. */
 #define TRANSACTIONS_PER_TURN THRESHOLD("transactions.listed_per_turn", 1000, 1, 2)
 #define PROBLEM_MAX 256
 
-/* How far the list has come. */
+/* The partial result and the cursor of the listing. */
 struct list_walk {
     struct transaction_list list;
-    struct topic_pattern *pattern; /* the list's; NULL: there is none */
-    struct transaction_coordinator *transactions; /* of the loop that is visited; NULL: the next one is to come */
+    struct topic_pattern *pattern;                /* owns list.pattern; NULL: none */
+    struct transaction_coordinator *transactions; /* the coordinator being listed; NULL: take the next one */
     size_t coordinator;
     size_t transaction;
     bool loading;
@@ -25,7 +25,7 @@ static void list_visit(struct shard *shard, struct tour *tour)
     struct rpc_request *request = tour->request;
 
     if (walk->transactions != NULL && !transaction_service_has(&shard->transactions, walk->transactions)) {
-        walk->transactions = NULL; /* it has left since the last turn */
+        walk->transactions = NULL; /* the coordinator has ended since the last iteration */
         walk->loading = true;
     }
     for (;;) {
