@@ -1,5 +1,6 @@
-/* Asks the nodes that lead partitions where these end, all partitions of a node together, by ListOffsets. What a node
- * does not answer in time is not known then: nobody waits for it, and it is not asked again before it has answered. */
+/* Fills a lag table with high watermarks and record timestamps, by sending ListOffsets to the partitions' leaders,
+ * batched by node. Runs on the lag service's loop. A round waits 700 ms at most: the rows of a slower node stay
+ * unknown, and that node is not asked again until it has responded. */
 #ifndef LAG_END_OFFSET_CLIENT_H
 #define LAG_END_OFFSET_CLIENT_H
 
@@ -13,25 +14,26 @@ struct end_offset_client {
     struct env *env;
     int32_t node_id;
     struct peer_settings way;
-    /* All have answered, or time is up: the table's rows are as they will be. Not inside end_offset_client_request. */
+    /* Called when all nodes have responded or the round has timed out; the table no longer changes. Never called inside
+     * end_offset_client_request. */
     void (*answered)(void *context);
     void *context;
     /* Private. */
     struct list peers;       /* of struct lag_peer */
-    struct lag_table *table; /* NULL: nothing is asked */
-    uint32_t pending;        /* calls of this round */
+    struct lag_table *table; /* NULL: no round is in flight */
+    uint32_t pending;        /* calls of this round that are in flight */
     uint64_t round;
     struct env_timer timer;
     struct env_hook hook;
 };
 
-/* `env`, `node_id`, `way` and `answered` are set by the caller. */
+/* The caller must have set `env`, `node_id`, `way`, `answered` and `context`. */
 void end_offset_client_init(struct end_offset_client *asker);
-/* Fills the rows' ends, and the times that are not known. Borrows the table until it is answered. */
+/* Starts a round that fills each row's `end`, and its `time_ms` if unknown. Borrows the table until `answered`. */
 void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table);
-/* Closes all connections; `answered` comes no more. */
+/* Closes all connections. `answered` is not called afterwards. */
 void end_offset_client_stop(struct end_offset_client *asker);
-/* When the loop is drained. */
+/* Call after the loop has been drained. */
 void end_offset_client_deinit(struct end_offset_client *asker);
 
 #endif

@@ -1,8 +1,7 @@
-/* How far the groups of this node are behind, known anew each second, on a loop of its own that serves nobody: a
- * hundred thousand offsets delay no client.
+/* Computes the consumer lag of the groups that this node coordinates, once a second. It has a loop of its own that
+ * serves no requests, so that a hundred thousand offsets delay no client.
  *
- *     loops: what groups have committed --shard_commits--> order --lag_ask--> leaders: where logs end --> table
- */
+ *     committed offsets (shard_commits) -> sorted rows -> leaders' high watermarks (end_offset_client) -> lag_table */
 #ifndef LAG_LAG_SERVICE_H
 #define LAG_LAG_SERVICE_H
 
@@ -11,16 +10,16 @@
 #include "storage-node/lag/shard_commits.h"
 
 struct lag_service {
-    struct handoff handoff; /* gives `shown` */
-    struct lag_table *shown; /* or NULL; the asker's who has taken the handout */
+    struct handoff handoff;  /* hands `shown` to the metrics thread */
+    struct lag_table *shown; /* may be NULL; the metrics thread may read it after handoff_take */
     /* Private. */
     struct env *env;
     struct shard_commits *shares;
     uint32_t share_count;
-    uint32_t pending;        /* shares */
+    uint32_t pending; /* shards that have not delivered their offsets yet */
     struct end_offset_client asker;
-    struct lag_table *last;  /* the newest that is complete; or NULL */
-    struct lag_table *draft; /* in the making; or NULL */
+    struct lag_table *last;  /* the newest complete table, or NULL */
+    struct lag_table *draft; /* the table being filled, or NULL */
     struct env_timer timer;
     struct env_message start;
     struct env_message stop;
@@ -29,11 +28,11 @@ struct lag_service {
     bool stopping;
 };
 
-/* Begins when the loop `env` does. Borrows the service of the node's loops. */
+/* The service starts when the loop `env` runs. Borrows the shards of `service`. */
 void lag_service_init(struct lag_service *lag, struct env *env, const struct service *service);
-/* From any thread; `stopped` on the lag's own loop, which may end then. */
+/* May be called from any thread. `stopped` is called on the lag service's loop, which may then end. */
 void lag_service_stop(struct lag_service *lag, void (*stopped)(void *context), void *context);
-/* When all loops are drained. */
+/* Call after all loops have been drained. */
 void lag_service_deinit(struct lag_service *lag);
 
 #endif

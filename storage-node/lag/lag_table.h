@@ -1,7 +1,7 @@
-/* The positions of groups in what they read, and how far they are behind: made anew each second, then never changed, so
- * that it can be handed from thread to thread by counting who has it.
+/* A snapshot of committed offsets and consumer lag, with one row per group and partition. The lag service builds a new
+ * table each second. A complete table is immutable and reference-counted, so threads can share it.
  *
- * Pure: who asks the leaders is end_offset_client.c. */
+ * Free of I/O: end_offset_client.c queries the leaders. */
 #ifndef LAG_LAG_TABLE_H
 #define LAG_LAG_TABLE_H
 
@@ -10,10 +10,10 @@
 
 #include <stdatomic.h>
 
-/* More offsets than this are not looked after; the others of the node are. */
+/* The maximum number of rows. A node's further committed offsets are left out. */
 #define LAG_ROWS_MAX ((size_t)1 << 19)
 
-/* So long it is not asked again when a record was written: it may have been deleted. */
+/* How long a record's timestamp is cached. It is then looked up again, because the record may have been deleted. */
 #define LAG_TIME_KNOWN_MS 60000
 
 struct lag_row {
@@ -21,37 +21,37 @@ struct lag_row {
     struct string topic;
     struct uuid topic_id;
     int32_t partition;
-    int32_t asked;     /* 1 + the index of `committed` in what lag_rows_plan gave; 0: it is not among them */
-    int64_t committed; /* offset of the next record to be read */
-    int64_t end;       /* high watermark; -1: not known */
-    int64_t time_ms;   /* when the first record that was not read was written; -1: not known */
-    int64_t timed_ms;  /* wall clock when that was told */
+    int32_t asked;     /* 1 + the index of `committed` in the offsets from lag_rows_plan; 0: not among them */
+    int64_t committed; /* the offset of the next record to consume */
+    int64_t end;       /* the high watermark; -1: unknown */
+    int64_t time_ms;   /* timestamp of the first unconsumed record; -1: unknown */
+    int64_t timed_ms;  /* wall clock when `time_ms` was looked up */
 };
 
 struct lag_table {
     atomic_uint references;
     struct arena arena;
-    struct lag_row *rows; /* by topic, partition and group */
+    struct lag_row *rows; /* sorted by topic, partition and group */
     size_t count;
-    int64_t now_ms; /* wall clock when the ends were asked for */
+    int64_t now_ms; /* wall clock when the high watermarks were requested */
 };
 
 struct lag_table *lag_table_create(void); /* with one reference */
 struct lag_table *lag_table_ref(struct lag_table *table);
 void lag_table_unref(struct lag_table *table); /* NULL is allowed */
 
-/* The rows are in: puts them in order, each once, and takes over times that `before`, which may be NULL, knows of the
- * same records. */
+/* Call once the rows are filled in. Sorts them, removes duplicates, and copies the timestamps that the previous table
+ * `before` (may be NULL) has cached for the same records. */
 void lag_table_order(struct lag_table *table, const struct lag_table *before);
-/* The first row of a partition; *count gets how many there are. NULL: none. */
+/* Returns the first row of a partition and sets `*count` to the number of its rows; NULL if there are none. */
 struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count);
-/* The offsets whose times are to be asked for, of `count` rows of one partition: each once, ascending, and at most
- * `wanted_max`, so that the groups that lag most come first. `offsets` has room for `count`. Sets the rows' `asked`;
- * returns how many there are. */
+/* Selects, from the `count` rows of one partition, the committed offsets whose timestamps must be looked up. They are
+ * distinct, ascending and at most `wanted_max`, so the groups that lag most come first. `offsets` must have capacity
+ * for `count`. Sets each row's `asked` and returns the number of offsets. */
 size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int64_t *offsets);
-/* Records left to read; -1: not known. */
+/* The lag in records; -1: unknown. */
 int64_t lag_row_records(const struct lag_row *row);
-/* For how long the first of them waits, in ms; 0 if there is none, -1: not known. */
+/* The age in ms of the first unconsumed record; 0: there is none; -1: unknown. */
 int64_t lag_row_ms(const struct lag_row *row, int64_t now_ms);
 
 #endif

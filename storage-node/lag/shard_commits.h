@@ -1,4 +1,5 @@
-/* What the groups of one loop have committed, gathered there for the loop of the lag service: a part in each turn. */
+/* Collects the committed offsets of one shard's groups for the lag service. The scan runs on the shard's loop, a part
+ * in each loop iteration, so that it does not delay requests. */
 #ifndef LAG_SHARD_COMMITS_H
 #define LAG_SHARD_COMMITS_H
 
@@ -8,27 +9,27 @@
 struct shard_commits {
     struct shard *shard;
     struct env *asker;
-    void (*gathered)(struct shard_commits *share); /* on the asker's loop */
+    void (*gathered)(struct shard_commits *share); /* called on the loop `asker` */
     void *context;
-    /* The asker's when it was gathered. */
-    struct arena arena;  /* names */
+    /* The result. The loop `asker` owns it from `gathered` until the next shard_commits_gather. */
+    struct arena arena; /* holds the rows' group and topic names */
     struct lag_row *rows;
     size_t count;
-    struct image *image; /* as the loop sees the cluster; a reference */
+    struct image *image; /* a reference to the shard's metadata image */
     /* Private. */
     size_t room;
     struct env_message message;
     struct env_step step;
-    struct group_coordinator *groups; /* at which it is; NULL: the next one's turn is to come */
+    struct group_coordinator *groups; /* the coordinator being scanned; NULL: take the next one */
     size_t coordinator;
     size_t group;
 };
 
-/* Borrows the shard; `gathered` and `context` are set by the caller. */
+/* Borrows the shard. The caller sets `gathered` and `context` afterwards. */
 void shard_commits_init(struct shard_commits *share, struct shard *shard, struct env *asker);
-/* Not while it is asked. */
+/* No scan may be in flight. */
 void shard_commits_deinit(struct shard_commits *share);
-/* On the asker's loop. Not again before it was gathered. */
+/* Starts a scan and discards the previous result. Call on the loop `asker`, and not again before `gathered`. */
 void shard_commits_gather(struct shard_commits *share);
 
 #endif
