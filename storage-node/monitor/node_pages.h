@@ -1,6 +1,6 @@
-/* The pages of a node's metrics, written from what its loops have given. On the thread of the HTTP listener. Names are
- * ours (millrace_...) and, where Kafka has the thing too, those that dashboards for Kafka ask for: of its JMX exporter
- * (kafka_server_...) and of kafka_exporter (kafka_topic_..., kafka_consumergroup_...). */
+/* Renders a node's metrics pages from the snapshots of its loops, on the thread of the HTTP listener. Metrics are named
+ * millrace_*. Where Kafka has an equivalent, they have the names that Kafka dashboards query: those of its JMX exporter
+ * (kafka_server_*) and of kafka_exporter (kafka_topic_*, kafka_consumergroup_*). */
 #ifndef MONITOR_NODE_PAGES_H
 #define MONITOR_NODE_PAGES_H
 
@@ -12,21 +12,21 @@
 struct directory_metrics {
     const char *path;
     bool failed;
-    bool measured; /* its file system told of its room */
+    bool measured; /* `total` and `usable`, in bytes, are valid */
     uint64_t total;
     uint64_t usable;
 };
 
-/* Everything is borrowed. */
+/* The input for a page. All pointers are borrowed. */
 struct node_view {
     int32_t node_id;
-    const struct image *image; /* NULL: the first loop has not told yet */
+    const struct image *image; /* NULL: the first loop has not reported yet */
     const struct shard_report *const *shards;
     uint32_t shard_count;
-    const double *idle; /* the share of its time that each loop has nothing to do */
+    const double *idle; /* for each loop, the fraction of its time that it is idle */
     const struct rpc_route *routes;
     size_t route_count;
-    const struct lag_table *lag; /* NULL: nothing is known yet */
+    const struct lag_table *lag; /* NULL: no lag is known yet */
     int64_t now_ms;              /* wall clock */
     const struct string *listener_names;
     size_t listener_count;
@@ -35,7 +35,7 @@ struct node_view {
 };
 
 struct topic_metrics;
-/* `lines` is kept from one page to the next. */
+/* The caller keeps `lines` from one scrape to the next. */
 void node_pages_metrics(const struct node_view *view, struct topic_metrics *lines, struct exposition *out);
 void node_pages_partitions(const struct node_view *view, struct exposition *out);
 

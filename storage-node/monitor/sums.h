@@ -1,4 +1,4 @@
-/* What the loops' facts come to: of the node, of its topics, of its APIs. */
+/* Adds up the loops' metrics snapshots (shard_metrics.h) for the whole node, by topic and by API. */
 #ifndef MONITOR_SUMS_H
 #define MONITOR_SUMS_H
 
@@ -9,18 +9,18 @@ struct partition_sums {
     uint64_t replicas;
     uint64_t online;
     uint64_t leading;
-    uint64_t led_replicas;     /* of the partitions that it leads */
-    uint64_t preferred;        /* of those that it leads: it should */
-    uint64_t under_replicated; /* likewise, as the next two: fewer in sync than there are replicas, */
-    uint64_t under_min_isr;    /* ... than min.insync.replicas, */
-    uint64_t at_min_isr;       /* ... as many */
+    uint64_t led_replicas;     /* replicas of the partitions that this node leads */
+    uint64_t preferred;        /* led partitions whose preferred leader is this node */
+    uint64_t under_replicated; /* led partitions whose ISR is smaller than the replica set */
+    uint64_t under_min_isr;    /* led partitions whose ISR is below min.insync.replicas */
+    uint64_t at_min_isr;       /* led partitions whose ISR is exactly min.insync.replicas */
     uint64_t bytes;
     uint64_t unsynced;
 };
 
 struct topic_sums {
     struct uuid id;
-    struct string name; /* of the view's image */
+    struct string name; /* borrowed from the view's image */
     struct partition_sums partitions;
     struct topic_traffic traffic;
 };
@@ -29,16 +29,16 @@ struct node_sums {
     struct partition_sums partitions;
     struct replica_tally replicas;
     uint64_t copied_out;
-    struct topic_sums *topics;    /* those that the image knows, by name */
+    struct topic_sums *topics; /* only topics that are in the image, sorted by name */
     size_t topic_count;
-    struct rpc_counters *tallies; /* as the routes */
+    struct rpc_counters *tallies; /* one for each route */
     const struct rpc_route *routes;
     size_t route_count;
     struct rpc_server_stats server;
     uint64_t producers;
 };
 
-/* Lives in `arena`. */
+/* The arrays of `sums` are allocated in `arena`. */
 void node_sums_make(const struct node_view *view, struct arena *arena, struct node_sums *sums);
 
 #endif

@@ -1,23 +1,23 @@
-/* Which topics have lines of their own on a page that must stay small, however many there are. Who once has some keeps
- * them as long as the topic lives, since counters must not come and go; the others share one, named "(others)", which
- * is no topic's name. */
+/* Writes the per-topic metrics within a size limit, however many topics there are. A topic that has series of its own
+ * keeps them until it is deleted, because counters must not come and go. The remaining topics share the label
+ * "(others)", which is not a valid topic name. */
 #ifndef MONITOR_TOPIC_METRICS_H
 #define MONITOR_TOPIC_METRICS_H
 
 #include "storage-node/monitor/sums.h"
 
-/* Bytes of the page that topics may take together. */
+/* The bytes of the page that all topics together may use. */
 #define TOPIC_METRICS_BYTES ((size_t)1400 << 10)
 
-/* A sum over topics that come and go, which is told as one that only grows. */
+/* A sum of counters over a changing set of topics, exported so that it never decreases. */
 struct steady_sum {
     struct topic_traffic told;
-    struct topic_traffic before; /* the sum itself, last time */
+    struct topic_traffic before; /* the raw sum at the previous scrape */
 };
 
 struct topic_metrics {
     struct map chosen; /* of struct chosen_topic, by id */
-    size_t bytes;      /* that their lines take, roughly */
+    size_t bytes;      /* the approximate size of the chosen topics' series */
     uint64_t round;
     struct steady_sum others;
     struct steady_sum all;
