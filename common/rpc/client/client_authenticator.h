@@ -1,5 +1,5 @@
-/* Streams to servers that want to know who calls: signs in, then hands the stream to its user as if nothing had
- * been. */
+/* The client side of SASL on an outgoing connection. It authenticates first and then hands the stream to its user,
+ * which sees nothing of the exchange. */
 #ifndef RPC_CLIENT_AUTHENTICATOR_H
 #define RPC_CLIENT_AUTHENTICATOR_H
 
@@ -7,9 +7,9 @@
 #include "common/env/net.h"
 #include "common/sasl/rules.h"
 
-/* As net_connect_secured. With `identity`, which is borrowed for the stream's life, `opened` comes when the server has
- * let us in; if it does not, `closed` comes with STATUS_LOGIN_REFUSED or STATUS_LOGIN_UNKNOWN. The time for that is the
- * user's to limit. */
+/* Connects like net_connect_secured. With an `identity`, which is borrowed for the lifetime of the stream, `opened` is
+ * called only after authentication has succeeded; if that fails, `closed` is called with STATUS_LOGIN_REFUSED or
+ * STATUS_LOGIN_UNKNOWN. There is no timeout: the caller must apply its own. */
 struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, struct tls *tls,
                            const struct sasl_identity *identity, const struct stream_handler *handler, void *context);
 

@@ -14,8 +14,9 @@ void rpc_handle_envelope(struct rpc_request *request);
 
 /* Internal to rpc. */
 
-/* `reader` stands behind the header of an Envelope from a member. True: the request now has the sender's principal and
- * role, and `reader` covers the inner request from its header on. False: the envelope is malformed, nothing changed. */
+/* `reader` is positioned after the header of an Envelope from a member. On success the request has the sender's
+ * principal and role, and `reader` covers the inner request from its header on. Returns false, and changes nothing, if
+ * the envelope is malformed. */
 bool rpc_envelope_open(struct rpc_request *request, struct reader *reader);
 /* `writer` holds a whole frame, its size included. These turn it into the frame of an Envelope request, or response,
  * that carries it; the caller stores the new size. `header` is that of the inner request. */

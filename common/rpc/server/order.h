@@ -12,7 +12,7 @@ struct rpc_request;
 
 /* What may start after a request while it is incomplete. */
 enum rpc_order {
-    RPC_ORDER_NOTHING,  /* as with Kafka */
+    RPC_ORDER_NOTHING,  /* nothing, as in Kafka */
     RPC_ORDER_SAME_API, /* its handler keeps such requests in order, or their order does not matter */
     RPC_ORDER_ANYTHING,
 };

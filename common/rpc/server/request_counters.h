@@ -1,4 +1,4 @@
-/* What became of a server's requests, by API. Each loop counts its own; who watches adds them up. */
+/* Request and connection counters of an RPC server. Each loop has its own, and the metrics endpoint adds them up. */
 #ifndef RPC_REQUEST_COUNTERS_H
 #define RPC_REQUEST_COUNTERS_H
 
@@ -7,22 +7,22 @@
 struct exposition;
 struct rpc_route;
 
-/* Codes of the errors that are counted by themselves; those behind them count as the last. */
+/* The number of error codes with a counter of their own. Higher codes are counted under the last. */
 #define RPC_ERRORS 144
 
 struct rpc_counters {
-    struct histogram latency; /* from the request's coming to its answer's leaving */
+    struct histogram latency; /* from receiving the request to sending its response */
     uint64_t bytes_in;
     uint64_t bytes_out;
-    uint32_t errors[RPC_ERRORS]; /* by code, of answers with an error in them: their first; [0]: code -1 */
+    uint32_t errors[RPC_ERRORS]; /* responses, by their first error code; [0] counts code -1 */
 };
 
-/* Listeners whose connections are counted by themselves; those behind them count as the last. */
+/* The number of listeners with a connection count of their own. Further ones are counted under the last. */
 #define RPC_LISTENERS 8
 
 struct rpc_server_stats {
     uint32_t connections;
-    uint32_t by_listener[RPC_LISTENERS]; /* of them */
+    uint32_t by_listener[RPC_LISTENERS]; /* the open connections of each listener */
     uint64_t connections_total;
     uint64_t requests_total;
     uint64_t bad_frames_total; /* connections closed because of undecodable bytes */
@@ -31,7 +31,7 @@ struct rpc_server_stats {
 
 void rpc_counters_merge(struct rpc_counters *into, const struct rpc_counters *from);
 void rpc_stats_merge(struct rpc_server_stats *into, const struct rpc_server_stats *from);
-/* As metrics: one tally for each route. */
+/* Writes the request metrics. `tallies` has one entry for each route. */
 void rpc_counters_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
                         const struct rpc_counters *tallies);
 void rpc_stats_write(struct exposition *out, const struct rpc_server_stats *stats);

@@ -1,9 +1,10 @@
-/* Signing in at a connection whose listener wants it (SASL). Internal to rpc, but for the two handlers.
+/* The server side of SASL: authenticates a connection on a listener that requires it. Internal to rpc, except for the
+ * two handlers.
  *
- *     HANDSHAKE --a mechanism on offer--> EXCHANGE --the right password--> DONE --handshake, in time--> EXCHANGE ...
+ *     HANDSHAKE --enabled mechanism--> EXCHANGE --valid credentials--> DONE --new handshake--> EXCHANGE ...
  *
- * Before DONE only requests of the exchange are read, and ApiVersions. What a password costs is a worker's. A failed
- * login is answered late, and then the connection closes. */
+ * Before DONE only ApiVersions and the SASL requests are accepted. Passwords are hashed on a worker. After a failed
+ * authentication the response is delayed, to slow down guessing, and then the connection is closed. */
 #ifndef RPC_SERVER_AUTHENTICATOR_H
 #define RPC_SERVER_AUTHENTICATOR_H
 
@@ -12,18 +13,19 @@
 
 struct rpc_authenticator;
 
-/* One for each connection of a listener with rules. */
+/* Creates the authenticator of one connection on a SASL listener. Borrows `rules`. */
 struct rpc_authenticator *rpc_authenticator_create(const struct sasl_rules *rules);
 void rpc_authenticator_destroy(struct rpc_authenticator *login); /* NULL is allowed */
-/* NULL, or why a request for the API may not be read. */
+/* Returns why a request of API `key` is not accepted now (not authenticated, or session expired), or NULL. */
 const char *rpc_authenticator_refuses(const struct rpc_authenticator *login, int16_t key, uint64_t now_ns);
-/* `login` NULL in those below: nobody has to sign in.
+/* In the three functions below, `login` is NULL on a listener without SASL.
  *
- * The next frame is a message of the mechanism without a header, as clients of Kafka 0.10 send it. */
+ * Whether the next frame is a raw SASL token without a request header, as Kafka 0.10 clients send it. */
 bool rpc_authenticator_takes_tokens(const struct rpc_authenticator *login);
 /* Whether the caller has authenticated, and is not authenticating again. */
 bool rpc_authenticator_is_done(const struct rpc_authenticator *login);
-/* The largest frame that is read now; `otherwise` once somebody has signed in. */
+/* The maximum size in bytes of the next frame: the listener's SASL limit until the caller has authenticated, and never
+ * more than `otherwise`. */
 uint32_t rpc_authenticator_frame_max(const struct rpc_authenticator *login, uint32_t otherwise);
 
 /* SaslHandshake and SaslAuthenticate, for the routes of every server. */
