@@ -1,8 +1,8 @@
-/* Signing in by password, as the configuration has it: who may at each of this process's listeners, and as whom the
- * process itself does at those of others.
+/* The SASL configuration of a server: which users may authenticate on each of its listeners, and which credentials it
+ * presents to other servers.
  *
- * Kafka's keys say both: listener.name.NAME.MECHANISM.sasl.jaas.config names the members' own user, and for PLAIN
- * further ones. The members' user is let in before the metadata has any: so a new cluster gets together. */
+ * Both come from Kafka's key listener.name.NAME.MECHANISM.sasl.jaas.config, which names the members' own user and, for
+ * PLAIN, further users. The members' user is accepted before the metadata has any users, so a new cluster can form. */
 #ifndef SECURITY_CREDENTIALS_H
 #define SECURITY_CREDENTIALS_H
 
@@ -12,18 +12,18 @@
 
 struct credentials;
 
-/* Takes some milliseconds if there is a listener with SASL. Borrows `config`; never NULL. `secret`: random bytes that
- * nobody else knows. */
+/* Takes some milliseconds if a listener uses SASL. Borrows `config`; never returns NULL. `secret` must be random and
+ * known to this process only. */
 struct credentials *credentials_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE]);
 void credentials_destroy(struct credentials *credentials); /* NULL is allowed */
 
-/* Of each listener in the order of the configuration, NULL for those without SASL; for rpc_server_options. */
+/* The SASL rules of each listener in configuration order, NULL for one without SASL; for rpc_server_options. */
 const struct sasl_rules *const *credentials_rules(const struct credentials *credentials);
-/* Who is a member, for each listener in the order of the configuration; for rpc_server_options. */
+/* The membership rules of each listener in configuration order; for rpc_server_options. */
 const struct membership *credentials_members(const struct credentials *credentials);
-/* As whom to sign in at a listener of this name; NULL if the configuration does not say. */
+/* The identity to authenticate with on another server's listener of this name; NULL if none is configured. */
 const struct sasl_identity *credentials_identity(const struct credentials *credentials, struct string listener);
-/* The same for the controllers; NULL too if they do not want it. */
+/* The identity to authenticate with to the controllers; NULL if none is configured or they do not use SASL. */
 const struct sasl_identity *credentials_to_controllers(const struct credentials *credentials);
 
 #endif

@@ -1,6 +1,6 @@
-/* The keys and certificates of a server: of each of its listeners that has TLS, and of the way to the controllers.
- * Files are read at start; then they are looked at every few seconds, and whenever somebody asks for it. What is new
- * holds for new connections; what is wrong is told in the log, and the old goes on. */
+/* The TLS keys and certificates of a server, for each of its TLS listeners and for its connections to the controllers.
+ * The files are read at start-up, and checked for changes every 10 seconds and on request. New contents apply to new
+ * connections. Invalid contents are logged, and the previous ones stay in use. */
 #ifndef SECURITY_KEYSTORE_H
 #define SECURITY_KEYSTORE_H
 
@@ -10,20 +10,21 @@
 
 struct keystore;
 
-/* On the loop of `env`, or before it runs; blocks. Borrows `config`. STATUS_INVALID or what reading a file gave, with
- * `problem` set. */
+/* Call on the loop of `env` or before that runs; blocks while it reads the files. Borrows `config`. On failure returns
+ * STATUS_INVALID or the status of the failed read, and sets `problem`. */
 MUST_USE enum status keystore_create(struct env *env, const struct config *config, struct keystore **keystore,
                                      struct config_problem *problem);
-/* From now on nothing is read again. */
+/* Stops reloading. A reload in flight still finishes. */
 void keystore_stop(struct keystore *keystore);
-/* When the loop has been drained and no connection is left. NULL is allowed. */
+/* Call after the loop has been drained and all connections are closed. NULL is allowed. */
 void keystore_destroy(struct keystore *keystore);
-/* Reads all files now. On the loop. */
+/* Starts reloading all files on a worker. Call on the keystore's loop. */
 void keystore_reload(struct keystore *keystore);
 
-/* What connections of this listener need, in both directions; NULL: they are plain. Borrowed, on any loop. */
+/* The TLS context for incoming and outgoing connections of this listener; NULL: plaintext. Borrowed; may be called on
+ * any loop. */
 struct tls *keystore_of_listener(const struct keystore *keystore, struct string name);
-/* The same for connections to the controllers. */
+/* The TLS context for connections to the controllers; NULL: plaintext. Borrowed; may be called on any loop. */
 struct tls *keystore_of_controllers(const struct keystore *keystore);
 
 #endif
