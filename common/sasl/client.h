@@ -1,37 +1,37 @@
-/* The calling side of signing in: what servers are told, and whether their answers are right. Pure, but slow where the
- * password is hashed: for workers. */
+/* The client side of a PLAIN or SCRAM exchange: builds the client's messages and verifies the server's. Free of I/O,
+ * but hashing the password is slow, so the steps belong on a worker. */
 #ifndef SASL_CLIENT_H
 #define SASL_CLIENT_H
 
 #include "common/sasl/scram.h"
 
-/* Servers that ask for more work than that are not believed. */
+/* A server that demands more SCRAM iterations is rejected. */
 #define SASL_CLIENT_ITERATIONS_MAX 1000000
 
-/* As whom a process signs in to others. */
+/* The credentials with which a process authenticates to servers. */
 struct sasl_identity {
     enum sasl_mechanism mechanism;
     struct string name;
     struct string password;
-    const uint8_t *secret; /* of SASL_SECRET_SIZE bytes, its own */
+    const uint8_t *secret; /* SASL_SECRET_SIZE random bytes of this process, for nonces */
 };
 
 struct sasl_client {
     const struct sasl_identity *identity; /* borrowed */
     enum sasl_mechanism mechanism;
-    struct arena arena;     /* all that the exchange keeps */
-    int sent;               /* messages */
+    struct arena arena; /* holds everything that the exchange keeps */
+    int sent;           /* steps taken so far */
     struct string nonce;
     struct string first_bare;
-    struct scram_key signature; /* that the server must give */
+    struct scram_key signature; /* the signature that the server must present */
 };
 
-/* `number` never comes again. */
+/* `number` seeds the nonce and must never be reused. */
 void sasl_client_init(struct sasl_client *client, const struct sasl_identity *identity, const uint64_t number[2]);
 void sasl_client_deinit(struct sasl_client *client);
-/* Takes the server's last message, empty at first, and gives the next one for it, which lives as long as `client`; it
- * is null when there is nothing more to say. STATUS_INVALID: the server does not know the password itself, or talks
- * rubbish. */
+/* Takes the server's last message (empty in the first step) and sets `*message` to the next one to send, which lives as
+ * long as `client`, or to null when the exchange is complete. STATUS_INVALID: the server's message is malformed, or the
+ * server failed to prove that it has the user's credential. */
 MUST_USE enum status sasl_client_step(struct sasl_client *client, struct bytes answer, struct bytes *message);
 
 #endif

@@ -1,9 +1,10 @@
-/* JAAS texts, in which Kafka's configurations keep names and passwords:
+/* Parses the JAAS entries in which Kafka's configuration holds user names and passwords:
  *
  *     org.apache.kafka.common.security.plain.PlainLoginModule required
  *         username="admin" password="secret" user_admin="secret" user_alice="other";
  *
- * `username` and `password` are who the writer of the file is to others; `user_NAME` are whom it lets in by PLAIN. */
+ * `username` and `password` are the credentials with which this process authenticates to others. Each `user_NAME` is a
+ * user that it accepts with PLAIN. */
 #ifndef SASL_JAAS_H
 #define SASL_JAAS_H
 
@@ -26,9 +27,9 @@ struct jaas {
     size_t user_count;
 };
 
-/* What it gives lives in `arena`. STATUS_INVALID with *why, which quotes no value; borrowed for ever. */
+/* The result lives in `arena`. On STATUS_INVALID, `*why` is a static message that quotes no value from the text. */
 MUST_USE enum status jaas_read(struct string text, struct arena *arena, struct jaas *jaas, const char **why);
-/* NULL if there is none. */
+/* Returns the user of that name, or NULL. */
 const struct jaas_user *jaas_find(const struct jaas *jaas, struct string name);
 
 #endif

@@ -1,23 +1,23 @@
-/* The ways to sign in with a password. */
+/* The supported SASL mechanisms and their names. */
 #ifndef SASL_MECHANISM_H
 #define SASL_MECHANISM_H
 
 #include "common/base/bytes.h"
 
-/* The numbers of the SCRAMs are Kafka's, in requests and metadata records. */
+/* The SCRAM values are Kafka's, as used in requests and metadata records. */
 enum sasl_mechanism { SASL_PLAIN = 0, SASL_SCRAM_SHA_256 = 1, SASL_SCRAM_SHA_512 = 2 };
 
 #define SASL_MECHANISMS 3
 
-/* Bytes of the keys that a SCRAM makes of a password. */
+/* The size in bytes of a SCRAM mechanism's keys. */
 static inline size_t scram_key_size(enum sasl_mechanism mechanism)
 {
     return mechanism == SASL_SCRAM_SHA_256 ? 32 : 64;
 }
 
-/* "SCRAM-SHA-512". Borrowed for ever. */
+/* Returns a static string such as "SCRAM-SHA-512". */
 const char *sasl_mechanism_name(enum sasl_mechanism mechanism);
-/* As clients and configurations write it; false if it is none of these. */
+/* Looks up a mechanism by the name that clients and configurations use. Returns false if it is not supported. */
 bool sasl_mechanism_find(struct string name, enum sasl_mechanism *mechanism);
 
 #endif

@@ -17,13 +17,13 @@ enum caller_role {
     CALLER_UNAUTHENTICATED, /* the listener requires authentication, and there was none */
     CALLER_CLIENT,          /* authenticated, or anonymous on a listener that admits anonymous clients */
     CALLER_PRESUMED_MEMBER, /* on a listener that members use and that cannot tell them from this caller */
-    CALLER_MEMBER,          /* has proved it */
+    CALLER_MEMBER,          /* has proved its membership */
 };
 
 /* Which callers a listener must treat as members because real members would look the same. */
 enum membership_presumption { PRESUME_NOBODY, PRESUME_AUTHENTICATED, PRESUME_EVERYBODY };
 
-/* The rules of one listener. Immutable after the start; the strings are borrowed from the configuration. */
+/* The rules of one listener. Immutable after start-up; the strings are borrowed from the configuration. */
 struct membership {
     struct string user;        /* the SASL user that members authenticate as; null: none */
     struct string super_users; /* further members, "User:NAME;User:NAME"; null: none */
