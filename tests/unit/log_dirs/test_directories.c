@@ -381,7 +381,7 @@ static void an_obsolete_copy_yields_to_its_successor(void **state)
 {
     struct fixture *fixture = *state;
     struct directory_place place;
-    char path[16];
+    char path[32];
 
     for (int way = 0; way < 4; way++) {
         snprintf(path, sizeof(path), "/a/t-%d", way);
