@@ -1,16 +1,20 @@
-/* The commit rule of a partition with several replicas, as its leader applies it: how far each follower has kept the
- * log, what of it is committed, and who should be in sync. A pure step: positions and times come in, the high watermark
- * and wishes for another set of in-sync replicas (ISR) go out.
+/* The leader's view of the followers of one partition: how far each has replicated the log, which records are
+ * committed, and which replicas belong in the in-sync replica set (ISR). The module does no I/O. partition_commit.c
+ * passes in offsets and times, and gets back the high watermark and ISR change proposals. "Durable" means stored as the
+ * topic's durability class requires. Times are monotonic.
  *
  * Invariants:
- *   F1 the high watermark passes nothing that a member of the ISR has not kept, be it the committed ISR or the one that
- *      was asked for and may be committed by now (the maximal ISR of KIP-497)
- *   F2 with fewer members than min.insync.replicas it does not move at all (KIP-966), nor while a replica outside the
- *      ISR is an eligible leader: after the minimum is raised, the new ISR can reach the leader before the new minimum
- *   F3 who is asked to join has everything below the high watermark, and below the start of the leader's epoch
+ *   F1 The high watermark never passes the durable end of a member of the maximal ISR (KIP-497): the committed ISR
+ *      plus every proposed member, because the controller may have committed a proposal whose response is in flight.
+ *   F2 The high watermark does not advance while the ISR is smaller than min.insync.replicas (KIP-966), or while a
+ *      replica outside the ISR is an eligible leader. The second condition covers a raised minimum: the leader can
+ *      learn of the smaller ISR before it learns of the new minimum, and would commit records that the eligible
+ *      replica lacks.
+ *   F3 A follower is proposed for the ISR only if it has every record below the high watermark and below the start
+ *      of the leader's epoch.
  *
- * Under load one that is a little slower than the others would always be a little behind the high watermark, and never
- * join. So that waits a moment for one that has come near. */
+ * Under load, a slightly slower follower would always trail the high watermark and never satisfy F3. The high watermark
+ * therefore waits briefly for a follower that has almost caught up. */
 #ifndef REPLICA_FOLLOWERS_H
 #define REPLICA_FOLLOWERS_H
 
@@ -20,55 +24,55 @@
 
 struct follower {
     int32_t id;
-    const void *source;   /* the session in which it follows; NULL: it does not now, ... */
-    uint64_t gone_ns;     /* ... since this time; 0: it was not heard in this leader epoch */
-    int64_t broker_epoch; /* that it fetches with; -1: it has not fetched in this leader epoch */
-    int64_t durable_end;  /* it has kept all below; -1: likewise */
-    int64_t log_start;    /* it has deleted what is below */
-    int64_t mark_end;     /* the leader's log ended here ... */
-    uint64_t mark_ns;     /* ... at this time: it lags by as long as that is ago, until it has come there */
-    uint64_t awaited_ns;  /* the high watermark waits for it up to this time; 0: it never did */
-    bool in_sync;         /* as committed */
-    bool asked;           /* a member of the ISR that was asked for */
+    const void *source;   /* its fetch session; NULL: it is not fetching */
+    uint64_t gone_ns;     /* when its session ended; 0: it is fetching, or has not fetched in this leader epoch */
+    int64_t broker_epoch; /* in its last fetch; -1: it has not fetched in this leader epoch */
+    int64_t durable_end;  /* records below are durable on the follower; -1: it has not fetched in this leader epoch */
+    int64_t log_start;    /* its log start offset */
+    int64_t mark_end;     /* the leader's log end offset at mark_ns */
+    uint64_t mark_ns;     /* until durable_end reaches mark_end, the follower's lag is the time since this moment */
+    uint64_t awaited_ns;  /* the high watermark waits for the follower until this time; 0: it never has */
+    bool in_sync;         /* a member of the committed ISR */
+    bool asked;           /* a member of a proposed ISR that may be committed */
 };
 
 struct followers {
     int32_t leader_epoch;
-    int32_t partition_epoch; /* of the ISR as committed; what was asked for builds on it, or is void */
-    int64_t epoch_start;  /* where the leader's log ended when that began */
-    bool asking;          /* for another ISR; the answer is to come */
-    bool uncertain;       /* one that was asked for may have been committed: only another answer tells */
-    bool apart;           /* one was refused, perhaps because of one follower: from now on they join one by one */
-    bool has_eligible;    /* as in struct partition_role */
-    uint16_t turn;        /* whose turn that is; the next one's who may join */
-    uint64_t patience_ns; /* not to be asked again before this time */
-    int16_t isr_count;    /* as committed, with the leader */
-    int16_t adding_count; /* replicas that join: a topic stays writable while it gets more */
+    int32_t partition_epoch; /* of the committed ISR; a proposal is valid only in this epoch */
+    int64_t epoch_start;  /* the leader's log end offset when leader_epoch began */
+    bool asking;          /* a proposal is in flight */
+    bool uncertain;       /* an earlier proposal may have been committed; only another response can settle that */
+    bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */
+    bool has_eligible;    /* see struct partition_role */
+    uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
+    uint64_t patience_ns; /* no proposal is made before this time */
+    int16_t isr_count;    /* size of the committed ISR, including the leader */
+    int16_t adding_count; /* replicas that a reassignment is adding; they do not raise the minimum ISR size */
     uint16_t count;
     struct follower list[];
 };
 
-/* A follower that should be in sync. */
+/* A follower in a proposed ISR. */
 struct isr_member {
     int32_t id;
-    int64_t broker_epoch; /* that it fetched with last; -1: it has not fetched in this leader epoch */
+    int64_t broker_epoch; /* in its last fetch; -1: it has not fetched in this leader epoch */
 };
 
-/* What became of an ISR that was asked for, if it was not committed. */
+/* The outcome of an ISR proposal that is not known to be committed. */
 enum isr_result {
-    ISR_REFUSED,  /* it never will be */
-    ISR_UNCHANGED, /* the controller tells that the ISR is as we know it, whatever was asked for before */
-    ISR_UNKNOWN   /* it may have been: there was no answer */
+    ISR_REFUSED,  /* this proposal will never be committed */
+    ISR_UNCHANGED, /* the controller confirms the ISR that the leader knows, which settles earlier proposals too */
+    ISR_UNKNOWN   /* the proposal may have been committed, for example if no response arrived */
 };
 
-/* The followers of `leader_id` in a role with more than one replica, whose epoch began where the log ended at
- * `epoch_start`. `before` is what was known of them, and is freed: in the same leader epoch it is still true. NULL:
- * nothing. */
+/* Creates the follower state of `leader_id` for a role with more than one replica. `epoch_start` is the offset at which
+ * the leader epoch began, `leader_end` the log end offset. Frees `before`, the previous state or NULL; the followers'
+ * progress carries over from it if the leader epoch is unchanged. */
 struct followers *followers_take_role(struct followers *before, const struct partition_role *role, int32_t leader_id,
                                       int64_t epoch_start, int64_t leader_end, uint64_t now_ns);
 void followers_free(struct followers *followers); /* NULL is allowed */
 
-/* The leader's log, as of now. */
+/* The current state of the leader's log. */
 struct leader_state {
     int64_t end;
     int64_t durable_end;
@@ -77,51 +81,54 @@ struct leader_state {
     uint64_t now_ns;
 };
 
-/* Who has closed its connection and is not back after this time is waited for no longer, if enough others are in sync:
- * it is most probably dead, and the controllers take longer to be sure. */
+/* A follower whose connection has been closed for this long is proposed for removal from the ISR, provided that enough
+ * other replicas are in sync. Its node has most likely died, and the controllers take longer to detect that. */
 #define FOLLOWER_GONE_NS UINT64_C(15000000)
 
-/* What a follower says of itself. */
+/* What a follower reports in a fetch request. */
 struct follower_state {
     int32_t id;
     int64_t broker_epoch;
-    int64_t durable_end; /* it has kept all below */
-    int64_t log_start;   /* it has deleted what is below */
-    const void *source;  /* its session */
+    int64_t durable_end; /* the fetch offset: records below are durable on the follower */
+    int64_t log_start;   /* its log start offset */
+    const void *source;  /* its fetch session; only compared, never dereferenced */
 };
 
-/* False: it is none of this partition. A state with a lower broker epoch than the last one is ignored. */
+/* Records a follower's fetch. False: the node is not a follower of this partition. A fetch with a lower broker epoch
+ * than the previous one is ignored. */
 bool followers_update(struct followers *followers, const struct follower_state *state,
                       const struct leader_state *leader);
-/* The session has ended, or does not follow the partition any more, because its disk has failed: nobody asks for it to
- * be in sync before it is heard again. False: it follows in another one. */
+/* The fetch session `source` has ended, or has dropped the partition, as after a disk failure. The follower cannot join
+ * the ISR until it fetches again. False: the follower is unknown or has a different session, and nothing changes. */
 bool followers_disconnected(struct followers *followers, int32_t id, const void *source, uint64_t now_ns);
-/* Whether the high watermark or the ISR may change within milliseconds without any fetch: the wait for a follower that
- * is about to join runs out, or that for one in the ISR whose connection has closed. */
+/* Whether the high watermark or the ISR may change within milliseconds without a fetch, because the wait for a follower
+ * that is about to join, or for a disconnected ISR member, is about to expire. */
 bool followers_have_deadline(const struct followers *followers, uint64_t now_ns);
-/* Whether somebody in sync is gone. */
+/* Whether a member of the ISR is disconnected. */
 bool followers_miss(const struct followers *followers);
 
-/* The leader, whose log begins at `start`, and everybody who follows or is in sync has deleted what is below: whoever
- * leads next does not show it again. */
+/* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are fetching or in
+ * sync. Deleted records below it do not reappear when one of these replicas becomes the leader. */
 int64_t followers_low_watermark(const struct followers *followers, int64_t start);
-/* Whether the follower with that id has said that its log starts after `offset`. */
+/* Whether follower `id` has reported a log start offset above `offset`. */
 bool followers_starts_after(const struct followers *followers, int32_t id, int64_t offset);
 
-/* The new high watermark. */
+/* The new high watermark; never below the current one. */
 int64_t followers_committed(const struct followers *followers, const struct leader_state *leader);
-/* Whether fewer replicas are in sync than a write with acks=all needs: of min.insync.replicas as many as there are
- * replicas, but for those that are being added. Also true while there are eligible leaders outside the ISR. */
+/* Whether the ISR is too small for a write with acks=all. The minimum is `min_isr`, capped at the number of replicas
+ * without those that a reassignment is adding. Also true while there are eligible leaders outside the ISR (F2). */
 bool followers_lack(const struct followers *followers, int32_t min_isr);
 
-/* Whether another ISR is to be asked for: without those who lag for longer than `lag_max_ns`, with those who have
- * caught up. Then `isr`, with room for all followers, gets its members beside the leader, and nothing more is asked
- * before followers_proposal_failed or another role. */
+/* Returns true if a new ISR should be proposed: one without the followers that have lagged for longer than `lag_max_ns`
+ * or are disconnected (FOLLOWER_GONE_NS), and with those that have caught up. `isr`, which needs capacity for all
+ * followers, then receives the members other than the leader. No further proposal is made until
+ * followers_proposal_failed is called or the role has a new epoch. */
 bool followers_propose_isr(struct followers *followers, const struct leader_state *leader, uint64_t lag_max_ns,
                            struct isr_member *isr, size_t *isr_count);
-/* Nothing came of it, as far as known; not again before the time `patience_ns`. */
+/* Ends the proposal in flight, which is not known to be committed. The next is not made before the time
+ * `patience_ns`. */
 void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t patience_ns);
-/* Whether followers_propose_isr may have something to say soon although nothing is heard. */
+/* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
 
 #endif

@@ -1,5 +1,5 @@
-/* How a transaction ended, to be written into its partitions (KIP-98), whoever leads them. A coordinator gives the
- * order, transaction/marker_sender.h carries it out. */
+/* A request to write a transaction's commit or abort marker to each of its partitions (KIP-98), on whichever nodes lead
+ * them. The transaction coordinator issues it, and coordinator/transaction/marker_sender.h executes it. */
 #ifndef REPLICA_MARKER_ORDER_H
 #define REPLICA_MARKER_ORDER_H
 
@@ -10,22 +10,21 @@
 struct marker_order {
     int64_t producer_id;
     int16_t producer_epoch;
-    int16_t version; /* of the transaction */
+    int16_t version; /* the transaction version */
     int32_t coordinator_epoch;
     int64_t decision_offset; /* of the prepare record in the coordinator's log */
     bool commit;
     const struct transaction_log_value_transaction_partitions *topics; /* borrowed */
     int32_t topic_count;
-    /* All of them are committed. Called once, not inside the call that gave the order; never after it was taken
-     * back. */
+    /* Called once, when all markers are committed. Never called from within `give`, or after `take_back`. */
     void (*done)(struct marker_order *order);
-    struct list markers; /* private to who carries it out: those that are not written yet */
+    struct list markers; /* private to the sink: the markers that are not written yet */
 };
 
-/* The way to who carries them out, on the same loop. */
+/* The interface through which a coordinator reaches the marker sender of its own loop. */
 struct marker_sink {
     void (*give)(void *context, struct marker_order *order);
-    void (*take_back)(void *context, struct marker_order *order); /* its coordinator has left */
+    void (*take_back)(void *context, struct marker_order *order); /* cancels: the coordinator has resigned */
     void *context;
 };
 

@@ -1,9 +1,10 @@
-/* From one leader to the next, without sending producers away where they need not go. */
+/* Leader handover: keeps produce requests alive across a leader change, so that producers need not back off and
+ * retry. */
 #include "storage-node/replica/replica_set.h"
 
-/* For so long clients may go on asking it who were not told yet that another one leads. */
+/* For this long after a leader change, clients with stale metadata are expected to reach the former leader. */
 #define RESIGNED_NS NS_PER_SECOND
-/* Within that the next leader says what it has of the last one's appends. */
+/* How long a former leader waits for its successor to commit or truncate its last appends. */
 #define SUCCESSOR_PATIENCE_NS (50 * NS_PER_MS)
 
 void partition_resign(struct partition *partition)
@@ -33,7 +34,7 @@ bool partition_awaits_successor(const struct partition *partition)
            LIST_ENTRY(partition->appends.next, struct append_wait, link)->lasting;
 }
 
-/* In the order in which they resigned. */
+/* Fails the appends that have waited too long for the next leader. The list is in order of resignation. */
 void replica_set_review_resigned(void *context)
 {
     struct replica_set *set = context;

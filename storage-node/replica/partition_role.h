@@ -1,4 +1,4 @@
-/* What the metadata says of a partition to a node that has a replica of it. */
+/* A partition's leader, epochs, replicas and ISR, as the metadata describes them to a node that hosts a replica. */
 #ifndef REPLICA_PARTITION_ROLE_H
 #define REPLICA_PARTITION_ROLE_H
 
@@ -8,16 +8,17 @@
 #define PARTITION_REPLICAS_MAX 32
 
 struct partition_role {
-    bool leader;          /* this node is */
-    bool lost;            /* the controllers know that this node's replica has lost records: it does not lead */
-    bool has_eligible;    /* the controllers may elect a replica outside the ISR as one that lacks nothing (KIP-966) */
-    int32_t leader_id;    /* -1: nobody leads it */
+    bool leader;          /* this node is the leader */
+    bool lost;            /* the controllers know that this node's replica has lost records; it does not lead */
+    bool has_eligible;    /* there are eligible leader replicas outside the ISR (KIP-966) */
+    int32_t leader_id;    /* -1: no leader */
     int32_t leader_epoch;
     int32_t partition_epoch;
-    /* This node among them; at most PARTITION_REPLICAS_MAX. With 0 of both this node is the only one. */
+    /* Both counts are at most PARTITION_REPLICAS_MAX, and replica_count includes this node. If both are 0, this node
+     * has the only replica. */
     int16_t replica_count;
     int16_t isr_count;
-    int16_t adding_count; /* of the replicas: those that a move or a larger factor adds, in sync or not yet */
+    int16_t adding_count; /* how many of the replicas a reassignment is adding, whether in sync or not */
     const int32_t *replicas;
     const int32_t *isr;
 };

@@ -1,5 +1,5 @@
-/* One of the loop's logs is compacted at a time. Logs that are due wait in a queue, first come, first served, and the
- * end of one compaction starts the next. */
+/* Schedules log compaction. A loop compacts one log at a time. Logs that are due wait in a first-in, first-out queue,
+ * and the end of one compaction starts the next. */
 #include "common/trace/trace.h"
 #include "storage-node/replica/replica_set.h"
 
@@ -15,7 +15,7 @@ static void replica_set_compacted(struct compaction_place *place, const struct c
     }
 }
 
-/* A limit may be raised while somebody waits by the old one. */
+/* The longest throttle pause, so that a raised limit also applies to a compaction that is already waiting. */
 #define REST_MAX_NS NS_PER_SECOND
 
 static uint64_t replica_set_rest_ns(struct compaction_place *place, uint64_t moved)

@@ -1,4 +1,5 @@
-/* Directories of partitions that go: renamed at once, removed by a worker or kept for the operator. */
+/* Retires the directories of removed partitions: each is renamed at once, then deleted by a worker or left as a stray
+ * for the operator. */
 #include "storage-node/replica/replica_set.h"
 
 #include "common/base/memory.h"
@@ -31,8 +32,9 @@ static void replica_remove_done(struct env_job *job)
     memory_free(removal);
 }
 
-/* The longer name may need another block of the directory above; and an overlay does not rename what lies below it.
- * Then a deleted directory goes under its own name, which is not free until it has gone. */
+/* The rename can fail: on a full disk the longer name may need another block in the parent directory, and an overlay
+ * file system cannot rename a directory of a lower layer. A deleted partition's directory is then removed under its own
+ * name, which stays taken until the removal ends. */
 static bool replica_removes_in_place(enum status renamed, const char *ending)
 {
     return (renamed == STATUS_NO_SPACE || renamed == STATUS_UNSUPPORTED) &&

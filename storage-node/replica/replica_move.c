@@ -1,5 +1,5 @@
-/* Moving a partition between the log directories of a node (KIP-113): copied by workers while it is in use; for the
- * last of it the log leaves the loop for a moment, in which requests wait as for one that is being opened. */
+/* Moves a replica between the log directories of a node (KIP-113). Workers copy the log while it is in use. For the
+ * last part the log is detached from its loop, and requests wait as they do for a log that is loading. */
 #include "storage-node/replica/replica_set.h"
 
 #include "common/base/assert.h"
@@ -12,34 +12,34 @@
 
 #include <stdio.h>
 
-/* What a worker copies before it looks whether somebody has changed his mind. */
+/* Bytes that one job copies; a cancellation takes effect between jobs. */
 #define MOVE_PART THRESHOLD("move.part_bytes", 16U << 20, 500, 8000)
-/* The log leaves its loop with no more than this to be copied. */
+/* The log is detached once at most this many bytes remain to be copied. */
 #define MOVE_LAST THRESHOLD("move.last_bytes", 2U << 20, 2000, 8000)
 #define MOVE_RETRY_NS NS_PER_SECOND
-/* New batches wait while the log comes to rest, but not for longer than this at a time. */
+/* New batches are held back while the log's writes and syncs drain, for at most this many attempts in a row. */
 #define MOVE_HOLD_TRIES 500
 #define MOVE_HOLD_RETRY_NS NS_PER_MS
 
 struct replica_move {
     struct env_job job;
     struct replica_set *set;
-    struct partition *partition; /* NULL: the move has ended, and only its job is not back */
+    struct partition *partition; /* NULL: the move has ended, but its job is still running */
     struct log_copy *copy;
     struct env_timer timer;
     uint16_t directory;
-    int tries; /* to take the log */
+    int tries; /* attempts to detach the log */
     bool working;
     bool throttled;  /* the next step waits for the throttle */
-    bool finishing;  /* a worker has the log */
-    uint64_t copied; /* by the last job */
-    uint64_t size;   /* ... as of when the loop looked last, */
-    int64_t lag;     /* and the offsets that were to follow */
-    char *path;      /* of the log directory */
+    bool finishing;  /* a worker owns the log */
+    uint64_t copied; /* bytes, by the last job */
+    uint64_t size;   /* bytes copied, as of the loop's last check */
+    int64_t lag;     /* offsets left to copy, as of the loop's last check */
+    char *path;      /* of the destination log directory */
     enum status status;
 };
 
-/* --- the end of one --- */
+/* --- ending a move --- */
 
 static void move_drop_work(struct env_job *job)
 {
@@ -55,7 +55,8 @@ static void move_dropped(struct env_job *job)
     memory_free(move);
 }
 
-/* What it has made is removed, unless the node stops: the next start goes on with it. */
+/* Frees the move and deletes its partial copy. At shutdown the directory stays, so that the next start repeats the
+ * move. */
 static void move_drop(struct replica_move *move)
 {
     if (move->set->stopping) {
@@ -80,7 +81,7 @@ void replica_move_end(struct partition *partition)
     struct replica_move *move = partition->move;
 
     if (move == NULL || move->finishing) {
-        return; /* replica_move_finished comes in any case */
+        return; /* a finishing move ends in replica_move_finished */
     }
     if (partition->held && partition->loads != NULL) {
         /* Batches wait for the log. They resume in a later iteration: the caller may be about to take the log away. */
@@ -145,7 +146,7 @@ static void move_copy(struct replica_move *move)
     env_submit(move->set->env, ENV_LANE_BACKGROUND, &move->job);
 }
 
-/* Has a worker do the rest to the log, once nothing of it is under way. */
+/* Hands the log to a worker for the last part of the copy, once none of its writes or syncs is in flight. */
 static void move_take_log(struct replica_move *move)
 {
     struct partition *partition = move->partition;
@@ -223,7 +224,7 @@ void replica_move_finished(struct partition *partition, const char *path, enum s
     }
 }
 
-/* --- the beginning --- */
+/* --- starting a move --- */
 
 void replica_set_move_on(struct replica_set *set, struct partition *partition, uint16_t directory, const char *path,
                          struct uuid unique)

@@ -26,7 +26,7 @@ struct partition;
  * that the followers have to be told. */
 bool partition_update_replicated_end(struct partition *partition);
 
-/* A follower's note that its log was empty when the leader of this epoch had purged this far. Starts as zeros. */
+/* Records that a follower's log was empty when the leader of this epoch had purged up to purged_end. Initially zero. */
 struct purge_baseline {
     int32_t leader_epoch;
     int64_t purged_end;

@@ -1,4 +1,4 @@
-/* A rate over all loops, without a lock: the time when all that was taken is paid for. */
+/* A lock-free rate limit: the only state is the time at which all charged bytes are within the rate. */
 #include "storage-node/replica/throttle.h"
 
 #include <stdio.h>
@@ -10,7 +10,7 @@ void throttle_set(struct throttle *throttle, int64_t rate)
     const uint64_t limit = rate > 0 && rate < INT64_MAX ? (uint64_t)rate : 0;
 
     if (__atomic_exchange_n(&throttle->rate, limit, __ATOMIC_RELAXED) != limit) {
-        /* Who waits by a lower rate would wait for too long. */
+        /* Forget the delay that accrued at the old rate: it would be too long for a higher one. */
         __atomic_store_n(&throttle->free_ns, 0, __ATOMIC_RELAXED);
     }
 }
