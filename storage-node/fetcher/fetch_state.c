@@ -1,4 +1,5 @@
-/* One partition that follows its leader. */
+/* The follower's state machine for one partition: chooses the fetch offset, appends the fetched batches, truncates the
+ * log where it diverges from the leader's, and backs off after errors. replica_fetcher.h has the diagram. */
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
@@ -9,12 +10,12 @@
 #define FETCH_STATE_PAUSE_MIN_MS 10
 /* One in this many consecutive rejections is logged; with the default backoff the first after about ten seconds. */
 #define FETCH_STATE_REJECTIONS_PER_WARNING 16
-/* A log that is to be cut may have a sync under way. */
+/* The retry interval of a truncation, which cannot start while a write or sync of the log is in flight. */
 #define FETCH_STATE_TRUNCATE_RETRY_NS (2 * NS_PER_MS)
 
 static void fetch_state_continue(struct fetch_state *follow);
 
-/* --- pauses --- */
+/* --- back-off --- */
 
 static void fetch_state_truncate_now(struct fetch_state *follow);
 
@@ -29,7 +30,7 @@ static void fetch_state_time_is_up(void *context)
     }
 }
 
-/* Each is twice as long as the one before, until something went well. */
+/* Pauses the partition. The pause doubles, up to replica.fetch.backoff.ms, until a fetch succeeds. */
 static void fetch_state_pause(struct fetch_state *follow)
 {
     const uint32_t longest = follow->fetchers->options.backoff_ms;
@@ -49,7 +50,7 @@ static void fetch_state_complain(const struct fetch_state *follow, const char *w
 
 /* --- throttles (KIP-73) --- */
 
-/* Who is in sync is never held back. */
+/* A member of the ISR is never throttled. */
 static bool fetch_state_is_throttled(const struct fetch_state *follow)
 {
     const struct replica_fetchers *fetchers = follow->fetchers;
@@ -68,7 +69,7 @@ static bool fetch_state_is_throttled(const struct fetch_state *follow)
                           follow->partition->index, fetchers->options.node_id);
 }
 
-/* Waits until what the node has fetched is paid for. */
+/* Pauses a throttled replica until the node's fetches are within the rate again. False: no pause is needed. */
 static bool fetch_state_wait_for_throttle(struct fetch_state *follow)
 {
     struct env *env = follow->fetchers->options.env;
@@ -82,7 +83,7 @@ static bool fetch_state_wait_for_throttle(struct fetch_state *follow)
     return wait_ns > 0;
 }
 
-/* --- cutting --- */
+/* --- truncation --- */
 
 static void fetch_state_truncate_now(struct fetch_state *follow)
 {
@@ -96,7 +97,7 @@ static void fetch_state_truncate_now(struct fetch_state *follow)
     fetch_state_continue(follow);
 }
 
-/* The log ends at `offset` from now on, or begins there anew. */
+/* Truncates the log to `offset`. With `restart`, deletes all records instead and starts an empty log at `offset`. */
 static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, bool restart)
 {
     const struct partition *partition = follow->partition;
@@ -117,7 +118,8 @@ static void fetch_state_truncate(struct fetch_state *follow, int64_t offset, boo
     fetch_state_truncate_now(follow);
 }
 
-/* KIP-595: the leader's log has `epoch` up to `end_offset`, and ours another one behind that. */
+/* Handles a diverging epoch (KIP-595): `epoch` ends at `end_offset` in the leader's log. The two logs can agree only up
+ * to the smaller of their end offsets for that epoch, so this one is truncated there. */
 static void fetch_state_diverged(struct fetch_state *follow, int32_t epoch, int64_t end_offset)
 {
     const struct partition_log *log = follow->partition->log;
@@ -187,7 +189,8 @@ static enum status fetch_state_store(struct fetch_state *follow, struct bytes ba
     return partition_append_copy(follow->partition, batch, NULL);
 }
 
-/* The leader's log begins within a batch, whose first records were deleted: so must ours, which is empty. */
+/* Whether this log is empty and starts inside the first fetched batch, which happens when the leader's log start offset
+ * lies within a batch. Batches are stored whole, so the log must restart at the batch's base offset, *offset. */
 static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct bytes records, int64_t *offset)
 {
     const struct partition_log *log = follow->partition->log;
@@ -202,7 +205,7 @@ static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct 
     return true;
 }
 
-/* Goes on when all of the log is kept; `size`: bytes of it that came from the leader now. */
+/* Continues once the whole log is durable. `size` is the number of bytes that were just fetched. */
 static void fetch_state_persist(struct fetch_state *follow, size_t size)
 {
     follow->state = FETCH_STATE_PERSISTING;
@@ -216,7 +219,8 @@ static void fetch_state_persist(struct fetch_state *follow, size_t size)
     replica_set_mark_dirty(follow->partition->set, follow->partition, false);
 }
 
-/* `first_epoch` is above the epoch of the fetch if the leader has confirmed that its log has such batches. */
+/* Appends the batches of a response. `first_epoch` exceeds the epoch of the fetch if the leader has confirmed that its
+ * log has batches of that later epoch. */
 static void fetch_state_take(struct fetch_state *follow, struct bytes records, int32_t first_epoch)
 {
     const int32_t epoch_max = first_epoch > follow->fetch_epoch ? first_epoch : follow->fetch_epoch;
@@ -241,12 +245,12 @@ static void fetch_state_take(struct fetch_state *follow, struct bytes records, i
         fetch_state_pause(follow);
         return;
     }
-    /* The last of several batches may have been cut off, and comes again. */
+    /* The size limit may leave the last batch incomplete. That is no error: the next fetch returns it again. */
     follow->trouble = status != STATUS_END && status != STATUS_TRUNCATED;
     fetch_state_persist(follow, size);
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 /* Handles the response to a probe for the leader's log start offset; its records are ignored. */
 static void fetch_state_judge_head(struct fetch_state *follow)
@@ -281,8 +285,8 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
     case ERROR_UNKNOWN_LEADER_EPOCH:
     case ERROR_UNKNOWN_TOPIC_ID:
     case ERROR_UNKNOWN_TOPIC_OR_PARTITION:
-        /* One of both nodes does not have the newest metadata yet. If that lasts, one is cut off from the controllers,
-         * or the leader advertises the address of another node. */
+        /* One of the two nodes has stale metadata. If that persists, one of them cannot reach the controllers, or the
+         * leader advertises the address of another node. */
         if (++follow->rejections % FETCH_STATE_REJECTIONS_PER_WARNING == 0) {
             break;
         }
@@ -295,7 +299,7 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
     fetch_state_pause(follow);
 }
 
-/* Records that were deleted at the leader go here too, once they are committed. */
+/* Advances the log start offset to the leader's, once this replica's high watermark has reached it. */
 static void fetch_state_move_start(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
@@ -361,8 +365,9 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         }
         fetch_state_take(follow, bytes_of(answer->records.data, answer->records.size), answer->first_batch_epoch);
     }
-    /* Without records that was news of the high watermark alone, and the leader still owes an answer; unless it has
-     * deleted records: then it waits to hear that we have. */
+    /* A response without records only updates the high watermark, and the partition's fetch stays pending at the
+     * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords
+     * waits at the leader until the followers report their new log start offsets. */
     if (partition->state == PARTITION_ONLINE) {
         partition_follow(partition, answer->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
@@ -380,7 +385,7 @@ int64_t fetch_state_offset(struct fetch_state *follow)
     struct partition_log *log = partition->log;
     const int64_t kept = partition_kept_end(partition);
 
-    partition_log_drop_empty_epoch(log); /* of the time when this node led */
+    partition_log_drop_empty_epoch(log); /* one in which this node led but appended nothing */
     if (partition_log_head_is_doubtful(log)) {
         /* A probe for the leader's log start offset. Any higher fetch offset would acknowledge the records that may be
          * missing here, and let the leader commit them. */
@@ -395,14 +400,14 @@ int64_t fetch_state_offset(struct fetch_state *follow)
     return kept;
 }
 
-/* --- roles --- */
+/* --- role changes --- */
 
 static void fetch_state_loaded(struct load_watch *watch)
 {
     fetch_state_continue(CONTAINER_OF(watch, struct fetch_state, load));
 }
 
-/* Does what comes next: nothing of an answer is left. */
+/* Chooses the partition's next state once no part of a response is left to process. */
 static void fetch_state_continue(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
@@ -418,7 +423,9 @@ static void fetch_state_continue(struct fetch_state *follow)
         partition_watch_load(partition, &follow->load);
     } else if (partition->state == PARTITION_ONLINE &&
                partition_kept_end(partition) < partition_log_end_offset(partition->log)) {
-        /* Of the time when this node led. The leader judges only what is kept, and would have us commit the rest. */
+        /* The log has an unsynced tail from this node's time as the leader. The fetch offset is the durable end, so the
+         * new leader would check for divergence only up to there, and its high watermark would then commit the
+         * unchecked tail here. Make the whole log durable before fetching. */
         fetch_state_persist(follow, 0);
     } else if (partition->state == PARTITION_ONLINE && !fetch_state_wait_for_throttle(follow)) {
         fetcher_add_due(follow);
@@ -467,12 +474,13 @@ static void fetch_state_news(struct partition_reader *reader)
     if (follow->partition->state == PARTITION_CLOSING) {
         fetch_state_free(follow);
     } else if (follow->partition->state == PARTITION_OFFLINE) {
-        /* Its leader has to know that it does not follow any more. */
+        /* Leave the fetch session, so that the leader learns that this replica has stopped following. */
         fetcher_leave(follow);
         follow->state = FETCH_STATE_IDLE;
     } else if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->partition->log != NULL &&
                partition_log_start_offset(follow->partition->log) > follow->sent_start) {
-        /* Retention has run here. The leader must not send consumers here for what is gone. */
+        /* Retention has advanced the log start offset. Report it, so that the leader does not redirect consumers to
+         * this replica for deleted records. */
         fetcher_add_due(follow);
     }
 }

@@ -1,4 +1,4 @@
-/* Connections to the nodes that lead, and the fetches on them. */
+/* The replica fetchers' connections, fetch sessions and requests; see replica_fetcher.h. */
 #include "storage-node/fetcher/replica_fetcher.h"
 
 #include "common/base/arena.h"
@@ -18,24 +18,24 @@
  * and then at long intervals. */
 #define FETCHER_WARN_FIRST_NS (2 * NS_PER_SECOND)
 #define FETCHER_WARN_AGAIN_NS (30 * NS_PER_SECOND)
-/* The first version that says which life of a node fetches. */
+/* The first Fetch version that carries the follower's broker epoch (KIP-903). */
 #define FETCHER_VERSION_MIN 15
 #define FETCHER_VERSION_MAX 18
-/* One waits at the leader, the others bring or fetch. */
+/* Fetches in flight per connection: one waits at the leader while the others carry records or new fetch offsets. */
 #define FETCHER_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 2, 3)
-/* Partitions that one fetch names, and that are taken from an answer in a turn. */
+/* The most partitions that one fetch lists, and the most that are processed from a response in one loop iteration. */
 #define FETCHER_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
 #define FETCHER_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
-/* Of answers as large as they may be: what is being written and synced in a log directory while more is fetched. */
+/* Fetching for a log directory pauses while more than this many responses of maximum size are not yet durable. */
 #define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
 
-/* A fetch, and its answer until all of it is stored. */
+/* A fetch request, and then its response until all of that is stored. */
 struct fetcher_call {
     struct rpc_call call;
     struct replica_fetcher *fetcher;
-    struct env_message message; /* goes on with the answer in the next turn */
-    struct env_hook hook;       /* lets go of it, behind the turn's writes */
-    int32_t topic;              /* where it is */
+    struct env_message message; /* resumes processing of the response in the next loop iteration */
+    struct env_hook hook;       /* frees the call, after the iteration's writes have used its records */
+    int32_t topic;              /* with `partition`: index of the next entry of the response to process */
     int32_t partition;
 };
 
@@ -108,7 +108,7 @@ static void fetcher_closed(void *context, struct rpc_client *client, enum status
         fetch_state_on_disconnect(follow);
     }
     if (fetcher->fetchers->stopping) {
-        fetcher_update(fetcher); /* that was what it waited for */
+        fetcher_update(fetcher); /* a stopping fetcher is freed once its connection is closed */
     } else {
         env_timer_start(fetcher_env(fetcher), &fetcher->retry, fetcher->retry_ms * NS_PER_MS);
         fetcher->retry_ms = fetcher->retry_ms > 0 ? fetcher->retry_ms * 2 : FETCHER_RETRY_MIN_MS;
@@ -120,7 +120,7 @@ static void fetcher_closed(void *context, struct rpc_client *client, enum status
 
 static const struct rpc_client_handler FETCHER_HANDLER = {.opened = fetcher_opened, .closed = fetcher_closed};
 
-/* Ends the connection. The next one begins with a session in which nothing is open. */
+/* Closes the connection. The next one starts a new fetch session, with no fetch pending. */
 static void fetcher_close(struct replica_fetcher *fetcher)
 {
     if (fetcher->client != NULL && !fetcher->closing) {
@@ -130,7 +130,7 @@ static void fetcher_close(struct replica_fetcher *fetcher)
     }
 }
 
-/* This node, as this process has registered it; NULL: the image does not have that yet. */
+/* This node's registration, if the current process made it; NULL if the image does not have that yet. */
 static const struct broker_image *fetchers_own(const struct replica_fetchers *fetchers)
 {
     const struct broker_image *own =
@@ -139,7 +139,7 @@ static const struct broker_image *fetchers_own(const struct replica_fetchers *fe
     return own != NULL && uuid_equal(own->incarnation_id, fetchers->options.incarnation_id) ? own : NULL;
 }
 
-/* Without an image that has both nodes the next one decides. */
+/* Connects to the leader. Does nothing while the image lacks either node; the next image triggers another attempt. */
 static void fetcher_connect(struct replica_fetcher *fetcher)
 {
     const struct replica_fetchers_options *options = &fetcher->fetchers->options;
@@ -172,7 +172,7 @@ static void fetcher_connect(struct replica_fetcher *fetcher)
     fetcher->client = rpc_client_open(fetcher_env(fetcher), &client, &FETCHER_HANDLER, fetcher);
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static void fetcher_call_free(void *context)
 {
@@ -189,7 +189,8 @@ static void fetcher_call_free(void *context)
     fetcher_update(fetcher);
 }
 
-/* Stores a part of the answer in this turn. What a log borrows of it is written at the turn's end. */
+/* Processes as much of the response as one loop iteration may. The logs borrow the records until they are written at
+ * the end of the iteration, so the call is freed only then. */
 static void fetcher_work(struct fetcher_call *call)
 {
     const struct fetch_response *response = call->call.response;
@@ -251,7 +252,7 @@ static void fetcher_on_response(struct rpc_call *base)
     fetcher_work(call);
 }
 
-/* --- fetches --- */
+/* --- requests --- */
 
 static void fetch_name_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
@@ -265,13 +266,13 @@ static void fetch_name_partition(struct fetch_state *follow, struct fetch_reques
     partition->last_fetched_epoch = partition_log_latest_epoch(follow->partition->log);
     follow->sent_start = partition_log_start_offset(follow->partition->log);
     if (follow->sent_start == partition_log_end_offset(follow->partition->log)) {
-        follow->sent_start = partition->fetch_offset; /* an empty log begins where it goes on */
+        follow->sent_start = partition->fetch_offset; /* an empty log starts at its fetch offset */
     }
     partition->log_start_offset = follow->sent_start;
     partition->partition_max_bytes = options->partition_bytes_max;
 }
 
-/* Names what is due, as much as one fetch may. */
+/* Adds the partitions that are due to the request, at most FETCHER_PARTITIONS_AT_ONCE. */
 static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     struct fetch_request_topics_partitions *partitions;
@@ -294,7 +295,7 @@ static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, str
         follow->state = FETCH_STATE_REQUESTED;
         list_append(&fetcher->others, &follow->link);
         if (follow->partition->log == NULL) {
-            /* a worker has taken the log since it became due: it is named when it is back */
+            /* A worker has taken the log since the partition became due. It becomes due again when the log returns. */
             fetch_state_on_disconnect(follow);
             continue;
         }
@@ -334,7 +335,7 @@ static void fetch_forget(struct replica_fetcher *fetcher, struct arena *arena, s
     }
 }
 
-/* All leaders of a loop together may send so much at a time. */
+/* One fetcher's share of replica.fetch.response.max.bytes, but at least replica.fetch.max.bytes. */
 static int32_t fetcher_bytes_max(const struct replica_fetchers *fetchers)
 {
     const int32_t share = fetchers->options.response_bytes_max / (int32_t)fetchers->count;
@@ -405,14 +406,16 @@ static void fetcher_free(struct replica_fetcher *fetcher)
     memory_free(fetcher);
 }
 
-/* Not while its disk is so far behind that memory would fill up. Before the first answer the session has no name. */
+/* A fetcher pauses while its disk's backlog would fill up memory. Only one fetch is sent until the first response
+ * provides the session id. */
 static bool fetcher_may_fetch(const struct replica_fetcher *fetcher)
 {
     return fetcher->open && !fetchers_are_full(fetcher->fetchers, fetcher->directory) &&
            fetcher->in_flight < FETCHER_FETCHES_MAX && (fetcher->session_id != 0 || fetcher->unanswered == 0);
 }
 
-/* Sends what is due; at the turn's end, so that one fetch names all that the turn has kept. */
+/* Sends the fetches that are due. Runs at the end of the loop iteration, so that one request lists all partitions that
+ * became durable in it. */
 static void fetcher_run(void *context)
 {
     struct replica_fetcher *fetcher = context;
@@ -431,7 +434,8 @@ static void fetcher_run(void *context)
     if (fetcher->open && fetcher->spoiled) {
         fetcher_close(fetcher);
     }
-    /* One always waits at the leader; but the first, behind which all others wait, is not sent for nothing. */
+    /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
+     * others wait for its response, so it is not sent empty. */
     while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && fetcher->session_id != 0) ||
                                           !list_empty(&fetcher->due) || !list_empty(&fetcher->forgotten))) {
         fetcher_fetch(fetcher);
@@ -483,7 +487,8 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
         }
     }
     follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
-    /* It may be back, and its first answer one for what it asked before. */
+    /* The partition may have left this fetcher with a fetch pending. The leader's response to that old fetch would be
+     * taken for the response to the next one, so the connection must be replaced. */
     follow->fetcher->spoiled = follow->fetcher->spoiled || (follow->fetcher->owes && follow->owed);
     list_remove(&follow->link);
     list_append(&follow->fetcher->others, &follow->link);
@@ -523,7 +528,7 @@ void fetcher_add_due(struct fetch_state *follow)
     fetcher_update(follow->fetcher);
 }
 
-/* --- of a loop --- */
+/* --- all fetchers of a loop --- */
 
 struct replica_fetchers *replica_fetchers_create(const struct replica_fetchers_options *options)
 {
@@ -582,7 +587,8 @@ void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct p
     fetch_state_update(follow);
 }
 
-/* A node that has registered anew, or is known now, is tried at once; all of them if it is this one. */
+/* A fetcher reconnects without back-off if its leader has a new registration or has just appeared in the image. All
+ * fetchers do so if this node has a new registration. */
 void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image)
 {
     const struct broker_image *own;

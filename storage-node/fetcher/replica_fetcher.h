@@ -1,14 +1,16 @@
-/* What a loop fetches from the leaders of its partitions, as Kafka's followers do (KIP-227 sessions, KIP-320 epochs,
- * KIP-903 replica state): a connection for each node that leads any of them and each log directory that they lie in,
- * with a few fetches on their way. Those of a directory whose disk is far behind rest.
+/* The replica fetchers of one loop: the follower's side of replication, with fetch sessions (KIP-227), leader epochs
+ * (KIP-320) and broker epochs (KIP-903). There is one fetcher, with its own connection and a few fetches in flight, for
+ * each pair of leader node and local log directory. The fetchers of a directory pause while its disk has a large
+ * backlog. Each partition goes through these states:
  *
- *     due --named in a fetch--> named --answered--> keeping --written, or synced--> due
- *                                 |                                                  ^
- *                                 |-- the logs differ --> cut, by a worker ----------|
- *                                 '-- an error ---------> a pause, longer each time -'
+ *     due --in a fetch--> requested --records--> persisting --written, or synced--> due
+ *                             |                                                      ^
+ *                             |-- the logs diverge --> truncating, on a worker ------|
+ *                             '-- an error ----------> paused, longer each time -----'
  *
- * A partition that is named says by it that everything in front of its offset is kept, and is answered once. So one
- * whose disk is slow is not named for a while, and holds up no other. Batches are stored as the leader has them. */
+ * By listing a partition in a fetch, the follower acknowledges that all records below the fetch offset are durable, as
+ * the topic's durability class defines it. The leader returns records once per listing. A partition with a slow disk is
+ * therefore just not listed for a while, and delays no other. Batches are stored exactly as the leader has them. */
 #ifndef FETCHER_REPLICA_FETCHER_H
 #define FETCHER_REPLICA_FETCHER_H
 
@@ -24,31 +26,32 @@ struct replica_fetchers;
 struct replica_fetchers_options {
     struct env *env;
     struct replica_set *replicas;
-    struct throttle *throttle;       /* of what the node fetches; shared */
-    struct disconnected_nodes *lost; /* gets the leaders whose connection breaks; shared */
+    struct throttle *throttle;       /* limits the bytes that the node fetches; shared by all loops */
+    struct disconnected_nodes *lost; /* receives the leaders whose connection breaks; shared by all loops */
     int32_t node_id;
-    struct uuid incarnation_id;      /* with which this process registers: it fetches when the metadata has that */
+    struct uuid incarnation_id;      /* of this process; fetching starts once the metadata has its registration */
     struct peer_settings way;
     uint32_t wait_ms;                /* replica.fetch.wait.max.ms */
     uint32_t timeout_ms;             /* replica.socket.timeout.ms */
-    uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest pause */
+    uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest back-off */
     int32_t partition_bytes_max;     /* replica.fetch.max.bytes */
-    int32_t response_bytes_max;      /* replica.fetch.response.max.bytes, of all leaders together */
-    uint32_t batch_bytes_max;        /* no batch is larger: one that exceeds the two above arrives all the same */
+    int32_t response_bytes_max;      /* replica.fetch.response.max.bytes, divided among the loop's fetchers */
+    uint32_t batch_bytes_max;        /* the largest possible batch, which is fetched even if it exceeds both limits */
 };
 
-/* For one loop; the partitions are those of `replicas`. */
+/* Copies `options` and borrows what they point to. All other calls must come from the loop of options->env. */
 struct replica_fetchers *replica_fetchers_create(const struct replica_fetchers_options *options);
-/* Follows no more, and closes the connections: ... */
+/* Stops fetching and starts to close the connections. */
 void replica_fetchers_stop(struct replica_fetchers *fetchers);
-/* ... until nothing of them is left. */
+/* Whether all fetchers are gone, with their connections and requests. */
 bool replica_fetchers_idle(const struct replica_fetchers *fetchers);
-/* After that, before the replica set goes. */
+/* Call once replica_fetchers_idle is true, and before the replica set is destroyed. */
 void replica_fetchers_destroy(struct replica_fetchers *fetchers);
 
-/* A partition was opened or has another role: follows its leader, if there is one and it is not this node. */
+/* Call when a partition was opened or its role has changed. The partition then fetches from its leader, unless it has
+ * none or this node leads it. */
 void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct partition *partition);
-/* Where the nodes are reached. */
+/* Takes a reference to the metadata image, which has the nodes' addresses and broker epochs. */
 void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image);
 
 #endif

@@ -1,7 +1,7 @@
-/* The inside of replica_fetcher.h, shared by two files:
+/* The internals of replica_fetcher.h, shared by two files:
  *
- *     replica_fetcher.c  connections, sessions, requests and answers
- *     fetch_state.c      one partition that follows: what it does with its part of an answer */
+ *     replica_fetcher.c  connections, fetch sessions, requests and responses
+ *     fetch_state.c      the state of one followed partition, and the handling of its part of a response */
 #ifndef FETCHER_REPLICA_FETCHER_PRIVATE_H
 #define FETCHER_REPLICA_FETCHER_PRIVATE_H
 
@@ -12,61 +12,62 @@ struct fetch_response_responses_partitions;
 struct rpc_client;
 
 enum fetch_state_phase {
-    FETCH_STATE_IDLE,       /* there is nobody to follow, or nothing to follow with */
-    FETCH_STATE_LOADING,    /* the log is being opened, or cut */
-    FETCH_STATE_DUE,        /* to be named in the next fetch */
-    FETCH_STATE_REQUESTED,  /* the leader owes an answer */
-    FETCH_STATE_PERSISTING, /* what came is being written and synced */
-    FETCH_STATE_TRUNCATING, /* the log is to be cut once nothing of it is under way */
+    FETCH_STATE_IDLE,       /* there is no leader to follow, or the log is unavailable */
+    FETCH_STATE_LOADING,    /* a worker is opening or truncating the log */
+    FETCH_STATE_DUE,        /* to be listed in the next fetch */
+    FETCH_STATE_REQUESTED,  /* listed in a fetch; the leader's response is pending */
+    FETCH_STATE_PERSISTING, /* the fetched batches are being written and synced */
+    FETCH_STATE_TRUNCATING, /* the log is truncated as soon as none of its writes or syncs is in flight */
     FETCH_STATE_PAUSED
 };
 
 struct fetch_state {
     struct replica_fetchers *fetchers;
-    struct replica_fetcher *fetcher; /* of the node that leads; NULL: none does, or this one */
+    struct replica_fetcher *fetcher; /* for the leader; NULL: there is no leader, or this node leads */
     struct partition *partition;
-    struct list link;         /* in its feed's list `due` or `others`, or in the feeds' list `idle` */
+    struct list link;         /* in fetcher->due, fetcher->others or fetchers->idle */
     struct partition_reader reader;
     struct append_wait wait;
     struct load_watch load;
-    struct env_timer timer;   /* the pause, or until the next try to cut */
+    struct env_timer timer;   /* ends a pause, or retries a truncation */
     struct replica_cut cut;
     struct purge_baseline baseline;
-    int64_t leader_start;     /* the leader's log start as told last; -1: not yet */
+    int64_t leader_start;     /* the leader's log start offset in the last response; -1: not known yet */
     int64_t inner_start;      /* the leader's start, if the log was restarted at the batch that contains it; else 0 */
-    int64_t sent_start;       /* where ours begins, as the last fetch that named it said */
-    size_t unpersisted;       /* bytes that are being written and synced, ... */
-    uint16_t unpersisted_in;  /* ... counted for this log directory */
-    int32_t leader_epoch;     /* that it follows in */
-    int32_t fetch_epoch;      /* the leader epoch in the last fetch request that named it */
-    uint32_t pause_ms;        /* the last pause; 0: all is well */
+    int64_t sent_start;       /* the log start offset in the last fetch request that listed the partition */
+    size_t unpersisted;       /* fetched bytes that are not durable yet */
+    uint16_t unpersisted_in;  /* the log directory that `unpersisted` is charged to */
+    int32_t leader_epoch;     /* of the leader that is being followed */
+    int32_t fetch_epoch;      /* the leader epoch in the last fetch request that listed the partition */
+    uint32_t pause_ms;        /* the last back-off; 0: no error since the last success */
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;
-    bool trouble;             /* a pause follows what is being kept */
-    bool owed;                /* it was named to a node that it does not follow any more */
+    bool trouble;             /* a batch of the response was rejected: back off once the earlier ones are durable */
+    bool owed;                /* the partition has left a fetcher while a response was pending */
 };
 
-/* The connection to a node that leads, for the partitions of one of our log directories. One that moves to another
- * directory stays until its leader changes: that one would take it for gone in between. */
+/* The connection to one leader node, for the partitions of one local log directory. A partition that moves to another
+ * directory keeps its fetcher until its leader changes: between leaving one session and joining another, the leader
+ * would consider the follower disconnected. */
 struct replica_fetcher {
     struct replica_fetchers *fetchers;
     struct list link;
     int32_t node_id;
     uint16_t directory;
-    int64_t node_epoch;       /* the registration of the node that was tried last */
+    int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_client *client;
     bool open;
-    bool closing;             /* by us */
-    bool owes;                /* answers for partitions that do not follow it any more */
-    bool spoiled;             /* by those: it has to begin anew */
+    bool closing;             /* this side is closing the connection */
+    bool owes;                /* responses may be pending for partitions that have left this fetcher */
+    bool spoiled;             /* a partition with a pending response has rejoined: the connection must be replaced */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
-    struct list due;          /* of struct fetch_state */
-    struct list others;       /* likewise */
-    struct list forgotten;    /* of struct forgotten: in the session, and not followed there any more */
-    uint32_t in_flight;       /* fetches whose answer was not worked off */
-    uint32_t unanswered;      /* fetches whose answer has not come */
-    struct env_hook hook;     /* sends what is due */
+    struct list due;          /* of struct fetch_state: to be listed in the next fetch */
+    struct list others;       /* of struct fetch_state: the fetcher's remaining partitions */
+    struct list forgotten;    /* of struct forgotten: partitions to remove from the fetch session */
+    uint32_t in_flight;       /* fetches whose response is not fully processed */
+    uint32_t unanswered;      /* fetches whose response has not arrived */
+    struct env_hook hook;     /* runs fetcher_run at the end of the loop iteration */
     struct env_timer retry;
     uint32_t retry_ms;
     char host[PEER_HOST_MAX + 1]; /* of the last attempt to connect */
@@ -83,33 +84,33 @@ struct forgotten {
 struct replica_fetchers {
     struct replica_fetchers_options options;
     struct image *image; /* NULL: none yet */
-    int64_t own_epoch;   /* of this node's registration there; -1: none by this process */
+    int64_t own_epoch;   /* this node's broker epoch in `image`; -1: this process is not registered there */
     struct list fetchers;
-    struct list idle; /* of struct fetch_state: those without a feed */
-    uint32_t count;   /* of feeds */
-    int64_t unpersisted[REPLICA_DIRECTORIES_MAX]; /* bytes that were fetched and are not kept yet */
+    struct list idle; /* of struct fetch_state: the partitions without a fetcher */
+    uint32_t count;   /* of fetchers */
+    int64_t unpersisted[REPLICA_DIRECTORIES_MAX]; /* per log directory: fetched bytes that are not durable yet */
     bool stopping;
 };
 
 /* replica_fetcher.c */
 void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fetch_state *follow);
 void fetcher_leave(struct fetch_state *follow);
-/* So many bytes more, or less, are being kept in a log directory. While they are too many its feeds ask for nothing. */
+/* Adds `bytes`, which may be negative, to a log directory's backlog. Its fetchers pause while that is too large. */
 void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t directory, int64_t bytes);
-/* The follow is to be named. */
+/* Queues the partition for its fetcher's next request. */
 void fetcher_add_due(struct fetch_state *follow);
 
 /* fetch_state.c */
 struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct partition *partition);
 struct fetch_state *fetch_state_find(const struct partition *partition);
 void fetch_state_free(struct fetch_state *follow);
-/* The partition may have another role. */
+/* Applies the partition's current role: switches fetchers if the leader has changed, and resets the back-off. */
 void fetch_state_update(struct fetch_state *follow);
-/* The connection is lost: what was named is to be named again. */
+/* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
-/* Where the leader is to go on: everything in front of it is kept. */
+/* The offset for the next fetch, which acknowledges all records below it as durable. */
 int64_t fetch_state_offset(struct fetch_state *follow);
-/* The leader's answer; its records are borrowed until the turn's end. */
+/* Handles the partition's part of a response. Borrows its records until the end of the loop iteration. */
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *answer);
 
 #endif
