@@ -1,4 +1,4 @@
-/* From wishes for other in-sync replicas to AlterPartition, and back. */
+/* Batches ISR change proposals into AlterPartition requests and returns the outcomes; see alter_partition_sender.h. */
 #include "storage-node/cluster/alter_partition_sender.h"
 
 #include "common/base/assert.h"
@@ -14,7 +14,7 @@
 #define REPORTS_CONNECT_TIMEOUT_MS 1000
 #define REPORTS_RETRY_NS (50 * NS_PER_MS)
 #define REPORTS_RESPONSE_MAX (16U << 20)
-/* Partitions of one request: the controllers decide on them in one batch. */
+/* Partitions per request; the controllers commit the changes of one request as one batch. */
 #define REPORTS_AT_ONCE THRESHOLD("reports.isr", 1000, 1, 3)
 /* The first version with broker epochs (KIP-903). */
 #define REPORTS_VERSION 3
@@ -24,13 +24,13 @@ struct alter_partition_sender {
     int32_t node_id;
     struct controller_link *link;
     uint32_t timeout_ms;
-    struct rpc_client *client; /* NULL: not connected, nor connecting */
+    struct rpc_client *client; /* NULL: neither connected nor connecting */
     bool open;
     struct list waiting; /* of struct isr_proposal */
-    struct list sent;    /* in the request that is under way */
+    struct list sent;    /* of struct isr_proposal: in the request in flight */
     struct rpc_call call;
     bool calling;
-    struct env_hook hook; /* what a turn has gathered is sent at its end */
+    struct env_hook hook; /* sends the proposals of a loop iteration at its end */
     struct env_timer timer; /* next attempt to connect */
     bool stopping;
     void (*stopped)(void *context);
@@ -59,7 +59,7 @@ static void reports_end(struct list *list, enum isr_result answer)
     }
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static struct isr_proposal *reports_find_sent(struct alter_partition_sender *reports, struct uuid topic_id,
                                               int32_t partition)
@@ -75,13 +75,13 @@ static struct isr_proposal *reports_find_sent(struct alter_partition_sender *rep
     return NULL;
 }
 
-/* The controller tells the state that it has now. */
+/* Derives a proposal's outcome from the partition state that the controller returned. */
 static void report_take_answer(struct isr_proposal *report,
                                const struct alter_partition_response_topics_partitions *answer)
 {
-    /* A controller that was deposed may have written it down before: the next one goes on with that.
-     * NEW_LEADER_ELECTED says that the ISR was committed and has completed a reassignment. Until the metadata shows
-     * that, this node still leads, and must commit nothing that the new replicas lack. */
+    /* Two errors are no rejections. With NOT_CONTROLLER, a deposed controller may already have appended the change, and
+     * its successor may commit it. NEW_LEADER_ELECTED says that the ISR was committed and has completed a reassignment.
+     * Until the metadata shows that, this node still leads, and must commit nothing that the new replicas lack. */
     report->answer = answer->error_code == ERROR_NOT_CONTROLLER || answer->error_code == ERROR_NEW_LEADER_ELECTED
                          ? ISR_UNKNOWN
                          : ISR_REFUSED;
@@ -91,7 +91,7 @@ static void report_take_answer(struct isr_proposal *report,
         return;
     }
     if (answer->leader_epoch != report->leader_epoch || answer->isr_count > PARTITION_REPLICAS_MAX) {
-        report->answer = ISR_UNKNOWN; /* committed in a new leader epoch: the metadata will tell */
+        report->answer = ISR_UNKNOWN; /* committed in a new leader epoch: wait for the metadata */
         return;
     }
     if (answer->partition_epoch == report->partition_epoch) {
@@ -114,7 +114,7 @@ static void reports_take_answers(struct alter_partition_sender *reports,
         const struct alter_partition_response_topics *topic = &response->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            /* In the order of the request: the first of the list. */
+            /* The response is in request order, so the search ends at the first entry. */
             struct isr_proposal *report =
                 reports_find_sent(reports, topic->topic_id, topic->partitions[j].partition_index);
 
@@ -154,7 +154,7 @@ static void reports_answered(struct rpc_call *call)
 
 static void reports_connect(struct alter_partition_sender *reports);
 
-/* Partitions that follow each other and are of one topic share its entry. */
+/* Consecutive partitions of one topic share a topic entry. */
 static void reports_fill(struct alter_partition_sender *reports, struct arena *arena, uint32_t count,
                          struct alter_partition_request *request)
 {
@@ -238,7 +238,7 @@ static void reports_opened(void *context, struct rpc_client *client)
     struct alter_partition_sender *reports = context;
 
     if (rpc_client_version(client, API_ALTER_PARTITION, REPORTS_VERSION) != REPORTS_VERSION) {
-        /* A controller from before there were replicas. */
+        /* The controller runs a release without replication. */
         reports_end(&reports->waiting, ISR_REFUSED);
         rpc_client_close(client);
         return;
@@ -263,7 +263,7 @@ static void reports_closed(void *context, struct rpc_client *client, enum status
 
 static const struct rpc_client_handler REPORTS_HANDLER = {.opened = reports_opened, .closed = reports_closed};
 
-/* To the controller that hears our heartbeats. While there is none it is looked for again and again. */
+/* Connects to the controller that accepts this node's heartbeats; polls while there is none. */
 static void reports_connect(struct alter_partition_sender *reports)
 {
     const struct controller_link_listener *controller = controller_link_active(reports->link);

@@ -1,4 +1,4 @@
-/* Where replicas lie, for the controllers. */
+/* Batches directory assignments into AssignReplicasToDirs requests; see directory_assignments.h. */
 #include "storage-node/cluster/directory_assignments.h"
 
 #include "common/base/arena.h"
@@ -14,12 +14,13 @@
 #include "storage-node/cluster/controller_link.h"
 #include "wire/assign_replicas_to_dirs.h"
 
-/* Replicas in one request. */
+/* Replicas per request. */
 #define PLACES_AT_ONCE THRESHOLD("reports.directories", 1000, 1, 3)
-/* What a partition opens in a moment goes together. */
+/* The delay before sending, so that partitions which open at about the same time share a request. */
 #define PLACES_GATHER_NS (50 * NS_PER_MS)
 #define PLACES_RETRY_NS NS_PER_SECOND
-/* A replica that has to begin anew is refused as long as nobody else has the records. */
+/* The retry interval for an empty replica on a replaced disk, which is rejected while no other replica has the
+ * records. */
 #define PLACES_REFUSED_NS (10 * NS_PER_SECOND)
 
 struct place_report {
@@ -32,10 +33,10 @@ struct place_report {
 struct directory_assignments {
     struct directory_assignments_options options;
     struct env *env;
-    struct list waiting; /* of struct place_report */
-    struct map known;    /* the same, by partition */
-    struct list sent;    /* likewise, in the request under way */
-    struct list refused; /* likewise, for later */
+    struct list waiting; /* of struct place_report: to be sent */
+    struct map known;    /* the reports in `waiting`, by partition */
+    struct list sent;    /* of struct place_report: in the request in flight */
+    struct list refused; /* of struct place_report: retried when refused_timer fires */
     struct rpc_call call;
     struct env_timer timer;
     struct env_timer refused_timer;
@@ -56,7 +57,7 @@ static bool place_is(const void *value, const void *key)
     return report->partition == wanted->partition && uuid_equal(report->topic_id, wanted->topic_id);
 }
 
-/* What is waiting already is newer. */
+/* Queues the report, or frees it if one for its partition is already queued, because that one is newer. */
 static void places_wait(struct directory_assignments *reports, struct place_report *report)
 {
     const uint64_t hash = place_hash(report->topic_id, report->partition);
@@ -103,7 +104,8 @@ static void places_later(struct directory_assignments *reports, uint64_t delay_n
     }
 }
 
-/* A partition that is refused by itself is gone, or moved: the metadata tells. */
+/* Only KAFKA_STORAGE_ERROR is retried. Other errors mean that the partition was deleted or reassigned, which the
+ * metadata will show. */
 static void places_end_one(struct directory_assignments *reports, struct place_report *report, int16_t error)
 {
     if (uuid_equal(report->directory, DIRECTORY_LOST)) {
@@ -118,7 +120,7 @@ static void places_end_one(struct directory_assignments *reports, struct place_r
     memory_free(report);
 }
 
-/* The answer has the order of the request. */
+/* The response lists the partitions in request order. */
 static void places_end(struct directory_assignments *reports, const struct assign_replicas_to_dirs_response *response)
 {
     for (int32_t i = 0; i < response->directories_count; i++) {
@@ -162,7 +164,7 @@ static void places_try_refused(void *context)
     places_later(reports, 0);
 }
 
-/* Replicas that follow each other and lie in one directory share its entry. */
+/* Consecutive replicas in one log directory share a directory entry. */
 static void places_fill(struct directory_assignments *reports, struct arena *arena, size_t count,
                         struct assign_replicas_to_dirs_request *request)
 {
@@ -203,7 +205,7 @@ static void places_send(void *context)
         return;
     }
     if (rpc_client_version(client, API_ASSIGN_REPLICAS_TO_DIRS, 0) < 0) {
-        while (!list_empty(&reports->waiting)) { /* a controller that places all replicas itself */
+        while (!list_empty(&reports->waiting)) { /* the controller does not support assignments by nodes */
             places_end_one(reports, places_take(reports), ERROR_UNSUPPORTED_VERSION);
         }
         return;

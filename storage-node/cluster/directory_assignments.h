@@ -1,5 +1,7 @@
-/* Tells the controllers in which log directories replicas lie (KIP-858) that they had not placed there themselves: who
- * leads in a directory that fails is known to them only by this. On the first loop. */
+/* Reports directory assignments to the controllers with AssignReplicasToDirs (KIP-858), for replicas that are not in
+ * the log directory that the controllers chose. When a directory fails, the controllers depend on these assignments to
+ * know which partitions need a new leader. Replicas that have lost records are reported here too. Runs on the first
+ * loop. */
 #ifndef CLUSTER_DIRECTORY_ASSIGNMENTS_H
 #define CLUSTER_DIRECTORY_ASSIGNMENTS_H
 
@@ -14,22 +16,24 @@ struct directory_assignments_options {
     struct env *env;
     int32_t node_id;
     struct controller_link *link;
-    struct alter_partition_sender *controller; /* whose connection is used */
+    struct alter_partition_sender *controller; /* lends its connection to the active controller */
     uint32_t timeout_ms;
-    /* A controller has heard of a replica in DIRECTORY_LOST; `noted`: it does not lead now, and the metadata says so.
-     * Else there is nobody else who could, or the controller knows no such thing. */
+    /* A controller has responded to a DIRECTORY_LOST report. With `noted`, the replica cannot lead, and the metadata
+     * will show that. Otherwise the report was rejected: there is no other replica, or the controller does not support
+     * it. */
     void (*lost)(void *context, struct uuid topic_id, int32_t partition, bool noted);
     void *context;
 };
 
 struct directory_assignments *directory_assignments_create(const struct directory_assignments_options *options);
-/* The partition's replica lies in the directory of this id, or has lost records: DIRECTORY_LOST. Told until a
- * controller has taken note; what was added before and is not on its way is forgotten. */
+/* Reports that the partition's replica is in the log directory with this id, or has lost records (DIRECTORY_LOST). The
+ * report is retried until a controller responds. It replaces a queued report for the partition that is not in
+ * flight. */
 void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
                                struct uuid directory);
-/* Before alter_partition_sender_stop, which ends the request under way. */
+/* Call before alter_partition_sender_stop, which ends the request in flight. */
 void directory_assignments_stop(struct directory_assignments *reports);
-/* After that. */
+/* Call after the AlterPartition sender has stopped. */
 void directory_assignments_destroy(struct directory_assignments *reports);
 
 #endif

@@ -12,7 +12,8 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
                                         .disk = disk,
                                         .directories = directories,
                                         .pending = !directories_failed(directories, 0)};
-    /* A newer epoch in all directories is the outcome of that registration, or of a later one. */
+    /* If all directories have a newer epoch, the pending registration or a later one has completed, and it is
+     * outdated. */
     if (log_directory_registration_read(disk, path, &found) && directories_intact(directories, found.previous_epoch) &&
         epoch <= found.previous_epoch) {
         incarnation->registration = found;
@@ -22,7 +23,7 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
         log_directory_registration_write(disk, path, &incarnation->registration) == STATUS_OK) {
         return STATUS_OK;
     }
-    /* A node starts on a full disk too. */
+    /* A node must be able to start on a full disk, so continue without the file. */
     incarnation->pending = false;
     return log_directory_registration_remove(disk, path);
 }
@@ -30,7 +31,7 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
 enum status incarnation_registered(struct incarnation *incarnation, int64_t broker_epoch)
 {
     struct directories *directories = incarnation->directories;
-    /* The successor does not find a failed directory intact. */
+    /* The file may stay in a failed directory: a successor will not find the directories intact, and will ignore it. */
     const bool removes = incarnation->pending && !directories_failed(directories, 0);
 
     directories_set_epoch(directories, broker_epoch);

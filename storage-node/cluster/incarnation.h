@@ -1,13 +1,14 @@
-/* The identity with which a node's process registers.
+/* The incarnation id and the previous broker epoch with which a node's process registers.
  *
- * The controllers take a node to have lost records unless it names the broker epoch of its last registration. A process
- * that is killed after they have committed its registration, and before it has written the new epoch, leaves the older
- * one. Its successor would be removed from the eligible leaders although it has everything, and a replica that has
- * really lost records could be elected. So a process writes its registration to the first log directory beforehand, and
- * a successor that has lost nothing sends the same one, which the controllers see as a retry.
+ * The controllers assume that a node has lost records unless it presents the broker epoch of its last registration. If
+ * a process is killed after the controllers have committed its registration but before it has persisted the new epoch,
+ * the disk still has the older one. The next process would then be removed from the eligible leader replicas although
+ * it has all records, and a replica that really lost records could be elected. A process therefore persists its
+ * registration in the first log directory before sending it. A successor that has lost nothing sends that registration
+ * again, and the controllers treat it as a retry.
  *
- * That is safe because a process removes the file before its first heartbeat: an incarnation that is taken over has
- * never been unfenced. */
+ * Reusing an incarnation is safe because a process removes the file before its first heartbeat: an incarnation that is
+ * taken over has never been unfenced. */
 #ifndef CLUSTER_INCARNATION_H
 #define CLUSTER_INCARNATION_H
 
@@ -19,14 +20,16 @@ struct incarnation {
     /* Private. */
     struct disk *disk;
     struct directories *directories;
-    bool pending; /* the file may exist */
+    bool pending; /* the registration file may exist */
 };
 
-/* Between directories_open and directories_begin; borrows both. Takes over a pending registration, or begins one with
- * `fresh_id`. An error: an outdated one can be neither replaced nor removed, and the node must not start. */
+/* Call between directories_open and directories_begin. Borrows `disk` and `directories`. Takes over a pending
+ * registration, or starts one with `fresh_id`. Fails if an outdated registration file can be neither replaced nor
+ * removed; the node must not start then. */
 MUST_USE enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk,
                                        struct directories *directories, struct uuid fresh_id);
-/* Writes the epoch. An error: a successor could take over this incarnation, so the node must not send a heartbeat. */
+/* Persists the broker epoch and removes the registration file. After a failure a successor could take over this
+ * incarnation, so the node must not send a heartbeat. */
 MUST_USE enum status incarnation_registered(struct incarnation *incarnation, int64_t broker_epoch);
 
 #endif

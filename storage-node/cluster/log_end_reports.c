@@ -1,4 +1,4 @@
-/* Ends of logs for the controllers. */
+/* See log_end_reports.h. */
 #include "storage-node/cluster/log_end_reports.h"
 
 #include "common/base/arena.h"
@@ -16,7 +16,7 @@ void log_end_reports_deinit(struct log_end_reports *told)
     *told = (struct log_end_reports){0};
 }
 
-/* The older half of what nobody waits for goes. */
+/* Drops the older half of the delivered reports. */
 static void log_end_reports_forget(struct log_end_reports *told)
 {
     const size_t gone = told->told / 2;

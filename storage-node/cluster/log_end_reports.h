@@ -1,5 +1,6 @@
-/* What a node tells the controllers of its replicas that nobody leads: how long their logs are. Part of its heartbeats;
- * a controller that becomes active hears it again. */
+/* Reports the log end offsets of this node's replicas of leaderless partitions to the controllers, which use them to
+ * choose the longest log in an unclean election (controller/state/log_ends.h). The reports travel in heartbeats, and
+ * are sent again when another controller becomes active. A zeroed struct log_end_reports is empty. */
 #ifndef CLUSTER_LOG_END_REPORTS_H
 #define CLUSTER_LOG_END_REPORTS_H
 
@@ -11,32 +12,33 @@
 struct arena;
 struct broker_heartbeat_request;
 
-/* Kept for the next controller; beyond that the oldest are forgotten. */
+/* Delivered reports are retained for the next controller. At this many reports, the oldest delivered ones are
+ * dropped. */
 #define LOG_END_REPORTS_MAX 10000
 
 struct log_end_report {
     struct uuid topic_id;
     int32_t partition;
-    int32_t leader_epoch; /* since which nobody leads it */
-    int32_t last_epoch;   /* of the last batch, -1: there is none */
-    int64_t offset;       /* behind it */
+    int32_t leader_epoch; /* the epoch in which the partition has no leader */
+    int32_t last_epoch;   /* leader epoch of the last batch; -1: the log is empty */
+    int64_t offset;       /* the log end offset */
 };
 
 struct log_end_reports {
-    struct log_end_report *ends; /* in the order of their coming */
+    struct log_end_report *ends; /* oldest first */
     size_t count;
     size_t capacity;
-    size_t told;  /* the first so many were */
-    size_t asked; /* so many more are in the heartbeat under way */
+    size_t told;  /* how many of the first reports were delivered */
+    size_t asked; /* how many of the following ones are in the heartbeat in flight */
 };
 
 void log_end_reports_deinit(struct log_end_reports *told);
 void log_end_reports_add(struct log_end_reports *told, const struct log_end_report *end);
-/* Puts the next ones into a heartbeat. */
+/* Adds the next undelivered reports to a heartbeat request, allocating from `arena`. */
 void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, struct broker_heartbeat_request *request);
-/* It was taken, or not. */
+/* The heartbeat has ended. Unless the controller accepted it (`taken`), its reports are sent again. */
 void log_end_reports_on_response(struct log_end_reports *told, bool taken);
-/* Another controller: it knows nothing. */
+/* Marks all reports as undelivered, because another controller has become active. */
 void log_end_reports_resend(struct log_end_reports *told);
 static inline bool log_end_reports_waiting(const struct log_end_reports *told)
 {
