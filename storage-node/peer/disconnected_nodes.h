@@ -1,8 +1,10 @@
-/* Nodes whose connection broke a moment ago: most probably they are gone, and the controllers are about to say who
- * leads instead. Until then clients who ask for leaders are let wait for a moment (election_wait.h), and then told that
- * there is none; those who were sent to the dead one would find out by themselves, and ask a second later.
+/* Nodes whose connection has just broken. Such a node has most likely died, and the controllers are about to elect new
+ * leaders. Until then, Metadata requests wait briefly (server/admin/election_wait.h) and then report no leader. A
+ * client that was sent to the dead node would have to discover the failure itself, and would ask again only a second
+ * later.
  *
- * For all loops of a process. A place may be taken over by another node: that one's clients only ask later. */
+ * The table is lock-free and shared by all loops of a process. A node may overwrite the slot of another, which only
+ * delays the failover of that node's clients. */
 #ifndef PEER_DISCONNECTED_NODES_H
 #define PEER_DISCONNECTED_NODES_H
 
@@ -16,7 +18,7 @@
 
 struct disconnected_nodes {
     struct disconnected_node {
-        _Atomic int64_t epoch; /* of its registration, which no other node ever has; 0: none */
+        _Atomic int64_t epoch; /* the node's broker epoch, which is unique in the cluster; 0: the slot is free */
         _Atomic uint64_t until_ns;
     } places[DISCONNECTED_NODES_SLOTS];
     struct fenced_node {
@@ -26,16 +28,17 @@ struct disconnected_nodes {
 };
 
 void disconnected_nodes_add(struct disconnected_nodes *lost, int64_t epoch, struct env *env);
-/* It answers after all. */
+/* The node with this broker epoch is reachable again. */
 void disconnected_nodes_remove(struct disconnected_nodes *lost, int64_t epoch);
-/* False a second later too: if the controllers still reach it, it leads on. On a loop, or a worker of `env`. */
+/* Whether the node with this broker epoch was added within the last second. Entries expire because a node that the
+ * controllers can still reach remains the leader. Call on a loop, or on a worker of `env`. */
 bool disconnected_nodes_has(const struct disconnected_nodes *lost, int64_t epoch, struct env *env);
 
 /* Node `id` was in service and is fenced now. Metadata responses list it for three more seconds: librdkafka looks for
- * another coordinator only while it still tries to reach the old one, and stops trying when that is not listed. */
+ * another coordinator only while it still tries to reach the old one, and stops trying once that node is not listed. */
 void disconnected_nodes_add_fenced(struct disconnected_nodes *lost, int32_t id, struct env *env);
-/* Whether those seconds are still running, also if the node has registered again. Called like
- * disconnected_nodes_has. */
+/* Whether node `id` was fenced within the last three seconds, even if it has registered again since. Call on a loop, or
+ * on a worker of `env`. */
 bool disconnected_nodes_just_fenced(const struct disconnected_nodes *lost, int32_t id, struct env *env);
 
 #endif

@@ -1,4 +1,4 @@
-/* What has gathered for a node goes to it in one request. */
+/* See peer_queue.h. */
 #include "storage-node/peer/peer_queue.h"
 
 #include "common/base/assert.h"
@@ -14,7 +14,7 @@
 
 struct peer_queue_request {
     struct peer_queue_node *node;
-    struct list errands; /* that it carries; none: it is free */
+    struct list errands; /* the items of the request; empty: the slot is free */
     struct rpc_call call;
 };
 
@@ -26,7 +26,7 @@ struct peer_queue_node {
     bool open;
     struct list waiting; /* of struct peer_queue_item */
     struct peer_queue_request requests[PEER_QUEUE_IN_FLIGHT_MAX];
-    struct env_hook hook; /* sends what has gathered in the turn */
+    struct env_hook hook; /* sends the items of a loop iteration at its end */
 };
 
 struct peer_queue {
@@ -36,7 +36,7 @@ struct peer_queue {
     bool stopping;
 };
 
-/* Gives back a list of errands, which are not the node's any more. */
+/* Passes the items of `list` to `answered`. They are unlinked from it first. */
 static void peer_queue_return(struct peer_queue *errands, struct list *list, const void *response, int16_t version)
 {
     struct list returned;
@@ -73,7 +73,7 @@ static void peer_queue_closed(void *context, struct rpc_client *client, enum sta
     }
     node->client = NULL;
     node->open = false;
-    /* Somebody else may have their part by now: who leads is looked up anew. */
+    /* Another node may lead the items' partitions by now, so return them to their owner for a new look-up. */
     peer_queue_return(node->errands, &node->waiting, NULL, 0);
     peer_queue_node_look(node);
 }
