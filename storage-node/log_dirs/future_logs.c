@@ -1,4 +1,4 @@
-/* A list that is made at the start. */
+/* See future_logs.h. */
 #include "storage-node/log_dirs/future_logs.h"
 
 #include "common/base/memory.h"

@@ -1,5 +1,5 @@
-/* Partitions that were on their way to another log directory of this node when it stopped: TOPIC-N.<id>-future is left
- * there, and says that the move is still wanted. It begins anew, with the same name. */
+/* Future logs that were found at start-up. A directory TOPIC-N.<id>-future shows that a move to that log directory was
+ * in progress when the node stopped, and is still wanted. The copy starts over under the same name. */
 #ifndef LOG_DIRS_FUTURE_LOGS_H
 #define LOG_DIRS_FUTURE_LOGS_H
 

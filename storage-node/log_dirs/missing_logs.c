@@ -1,4 +1,4 @@
-/* Partitions that were there. */
+/* See missing_logs.h. */
 #include "storage-node/log_dirs/missing_logs.h"
 
 #include "common/base/hash.h"
@@ -9,7 +9,7 @@ static bool missing_is(const void *value, const void *key)
     return string_equal(string_of(((const struct missing_log *)value)->name), *(const struct string *)key);
 }
 
-/* Clients choose the names of topics. */
+/* The hash is keyed because clients choose topic names. */
 static uint64_t missing_hash(struct string name)
 {
     return hash_keyed(name.data, name.size);

@@ -1,5 +1,5 @@
-/* Partitions that checkpoints of a log directory speak of although they do not lie there: somebody has deleted or moved
- * their directories, and what is opened in their place may have fewer records. */
+/* Partitions that a log directory's checkpoint files list although their directories are not there, because they were
+ * deleted or moved by hand. A log that is opened in the place of one may have fewer records, which must be reported. */
 #ifndef LOG_DIRS_MISSING_LOGS_H
 #define LOG_DIRS_MISSING_LOGS_H
 
@@ -9,9 +9,9 @@
 
 struct missing_log {
     char *name; /* TOPIC-N */
-    struct uuid owner;  /* zero: no checkpoint says whose it was */
-    int64_t end;        /* it had all below */
-    uint16_t directory; /* whose checkpoints say so */
+    struct uuid owner;  /* the topic id; zero: no checkpoint names one */
+    int64_t end;        /* the log had all records below this offset */
+    uint16_t directory; /* the log directory whose checkpoints list it */
 };
 
 struct missing_logs {
@@ -20,13 +20,15 @@ struct missing_logs {
 
 void missing_logs_init(struct missing_logs *missing);
 void missing_logs_deinit(struct missing_logs *missing);
-/* What was committed comes first, without an owner; what was kept adds one, and counts where nothing was committed: a
- * follower may have given up what it had beyond that. Of several directories the one that had most is right. */
+/* Records a checkpoint entry. A directory's high watermark is noted first, without an owner. Its recovery point adds
+ * the owner, but sets `end` only if there was no high watermark, because a follower may have truncated uncommitted
+ * records. Among several directories, the highest offset wins. */
 void missing_logs_note(struct missing_logs *missing, struct string name, uint16_t directory, struct uuid owner,
                        int64_t end);
-/* How far the log of this topic came; 0: nothing is missing. Told once, since whoever comes back later begins anew. */
+/* Returns the end offset that the missing log of topic `owner` had; 0 if none is missing. Removes the entry, because a
+ * replica that is assigned to this node again later starts empty. */
 int64_t missing_logs_take(struct missing_logs *missing, struct string name, struct uuid owner);
-/* The next one, in no order; `at` is 0 in the beginning. NULL: there are no more. */
+/* Iterates in no particular order; *at starts at 0. Returns NULL at the end. */
 const struct missing_log *missing_logs_next(const struct missing_logs *missing, size_t *at);
 
 #endif

@@ -7,8 +7,8 @@
 #include "common/base/uuid.h"
 #include "common/env/disk.h"
 
-/* The name of a partition's directory, "TOPIC-N", in `text`. A topic may have ten thousand partitions: this is what
- * placing them all takes longest for. */
+/* Writes the name of a partition's directory, "TOPIC-N", to `text`, without a terminating zero. It avoids snprintf
+ * because formatting dominates the time to place a topic of ten thousand partitions. */
 struct string partition_path_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition);
 /* The path of the partition `name` in a log directory, in the arena. */
 const char *place_path(struct arena *arena, const char *log_directory, const char *name);
