@@ -1,4 +1,4 @@
-/* Asking the node's loops, and answering health and metrics with what they say: see node_monitor.h. */
+/* Collects snapshots from the node's loops and serves the health and metrics pages from them; see node_monitor.h. */
 #include "storage-node/node/node_monitor.h"
 
 #include "common/base/memory.h"
@@ -12,13 +12,13 @@
 
 #include <time.h>
 
-/* Loops answer within a turn or a few. Who has no time now is taken by his last word. */
+/* How long to wait for the loops' snapshots. A loop that is too busy to respond is represented by its previous one. */
 #define PATIENCE_NS (100 * NS_PER_MS)
-/* Who has never said anything is waited for longer: without him there are no sums. */
+/* The longer wait for a loop's first snapshot, without which there are no totals. */
 #define FIRST_PATIENCE_NS (3 * NS_PER_SECOND)
-/* A loop that is silent for so long hangs. */
+/* A loop that has not responded for this long is considered hung. */
 #define HANGS_NS (30 * NS_PER_SECOND)
-/* The share of time that a loop is idle is that of at least so long. */
+/* The shortest interval over which a loop's idle ratio is measured. */
 #define IDLE_NS (5 * NS_PER_SECOND)
 
 struct loop_idle {
@@ -37,10 +37,10 @@ struct node_monitor {
     struct topic_metrics topics;
     struct env *lag_env;
     struct lag_service lag;
-    struct lag_table *lag_table; /* as told last; or NULL */
+    struct lag_table *lag_table; /* the latest snapshot, or NULL */
 };
 
-/* On the first loop. */
+/* Runs on the first loop, which owns this state. */
 static void node_look(void *context, struct node_metrics *facts)
 {
     const struct node *node = context;
@@ -55,7 +55,7 @@ static void node_look(void *context, struct node_metrics *facts)
     }
 }
 
-/* What loops have given since. */
+/* Takes over the snapshots that the loops have delivered since the last call. */
 static void monitor_take(struct node_monitor *monitor)
 {
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
@@ -174,7 +174,7 @@ static int64_t wall_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / (int64_t)NS_PER_MS;
 }
 
-/* All loops have told something. */
+/* Whether every loop has delivered at least one snapshot. */
 static bool monitor_knows(const struct node_monitor *monitor)
 {
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
@@ -209,7 +209,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         monitor_take(monitor);
     }
     if (!monitor_knows(monitor)) {
-        return; /* what is not known is not there: 0 would be an answer */
+        return; /* omit unknown metrics: a 0 would be taken for a measurement */
     }
     view.lag = monitor->lag_table;
     view.now_ms = wall_ms();

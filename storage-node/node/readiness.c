@@ -1,10 +1,9 @@
-/* Whether another node may be taken down as far as this one is concerned: the conditions of /readyz that go beyond
- * having started. */
+/* The conditions of /readyz beyond having started. They tell a rolling restart whether it may stop the next node. */
 #include "storage-node/node/node_private.h"
 
-/* The session timeout is a setting of the controllers. By default it is four and a half heartbeats long. */
+/* The node does not know the session timeout, a setting of the controllers. The default is 4.5 heartbeat intervals. */
 #define UNHEARD_HEARTBEATS 4
-/* Long enough for the controllers to elect another active one. */
+/* Long enough for the controllers to elect a new active controller. */
 #define UNHEARD_MIN_NS (3 * NS_PER_SECOND)
 
 bool node_is_unheard(const struct node *node, uint64_t now_ns)
@@ -32,8 +31,9 @@ size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id)
         const struct topic_image *topic = image_held_topic_at(image, node_id, i);
         struct partition_image row;
 
-        /* A partition without a leader waits for another node, which may only be started once this one is ready. A
-         * replica that a reassignment adds is one more than the partition had, and may be throttled for hours. */
+        /* Two kinds of replica do not count. A partition without a leader waits for another node, which may only be
+         * started once this one is ready. A replica that a reassignment is adding is an extra one, and may be throttled
+         * for hours. */
         for (int32_t j = 0; topic_image_partition(topic, j, &row); j++) {
             count += row.leader >= 0 && has_id(row.replicas, row.replica_count, node_id) &&
                      !has_id(row.isr, row.isr_count, node_id) && !has_id(row.adding, row.adding_count, node_id);

@@ -1,4 +1,5 @@
-/* What partitions ask of the cluster for their replicas, carried from their loops to the first one and back. */
+/* Carries the partitions' requests to the controllers from their own loops to the first loop, and the outcomes back:
+ * ISR proposals, directory assignments, lost records and log end offsets. */
 #include "common/base/memory.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
@@ -27,7 +28,7 @@ static void node_isr_answered(struct isr_proposal *report)
     const struct node *node = CONTAINER_OF(shard->service, struct node, service);
 
     if (node->stop_round_started) {
-        memory_free(report); /* the loops may have ended before they hear of it */
+        memory_free(report); /* the partition's loop may end before a message reaches it */
         return;
     }
     report->message.deliver = shard_isr_answered;
@@ -41,13 +42,14 @@ static void node_isr_wished(struct env_message *message)
     const struct node *node = CONTAINER_OF(shard->service, struct node, service);
 
     if (node->alter_partition_sender == NULL) {
-        memory_free(report); /* stopped */
+        memory_free(report); /* the sender has been stopped */
         return;
     }
     alter_partition_sender_add(node->alter_partition_sender, report);
 }
 
-/* The controllers refuse who is fenced or about to stop; one that stops goes on fetching until it is gone. */
+/* The controllers reject an ISR with a member that is fenced or in controlled shutdown. A node that is shutting down
+ * keeps fetching until it exits, so it would be proposed again and again. */
 static bool shard_may_wish(const struct shard *shard, const struct isr_member *isr, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -85,7 +87,7 @@ bool node_expects(const struct node *node, const struct net_accepted *accepted)
     net_accepted_peer(node->env->net, accepted, text);
     port = strrchr(text, ':');
     address.size = port != NULL ? (size_t)(port - text) : 0;
-    /* Where this node is too clients may be as well. */
+    /* This node's own address does not identify a peer: clients may run on the same host. */
     if (address.size == 0 || broker_is_at(image_broker(node->image, node->id), address)) {
         return false;
     }
@@ -119,7 +121,7 @@ void shard_isr_wished(void *context, struct partition *partition, const struct i
     env_post(shard->service->shards[0].env, &report->message);
 }
 
-/* --- where replicas lie, and what they have lost --- */
+/* --- directory assignments and lost records --- */
 
 struct replica_report {
     struct env_message message;
@@ -129,9 +131,9 @@ struct replica_report {
     struct uuid topic_id;
     int32_t partition;
     uint16_t directory;
-    bool lost;  /* its records are */
-    bool moved; /* it is new there */
-    bool noted; /* of an answer */
+    bool lost;  /* the replica has lost records */
+    bool moved; /* the replica has just moved to `directory` */
+    bool noted; /* in the outcome of a loss: the controllers have recorded it */
 };
 
 static void node_tell_replica(struct replica_report *report)
@@ -150,7 +152,8 @@ static void node_tell_replica(struct replica_report *report)
     memory_free(report);
 }
 
-/* What the metadata told before the node has caught up with it may be of an earlier loss. */
+/* Reports wait until the node has caught up with the metadata. A partition with lost records comes online once its role
+ * shows the loss, and metadata that is still being replayed could show an earlier loss instead of this one. */
 static void node_replica_reported(struct env_message *message)
 {
     struct replica_report *report = CONTAINER_OF(message, struct replica_report, message);
@@ -200,7 +203,7 @@ void shard_replica_moved(void *context, struct partition *partition)
     shard_report(context, partition, (struct replica_report){.moved = true});
 }
 
-/* --- how long logs are that nobody leads --- */
+/* --- log end offsets of leaderless partitions --- */
 
 struct end_report {
     struct env_message message;
@@ -232,14 +235,14 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
                                   .end = {.topic_id = partition->topic->id,
                                           .partition = partition->index,
                                           .leader_epoch = partition->role.leader_epoch,
-                                          /* Not of one in which it led and got nothing. */
+                                          /* The last record's epoch, not a later one without records. */
                                           .last_epoch = partition_log_epoch_of(partition->log, end - 1),
                                           .offset = end}};
     report->message.deliver = node_end_reported;
     env_post(report->node->env, &report->message);
 }
 
-/* --- what was made of losses --- */
+/* --- the controllers' responses to lost records --- */
 
 static void shard_loss_told(struct env_message *message)
 {
@@ -259,7 +262,7 @@ void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool
     struct replica_report *report;
 
     if (node->stop_round_started) {
-        return; /* the loops may have ended before they hear of it */
+        return; /* the partition's loop may end before a message reaches it */
     }
     report = memory_alloc_zero(1, sizeof(*report));
     report->shard = &node->service.shards[shard_of(&node->service.shards[0], topic_id, partition)];

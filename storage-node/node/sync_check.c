@@ -1,8 +1,9 @@
-/* Confirms the node's unsynced mark (decision 13). When a replica changes to the class fsync, what it acknowledged
- * before may still be in the page cache alone, and the controllers count a power cut as a loss until the node confirms.
+/* Confirms the node's unsynced mark (decision 13). When a replica changes to the class fsync, records that it
+ * acknowledged earlier may still be only in the page cache, and the controllers count a power failure as a loss until
+ * the node confirms that they are synced.
  *
- * The first round lists, on each loop, the replicas of class fsync with their written ends. Later rounds drop those
- * that are durable up to there. Appends that come meanwhile do not move the ends, so a busy node finishes too. */
+ * The first round lists, on each loop, the replicas of class fsync with their written end offsets. Later rounds drop
+ * those that are durable up to that offset. Later appends do not move the offsets, so a busy node finishes too. */
 #include "common/base/memory.h"
 #include "common/config/reported_settings.h"
 #include "storage-node/node/node_private.h"
