@@ -1,4 +1,4 @@
-/* Copying a log to where it will live. */
+/* See log_copy.h. */
 #include "storage-node/log/log_copy.h"
 
 #include "common/base/memory.h"
@@ -11,21 +11,21 @@
 
 #define COPY_OPEN_MAX 16
 
-/* One segment's copy. */
+/* The progress of one segment's copy. */
 struct copied {
     int64_t base_offset;
     int64_t end_offset;
-    uint32_t size;   /* of the .log, as far as it is valid */
-    uint32_t copied; /* ... as far as it was copied */
-    bool sealed;     /* nothing of it changes any more */
-    bool whole;      /* so it was copied with all its files, durably */
+    uint32_t size;   /* valid bytes of the .log */
+    uint32_t copied; /* bytes of the .log that are copied */
+    bool sealed;     /* the segment's files no longer change */
+    bool whole;      /* all files of the sealed segment are copied and synced */
 };
 
 struct log_copy {
     struct disk *disk;
-    char *directory; /* that the log will have */
-    char *making;    /* ... and that it has until it is complete */
-    char *source;    /* as the log was noted last */
+    char *directory; /* the log's final path */
+    char *making;    /* the path of the copy until it is complete; NULL: no valid name exists */
+    char *source;    /* the log's current path */
     struct copied *segments;
     size_t count;
     bool made;
@@ -49,9 +49,9 @@ struct log_copy *log_copy_create(struct disk *disk, const char *directory, struc
 void log_copy_destroy(struct log_copy *copy)
 {
     if (copy->left && !copy->made && !copy->finished && copy->making != NULL) {
-        (void)!disk_make_directory(copy->disk, copy->making); /* else nobody remembers it */
+        (void)!disk_make_directory(copy->disk, copy->making); /* otherwise the next start would not know of the move */
     } else if (copy->made && !copy->finished && !copy->left) {
-        (void)!partition_directory_remove(copy->disk, copy->making); /* the next start tries again */
+        (void)!partition_directory_remove(copy->disk, copy->making); /* after a failure the next start tries again */
     }
     memory_free(copy->directory);
     memory_free(copy->making);
@@ -65,7 +65,7 @@ void log_copy_leave(struct log_copy *copy)
     copy->left = true;
 }
 
-/* --- how far --- */
+/* --- progress --- */
 
 static const struct copied *copy_find(const struct log_copy *copy, int64_t base_offset)
 {
@@ -89,7 +89,7 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
                                       .end_offset = segment->end_offset,
                                       .size = segment->size,
                                       .sealed = segment != log_active(log) && segment->end_offset <= log->settled_end};
-        /* Both lists ascend. */
+        /* Both lists are in ascending order. */
         while (from < copy->count && copy->segments[from].base_offset < segment->base_offset) {
             from++;
         }
@@ -152,7 +152,7 @@ static enum status copy_path(const char *directory, const char *name, char path[
     return snprintf(path, DISK_PATH_MAX, "%s/%s", directory, name) < DISK_PATH_MAX ? STATUS_OK : STATUS_TOO_LARGE;
 }
 
-/* Both ends of a file that is copied. */
+/* The source and the destination of a file copy. */
 struct copy_file {
     struct file *from;
     struct file *to;
@@ -186,7 +186,7 @@ static void copy_close(const struct copy_file *file)
     file_unref(file->to);
 }
 
-/* A whole file, durably; nothing to do if it is not there. */
+/* Copies and syncs a whole file. A missing source is no error. */
 static enum status copy_whole(const struct log_copy *copy, const char *name)
 {
     struct copy_file file;
@@ -215,7 +215,7 @@ static void part_name(int64_t offset, enum segment_part part, char name[DISK_PAT
     memmove(name, name + 2, strlen(name + 2) + 1);
 }
 
-/* The .log up to what is valid of it, or `bytes_max` more. */
+/* Copies up to `bytes_max` more of the valid part of the .log, and syncs a sealed segment once it is complete. */
 static enum status copy_segment(const struct log_copy *copy, struct copied *segment, uint64_t bytes_max)
 {
     const uint64_t left = segment->size - segment->copied;
@@ -237,7 +237,7 @@ static enum status copy_segment(const struct log_copy *copy, struct copied *segm
     }
     if (status == STATUS_OK && segment->sealed && position == segment->size) {
         status = file_sync(file.to);
-        /* A failed sync may have dropped the pages, and the next one would not say so. */
+        /* A failed sync may have dropped the pages, and the next sync would not report that, so copy them again. */
         segment->copied = status == STATUS_OK ? segment->copied : 0;
     }
     copy_close(&file);
@@ -270,7 +270,7 @@ static enum status copy_make(struct log_copy *copy)
     }
     status = disk_make_directory(copy->disk, copy->making);
     if (status != STATUS_OK && partition_directory_remove(copy->disk, copy->making) == STATUS_OK) {
-        /* What an earlier process has copied is of another time. */
+        /* The directory was left by an earlier process, and the log may have changed since: start over. */
         status = disk_make_directory(copy->disk, copy->making);
     }
     copy->made = status == STATUS_OK;
@@ -297,13 +297,13 @@ enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *co
             status = copy_parts(copy, segment);
         }
         if (status == STATUS_NOT_FOUND) {
-            status = STATUS_OK; /* retention was faster: it is not noted the next time */
+            status = STATUS_OK; /* retention has deleted the segment; the next log_copy_note drops it */
         }
     }
     return status;
 }
 
-/* --- the end --- */
+/* --- finishing --- */
 
 struct copy_rest {
     const struct log_copy *copy;
@@ -311,7 +311,7 @@ struct copy_rest {
     bool trimmed; /* the old directory has TRIMMED_FILE_NAME */
 };
 
-/* A name in the old directory, whose log rests: what is not copied with its segment. */
+/* Visits a file of the old directory, whose log is detached, and copies it unless that was done with its segment. */
 static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
 {
     struct copy_rest *rest = context;
@@ -336,7 +336,7 @@ static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
     rest->status = copy_whole(rest->copy, name);
 }
 
-/* A name in the new one: a segment that retention has taken since it was copied. */
+/* Visits a file of the new directory, and deletes it if retention has deleted its segment since it was copied. */
 static void copy_drop_name(void *context, const char *name, enum disk_kind kind)
 {
     struct copy_rest *rest = context;
@@ -380,7 +380,7 @@ static enum status copy_rest(struct log_copy *copy, const struct partition_log *
     enum status status;
 
     for (size_t i = 0; i < copy->count; i++) {
-        copy->segments[i].sealed = true; /* until the log is back on its loop */
+        copy->segments[i].sealed = true; /* nothing changes while the log is detached */
         if (!copy->segments[i].whole) {
             status = copy_segment(copy, &copy->segments[i], UINT64_MAX);
             if (status != STATUS_OK) {
@@ -398,7 +398,7 @@ static enum status copy_rest(struct log_copy *copy, const struct partition_log *
     return status == STATUS_OK ? rest.status : status;
 }
 
-/* The copy gets its name, marked as the newer one of two. */
+/* Marks the copy as the newer of the two directories, durably, and then gives it its final name. */
 static enum status copy_name(struct log_copy *copy)
 {
     char path[DISK_PATH_MAX];
@@ -417,11 +417,11 @@ static enum status copy_name(struct log_copy *copy)
         status = disk_rename(copy->disk, copy->making, copy->directory);
     }
     copy->finished = status == STATUS_OK;
-    /* A failure of this is one of the new disk, where the log lives from now on: it will see for itself. */
+    /* The log uses the new disk from now on even if this sync fails; its own writes will detect a failed disk. */
     return status == STATUS_OK ? disk_sync_parent(copy->disk, copy->directory) : status;
 }
 
-/* What the log knows of its old directory, and of files that are not ours to delete any more. */
+/* Points the log to the new directory, and drops its references to open, spare and deleted files in the old one. */
 static void copy_adopt(struct log_copy *copy, struct partition_log *log)
 {
     for (size_t i = 0; i < log->segment_count; i++) {
@@ -430,7 +430,7 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
     }
     log_spare_drop(log, 0);
     log->deleted_count = 0;
-    log->saved_offset = OFFSET_NONE; /* the journal is the old directory's */
+    log->saved_offset = OFFSET_NONE; /* the log journal belongs to the old log directory */
     memory_free(log->files.directory);
     log->files.directory = memory_copy_text(copy->directory, strlen(copy->directory));
 }
@@ -458,7 +458,7 @@ enum status log_copy_finish(struct log_copy *copy, struct partition_log *log)
     if (log->directory_made) {
         status = copy_finish(copy, log);
     } else {
-        copy->finished = true; /* nothing of it is on a disk */
+        copy->finished = true; /* the log has no files to copy */
     }
     log_leave_cache(log);
     file_cache_destroy(private);
@@ -478,6 +478,6 @@ void log_copy_settle(const struct log_copy *copy)
     char path[DISK_PATH_MAX];
 
     if (copy->finished && copy->made && copy_path(copy->directory, LOG_MOVED_NAME, path) == STATUS_OK) {
-        (void)!disk_remove(copy->disk, path); /* else a start does it */
+        (void)!disk_remove(copy->disk, path); /* after a failure the next start removes it */
     }
 }

@@ -1,11 +1,13 @@
-/* Moving a log to another directory, on another disk perhaps, while it is in use.
+/* Copies a log to another log directory, possibly on another disk, while it is in use. replica/replica_move.c drives
+ * it:
  *
- *     log_copy_note  (loop)   --extents-->  log_copy_run  (worker)   again and again, until little is left
- *     log detached            ----------->  log_copy_finish (worker)   the log lives there now
+ *     log_copy_note (loop)  --segment sizes-->  log_copy_run (worker)      repeated until little is left
+ *     the log is detached   ----------------->  log_copy_finish (worker)   the log now uses the new directory
  *
- * Batches are only added behind what was copied, and segments only go: compaction has to stay away, and after a cut the
- * copy begins anew. The new directory has another name until it is complete; then it has a file .millrace_moved until
- * the old one is gone, so that a start knows which of two directories of one name is the log. */
+ * The copy assumes that batches are only appended and that segments are only deleted whole. The log must therefore not
+ * be compacted meanwhile, and after a truncation the copy must start over. The new directory has a "-future" name until
+ * it is complete. From then until the old directory is retired it contains .millrace_moved, so that after a crash the
+ * node knows which of two directories with the same name is current. */
 #ifndef LOG_LOG_COPY_H
 #define LOG_LOG_COPY_H
 
@@ -21,30 +23,30 @@ struct partition_log;
 
 #define LOG_MOVED_NAME ".millrace_moved"
 
-/* `directory`: the path that the partition is to have. Nothing is made yet. */
+/* `directory` is the partition's future path; `unique` goes into the temporary name. Creates nothing on disk yet. */
 struct log_copy *log_copy_create(struct disk *disk, const char *directory, struct uuid unique);
-/* Forgets it, and removes what it has made, unless it was finished; blocking if there is something. */
+/* Frees the copy. Deletes its directory, unless the copy is finished or log_copy_leave was called. May block. */
 void log_copy_destroy(struct log_copy *copy);
 
-/* On the log's loop, while no copying is under way: how far the log goes now. False: a compaction is under way, ask
- * again later. */
+/* Records the log's current segments and their sizes. Call on the log's loop while log_copy_run is not running. False:
+ * a compaction is in progress; try again later. */
 MUST_USE bool log_copy_note(struct log_copy *copy, const struct partition_log *log);
-/* Its directory stays when it is destroyed, as a sign that it was wanted. */
+/* Makes log_copy_destroy leave the "-future" directory, so that the next start knows that the move is still wanted. */
 void log_copy_leave(struct log_copy *copy);
-/* Bytes of that which are not copied yet, and offsets. */
+/* The bytes and the offsets that remain to be copied, as of the last log_copy_note. */
 uint64_t log_copy_left(const struct log_copy *copy);
 int64_t log_copy_lag(const struct log_copy *copy);
-/* Bytes that are copied. */
+/* The bytes copied so far. */
 uint64_t log_copy_size(const struct log_copy *copy);
-/* On a worker: copies up to `bytes_max` more. *copied is added to. */
+/* On a worker: copies, adding the number of bytes to *copied, until that reaches `bytes_max` or nothing is left. */
 MUST_USE enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *copied);
-/* On a worker, of a detached log: the rest, durably. On failure the log is where it was, and goes on there; but if it
- * could not be made durable there it is offline. Then, or if all went well, the old directory is no longer needed once
- * log_copy_settle was called. */
+/* On a worker, with the log detached: copies the remainder durably and switches the log to the new directory. The
+ * caller then retires the old directory and calls log_copy_settle. On failure the log stays in the old directory, where
+ * it is offline if it could not be synced. */
 MUST_USE enum status log_copy_finish(struct log_copy *copy, struct partition_log *log);
-/* False: the log had never been written to, and has no directory. */
+/* After log_copy_finish, false means that the log had never been written to and has no directory. */
 bool log_copy_made(const struct log_copy *copy);
-/* The old directory has another name. */
+/* Deletes .millrace_moved. Call after the old directory has been renamed. */
 void log_copy_settle(const struct log_copy *copy);
 
 #endif

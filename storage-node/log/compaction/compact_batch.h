@@ -1,11 +1,11 @@
-/* What compaction leaves of one batch: Kafka's rules (KIP-58, KIP-534), without a file in them.
+/* Compacts a single record batch by Kafka's rules (KIP-58, KIP-534). The module does no I/O.
  *
- * A record goes if a later one has its key, or if it has no key. A delete marker (null value) stays for
- * delete.retention.ms after the first compaction that met it, which the batch notes as its delete horizon, so that
- * readers who are behind learn of it; so does a transaction's marker without records. After the horizon both are
- * purged, provided that every replica has them and an earlier compaction has passed them. Offsets, sequences and the
- * batch's range stay. Records of aborted transactions go. What cannot be read, and transactions of which it is not
- * known how they ended, are left as they are, and drop nothing of others. */
+ * A record is removed if it has no key, if a later record has its key, or if its transaction was aborted. A tombstone
+ * (a null value) is retained for delete.retention.ms after the first compaction that sees it, so that lagging consumers
+ * still read it; the batch stores that deadline as its delete horizon. A transaction marker whose records are all gone
+ * is treated like a tombstone. After the horizon both are purged, provided that every replica has them and an earlier
+ * compaction has passed them. Offsets, sequence numbers and the batch's offset range are preserved. Unreadable batches
+ * and transactions with an unknown outcome are left unchanged, and do not supersede other records. */
 #ifndef LOG_COMPACT_BATCH_H
 #define LOG_COMPACT_BATCH_H
 
@@ -13,11 +13,11 @@
 #include "storage-node/log/compaction/key_map.h"
 #include "storage-node/log/compaction/transaction_outcomes.h"
 
-/* The batches of a producer that may be sent again stay, if need be without records: a log that is opened without a
- * snapshot, and a new replica, know from them what is a duplicate and which sequence comes next. */
+/* The batches that a producer may still retry are retained, if necessary without records. A new replica, or a log that
+ * is opened without a snapshot, needs them to detect duplicates and to know the next sequence number. */
 struct producer_window {
     int64_t producer_id;
-    int64_t last_offset; /* of the oldest of them */
+    int64_t last_offset; /* of the oldest such batch */
 };
 
 struct compact_rules {
@@ -25,12 +25,13 @@ struct compact_rules {
     struct transaction_outcomes *outcomes;
     const struct producer_window *producers; /* ascending by id */
     size_t producer_count;
-    int64_t keys_end; /* the map knows all keys of what lies between its base and here; behind it nothing goes */
-    /* An earlier compaction has durably removed what the records below this offset replace; the map's base. A tombstone
-     * can arrive from the leader with an expired horizon. If it went in the same pass as the older value, a power cut
-     * could keep the new file without the tombstone and the old file with the value. */
+    int64_t keys_end; /* `keys` covers the offsets from compacted_end to here; later records are never removed */
+    /* An earlier compaction has durably removed the records that those below this offset supersede. The key map starts
+     * here, and only tombstones below it are purged. A tombstone can arrive from the leader with an expired horizon. If
+     * it were removed in the same pass as the older value, a power failure could preserve the new file without the
+     * tombstone and the old file with the value. */
     int64_t compacted_end;
-    int64_t replicated_end; /* every replica has the records below */
+    int64_t replicated_end; /* every replica has the records below this offset */
     int64_t now_ms;
     int64_t delete_retention_ms;
 };
@@ -38,15 +39,15 @@ struct compact_rules {
 /* For qsort. */
 int producer_window_compare(const void *left, const void *right);
 
-/* Working memory, kept from batch to batch. */
+/* Working memory, reused from batch to batch. */
 struct batch_compactor {
     struct batch_builder builder;
     struct compression_context *context;
     struct buffer records;  /* decompressed */
-    struct buffer verdicts; /* a byte for each record: whether it stays */
+    struct buffer verdicts; /* one byte per record: whether it is retained */
     struct record_header *headers;
     size_t header_capacity;
-    /* Over all batches so far, as in struct compaction_state. */
+    /* Accumulated over all batches so far; see struct compaction_state. */
     int64_t purged_end;
     int64_t purge_due_ms;
     int64_t held_end;
@@ -59,9 +60,9 @@ void batch_compactor_deinit(struct batch_compactor *compactor);
  * became full, that of the first record left out. `batch` is whole and `header` is its header. */
 int64_t compact_batch_learn(struct batch_compactor *compactor, struct bytes batch, const struct batch_header *header,
                             const struct compact_rules *rules);
-/* What is left of the batch: itself, or one that belongs to the compactor until the next call, or nothing (size 0).
- * With `keep_range` it is at least an empty one that has the batch's offsets. Batches come from the log's beginning on:
- * a marker's fate depends on what was in front of it. */
+/* Returns what remains of the batch: `batch` itself, a rewritten batch that is valid until the next call, or nothing
+ * (size 0). With `keep_range` the result is at least an empty batch with the original offset range. Pass the batches in
+ * order from the start of the log: whether a marker is retained depends on the records before it. */
 struct bytes compact_batch(struct batch_compactor *compactor, struct bytes batch, const struct batch_header *header,
                            const struct compact_rules *rules, bool keep_range);
 

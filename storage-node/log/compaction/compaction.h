@@ -1,12 +1,12 @@
-/* Compaction of a log (KIP-58): of each key only the newest record stays. Sealed segments are rewritten by a worker, in
- * slices, so that others who wait for its threads get their turn:
+/* Log compaction (KIP-58): retains only the newest record of each key. A worker rewrites the sealed segments in short
+ * slices, so that other jobs can use its thread in between:
  *
- *     learn    reads the segments that were not compacted yet, up to where the map of keys is full
- *     rewrite  each segment from the oldest up to there, into a file beside it, synced
- *     swap     on the loop: the new file takes the old one's name, in one step, so that a crash finds one or the other
+ *     learn    reads the keys of the segments that are not compacted yet, until the key map is full
+ *     rewrite  copies each segment, from the oldest up to that point, to a temporary file, and syncs it
+ *     swap     on the loop: renames the new file over the old one atomically, so that a crash leaves either of them
  *
- * Segments that fit into one become one (join_file.h). Each keeps its range of offsets: the last batch stays, if only
- * as an empty one. */
+ * Adjacent segments that fit into one are joined (join_file.h). A rewritten segment keeps its offset range: its last
+ * batch is retained, if necessary as an empty one. replica/replica_compaction.c decides which log is compacted next. */
 #ifndef LOG_COMPACTION_H
 #define LOG_COMPACTION_H
 
@@ -18,42 +18,43 @@
 
 struct partition_log;
 
-/* What became of a compaction. */
+/* The outcome of a compaction. */
 struct compaction_result {
     const char *directory; /* of the partition; borrowed for the call */
     enum status status;
-    int64_t end; /* if all went well: compacted up to here */
+    int64_t end; /* on success, the log is compacted up to this offset */
     uint64_t bytes_before;
     uint64_t bytes_after;
-    int64_t pause_ms; /* until the next one at the earliest */
+    int64_t pause_ms; /* the minimum time until the log's next compaction */
 };
 
-/* What the logs of one loop share: one of them is compacted at a time. Lives longer than any compaction. */
+/* The compaction slot that the logs of one loop share, so that one is compacted at a time. Must outlive every
+ * compaction. */
 struct compaction_place {
-    size_t map_size;  /* bytes for the map of keys */
-    int64_t pause_ms; /* between two compactions of a log; after failures it gets longer */
+    size_t map_size;  /* bytes for the key map */
+    int64_t pause_ms; /* between two compactions of a log; a failure has its own back-off */
     bool taken;
-    /* On the loop, after a slice that has read and written so many bytes: 0 if the next one may begin, else
-     * nanoseconds until it is asked again, for no bytes. NULL: it always may. */
+    /* Throttles: called on the loop after a slice that read and wrote `moved` bytes. Returns 0 if the next slice may
+     * start, or else the nanoseconds until it is called again, with `moved` 0. NULL: no throttle. */
     uint64_t (*rest_ns)(struct compaction_place *place, uint64_t moved);
-    /* On the loop; not called if the log has left it meanwhile. */
+    /* Called on the loop with the outcome, unless the compaction was cancelled or the log has left the loop. */
     void (*ended)(struct compaction_place *place, const struct compaction_result *result);
-    /* On the loop, last of all, however the compaction ended: the next one may start. `moved`: bytes of the last slice,
-     * which rest_ns was not told of. May be NULL. */
+    /* Called on the loop as the last step, however the compaction ended; the next one may start. `moved`: the bytes of
+     * the last slice, which were not passed to rest_ns. May be NULL. */
     void (*released)(struct compaction_place *place, uint64_t moved);
 };
 
 enum compaction_need {
-    COMPACTION_NONE,  /* until more is appended, or older */
-    COMPACTION_LATER, /* one is under way, or has just ended; after a failure that takes longer each time */
+    COMPACTION_NONE,  /* nothing to do until more is appended or the records age */
+    COMPACTION_LATER, /* a compaction is running, or the pause after the last one has not passed */
     COMPACTION_NOW
 };
 
 /* Tombstones and transaction markers at or after `offset` are kept, because a replica may lack them. Applies to
  * compactions that start later. Until the first call the log counts as the only replica. */
 void partition_log_set_replicated_end(struct partition_log *log, int64_t offset);
-/* Whether the log should be compacted below `committed_end`: enough of it is new, something new is older than
- * max.compaction.lag.ms, or a tombstone or marker can be purged. */
+/* Whether the log should be compacted below `committed_end`: its dirty ratio is high enough, an uncompacted record is
+ * older than max.compaction.lag.ms, or a tombstone or marker can be purged. */
 enum compaction_need partition_log_compaction_need(const struct partition_log *log, int64_t now_ms,
                                                    int64_t committed_end);
 /* Whether a compaction may become necessary by `until_ms` (wall clock) without another append: because time passes, the
@@ -62,7 +63,8 @@ bool partition_log_compaction_expected(const struct partition_log *log, int64_t 
 /* Before a truncation to `offset`: cancels a compaction that reaches beyond it. True while that compaction has not
  * ended; its worker could overwrite what the truncation records in .millrace_compacted. */
 bool partition_log_cancel_compaction(struct partition_log *log, int64_t offset);
-/* Starts one that is needed now; the place must be free, and is taken until the last job has ended. */
+/* Starts a compaction of a log whose need is COMPACTION_NOW. `place` must be free, and is taken until the last job
+ * ends. */
 void partition_log_compact(struct partition_log *log, int64_t now_ms, int64_t committed_end,
                            struct compaction_place *place);
 

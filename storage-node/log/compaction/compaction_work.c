@@ -1,4 +1,4 @@
-/* Learns how transactions ended and the keys of new segments, then writes all segments up to there anew. */
+/* Reads the transaction outcomes and the keys of the uncompacted segments, then rewrites all segments up to there. */
 #include "storage-node/log/compaction/compaction_work.h"
 
 #include "common/base/assert.h"
@@ -10,19 +10,19 @@
 
 #include <stdlib.h>
 
-/* Bytes that one slice reads, some ten milliseconds; as much is synced at a time, so that others' syncs do not wait for
- * gigabytes. */
+/* Bytes that one slice reads, in some ten milliseconds. Each slice also syncs what it wrote, so that the syncs of other
+ * logs do not wait for gigabytes. */
 #define SLICE_SIZE THRESHOLD("compaction.slice_bytes", (uint64_t)8 << 20, 200, 4000)
 #define WINDOW_SIZE THRESHOLD("compaction.window_bytes", (size_t)128 << 10, 100, 2000)
 #define WRITE_SIZE THRESHOLD("compaction.write_bytes", (size_t)256 << 10, 1, 2000)
-/* Bytes after which others have the processor if they want it. */
+/* Bytes after which the worker yields the processor. */
 #define BURST_SIZE THRESHOLD("compaction.burst_bytes", (uint64_t)64 << 10, 500, 4000)
 #define OPEN_MAX 8
-/* Sources of one target: the loop renames the files of all of them in one turn. */
+/* The most sources that one target joins: the loop renames all their files in one iteration. */
 #define JOINED_MAX 32
 #define JOINED_LIMIT THRESHOLD("compaction.joined", JOINED_MAX, 2, 4)
 
-/* Sorted by the worker. */
+/* Copies the producers' retry windows. The worker sorts them later, to spare the loop. */
 static void job_copy_producers(struct compaction_job *job, const struct producer_state *state)
 {
     const struct producer *producer;
@@ -73,7 +73,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
         job->at++;
     }
     job->first = job->at;
-    /* A transaction may have ended behind the segments that are compacted. */
+    /* Read the indexes of all segments: a transaction may have been aborted after the range that is compacted. */
     job->indexes = memory_alloc_zero(log->segment_count, sizeof(*job->indexes));
     for (size_t i = 0; i < log->segment_count; i++) {
         if (log->segments[i]->aborted != TXN_INDEX_MISSING) {
@@ -89,8 +89,9 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     return job;
 }
 
-/* The first slice's: the map may be large. What the last compaction left out is not on the disk any more once this one
- * draws conclusions from it. */
+/* Sets up the job in its first slice, on the worker, because the key map may be large. The directory sync makes the
+ * previous compaction's swaps durable: this one relies on the removed records being gone, so a power failure must not
+ * bring them back. */
 static enum status job_begin(struct compaction_job *job)
 {
     if (job->rules.keys == NULL) {
@@ -169,7 +170,7 @@ static enum status target_add(struct compaction_job *job, struct bytes batch)
     ASSERT(status == STATUS_OK);
     if (header.base_offset < job->target->end_offset ||
         batch_last_offset(&header) >= job->sources[job->at].end_offset) {
-        return STATUS_CORRUPT; /* no checksum covers offsets */
+        return STATUS_CORRUPT; /* the batch CRC does not cover the base offset */
     }
     if (batch.size > SEGMENT_SIZE_MAX - job->target->size) {
         return STATUS_TOO_LARGE;
@@ -184,7 +185,7 @@ static enum status target_add(struct compaction_job *job, struct bytes batch)
     return status == STATUS_OK && job->unwritten.size >= WRITE_SIZE ? target_flush(job) : status;
 }
 
-/* Removes what was begun: the old file stays. */
+/* Deletes the unfinished target; the original file stays. */
 static void target_drop(struct compaction_job *job)
 {
     if (job->target != NULL) {
@@ -194,7 +195,7 @@ static void target_drop(struct compaction_job *job)
     buffer_clear(&job->unwritten);
 }
 
-/* Says that the target stands for several segments, if it does. */
+/* Writes .millrace_joined if the target replaces several segments (step 1 in join_file.h). */
 static enum status target_announce(struct compaction_job *job)
 {
     const struct joined_range range = {job->target->base_offset, job->sources[job->at].end_offset};
@@ -208,7 +209,7 @@ static enum status target_announce(struct compaction_job *job)
     return status;
 }
 
-/* The names that the loop has given since are made durable, and what is left of the other segments goes. */
+/* Makes the loop's renames durable and deletes the files of the joined segments (step 3 in join_file.h). */
 static enum status job_end_join(struct compaction_job *job)
 {
     int64_t others[JOINED_MAX];
@@ -240,8 +241,9 @@ static enum status job_record_purge(struct compaction_job *job)
     return status;
 }
 
-/* The swaps become durable before the file says that the range is compacted: a replaced value that a power cut brought
- * back below compacted_end would outlive its tombstone. If the write fails, the next start compacts the range again. */
+/* The swaps become durable before the file says that the range is compacted: a superseded value that a power failure
+ * brought back below compacted_end would outlive its tombstone. If the write fails, the next start compacts the range
+ * again. */
 static void job_record_end(struct compaction_job *job)
 {
     job->state.compacted_end = job->rules.keys_end;
@@ -252,7 +254,7 @@ static void job_record_end(struct compaction_job *job)
     }
 }
 
-/* The new segment is complete and durable, and belongs to the loop from now on. */
+/* Completes the target, makes it durable and passes it to the loop as job->rewritten. */
 static enum status target_finish(struct compaction_job *job)
 {
     enum status status = target_flush(job);
@@ -280,8 +282,8 @@ static enum status target_finish(struct compaction_job *job)
 
 /* --- segments --- */
 
-/* Whether the next source fits behind the present one. Judged by what they had before: what shrinks now is joined the
- * next time. */
+/* Whether the next source can be joined into the target after the current one. The sizes before compaction count, so
+ * segments that shrink now are joined by the next compaction. */
 static bool source_goes_on(const struct compaction_job *job)
 {
     const struct compaction_source *source = &job->sources[job->at];
@@ -329,7 +331,7 @@ static void source_close(struct compaction_job *job)
     job->at++;
 }
 
-/* The whole batch that the cursor stands at. */
+/* Reads the whole batch at the cursor, enlarging the buffer if necessary. */
 static enum status source_batch(struct compaction_job *job, const struct batch_header *header, struct bytes *batch)
 {
     struct batch_header again;
@@ -346,7 +348,8 @@ static enum status source_batch(struct compaction_job *job, const struct batch_h
     return status == STATUS_OK ? batch_cursor_bytes(&job->cursor, batch) : status;
 }
 
-/* No checksum covers the offset of a batch: on a disk that rots it may be any. */
+/* Whether the batch lies in the source's offset range. The CRC does not cover the base offset, so a failing disk may
+ * return any value. */
 static bool source_has(const struct compaction_job *job, const struct batch_header *header)
 {
     const struct compaction_source *source = &job->sources[job->at];
@@ -355,7 +358,7 @@ static bool source_has(const struct compaction_job *job, const struct batch_head
     return header->base_offset >= source->base_offset && header->last_offset_delta >= 0 && last < source->end_offset;
 }
 
-/* From the keys to the segments that they concern: all from the first on, up to where the map knows. */
+/* Switches from learning to rewriting, which covers the segments from the first one up to keys_end. */
 static void job_end_learning(struct compaction_job *job)
 {
     file_unref(job->file);
@@ -394,7 +397,7 @@ static enum status job_rewrite(struct compaction_job *job, struct bytes batch, c
     return left.size > 0 ? target_add(job, left) : STATUS_OK;
 }
 
-/* Leaves out of the present segment's index the aborted transactions that have no records any more. */
+/* Rewrites the current segment's aborted transaction index without the transactions that have no records left. */
 static enum status source_shrink_aborted(struct compaction_job *job)
 {
     const int64_t base_offset = job->sources[job->at].base_offset;
@@ -418,7 +421,7 @@ static enum status source_shrink_aborted(struct compaction_job *job)
     return status;
 }
 
-/* The present segment is at its end. BUSY: the loop has something to do. */
+/* Finishes the current source. BUSY: a rewritten segment is ready for the loop to swap in. */
 static enum status job_end_source(struct compaction_job *job)
 {
     enum status status =
@@ -446,7 +449,7 @@ static enum status job_end_source(struct compaction_job *job)
     return status;
 }
 
-/* Segments and indexes ascend. */
+/* Records whether a source has aborted transactions. Calls come in ascending order of base offset. */
 static void job_note_index(struct compaction_job *job, int64_t base_offset, bool aborted)
 {
     while (job->noted < job->source_count && job->sources[job->noted].base_offset < base_offset) {
@@ -457,7 +460,7 @@ static void job_note_index(struct compaction_job *job, int64_t base_offset, bool
     }
 }
 
-/* One segment's index of aborted transactions. */
+/* Reads the next segment's aborted transaction index. */
 static enum status job_read_fates(struct compaction_job *job, uint64_t *spent)
 {
     struct txn_index_entry *entries;
@@ -477,7 +480,7 @@ static enum status job_read_fates(struct compaction_job *job, uint64_t *spent)
     return STATUS_OK;
 }
 
-/* One batch, or the end of a segment. END: nothing is left to do. */
+/* Processes one index, one batch or the end of a segment. END: nothing is left to do. */
 static enum status job_step(struct compaction_job *job, uint64_t *spent)
 {
     struct batch_header header;

@@ -1,4 +1,5 @@
-/* The part of a compaction that blocks: reads segments and writes them anew. Touches nothing of the log but files. */
+/* The blocking part of a compaction, which reads segments and rewrites them on a worker. The worker uses the log's
+ * files and the job's own copy of its state, never struct partition_log. Private to this folder. */
 #ifndef LOG_COMPACTION_WORK_H
 #define LOG_COMPACTION_WORK_H
 
@@ -8,65 +9,65 @@
 #include "storage-node/log/directory/compaction_file.h"
 #include "storage-node/log/segment/segment.h"
 
-/* Behind the name of a .log that was written anew and waits to take the old one's place. */
+/* The suffix of a rewritten file that has not replaced the original yet. */
 #define SEGMENT_COMPACTED ".cleaned"
 
 struct compaction_source {
     int64_t base_offset;
     int64_t end_offset;
     uint32_t size;
-    bool aborted; /* it has an index of aborted transactions, or may have: it stays alone */
+    bool aborted; /* the segment may have an aborted transaction index, so it is not joined with others */
 };
 
 struct compaction_job {
     struct env_job job;
     struct compaction_place *place;
-    struct partition_log *log; /* the loop's; NULL: gone */
+    struct partition_log *log; /* only for the loop; NULL: the log has left its loop */
     bool cancelled;            /* atomic */
-    struct log_files files;    /* a cache and a directory name of its own */
+    struct log_files files;    /* with the job's own file cache and copy of the path */
     struct compact_rules rules;
     struct transaction_outcomes outcomes;
     struct producer_window *producers;
-    int64_t *indexes; /* base offsets of segments that may have an index of aborted transactions */
+    int64_t *indexes; /* base offsets of the segments that may have an aborted transaction index */
     size_t index_count;
     size_t index_at;
-    size_t noted;     /* source up to which it is known whether it has one */
+    size_t noted;     /* sources[].aborted has been checked against the index files up to here */
     struct batch_compactor compactor;
     uint32_t index_interval;
-    struct compaction_state state; /* the log's, as the job has written it to the file */
-    int64_t reach_end;             /* the loop's: no source extends beyond this offset */
+    struct compaction_state state; /* the log's state, as the job has written it to the file */
+    int64_t reach_end;             /* only for the loop: no source extends beyond this offset */
     struct compaction_source *sources;
     size_t source_count;
-    size_t at;           /* the present one */
+    size_t at;           /* index of the current source */
     bool learning;
-    struct file *file;   /* of the present one; NULL: to be opened */
-    struct file **replaced; /* .logs that the loop gives up: the last to close one waits while its blocks are freed */
+    struct file *file;   /* of the current source; NULL: not open yet */
+    struct file **replaced; /* replaced .log files, for a worker to close: the last close blocks while space is freed */
     size_t replaced_count;
     struct batch_cursor cursor;
-    struct buffer window; /* the cursor's */
-    uint64_t size_max;   /* of a target that takes several sources */
+    struct buffer window; /* the cursor's read buffer */
+    uint64_t size_max;   /* bytes; limits a target that joins several sources */
     struct segment *target;
-    size_t first;        /* source that the target, or the last one, began with; `at` is behind its last one */
-    bool goes_on;        /* the next source goes into the target, too */
+    size_t first;        /* the first source of the current or last target, whose last source precedes `at` */
+    bool goes_on;        /* the next source is joined into the target too */
     bool changed;        /* the target differs from its source */
     int32_t leader_epoch; /* of the last batch that was rewritten; at least 0, which no epoch precedes */
-    struct buffer unwritten; /* behind what the target's file has */
+    struct buffer unwritten; /* batches of the target that are not in its file yet */
     uint64_t bytes_before;
     uint64_t bytes_after;
-    uint64_t moved;         /* bytes that the last slice has read and written, until they are paid for */
-    struct env_timer pause; /* between slices */
-    /* The result of this slice, if it is one: for the loop to swap in. Its `aborted` is UNSEEN if the index of aborted
-     * transactions stays, MISSING if it goes, THERE if a new one waits as the .log does. */
+    uint64_t moved;         /* bytes that the last slice read and wrote, until they are charged to the throttle */
+    struct env_timer pause; /* the throttle's delay between slices */
+    /* A segment that this slice has completed, for the loop to swap in; or NULL. Its `aborted` is UNSEEN if the aborted
+     * transaction index stays, MISSING if that is to be removed, and THERE if a new one waits beside the new .log. */
     struct segment *rewritten;
-    bool joined; /* .millrace_joined is there: the next slice begins with its end */
-    enum status status; /* BUSY: another slice; END: all is done */
+    bool joined; /* .millrace_joined exists: the next slice first completes that join */
+    enum status status; /* of the last slice. BUSY: another one is needed; END: finished; otherwise the failure */
 };
 
-/* For the first `count` segments. */
+/* Creates the job that compacts the first `count` segments. Call on the log's loop. */
 struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t now_ms,
                                              struct compaction_place *place);
 void compaction_job_destroy(struct compaction_job *job);
-/* A slice, as the job's `work`. */
+/* Runs one slice; the `work` function of the job. */
 void compaction_work(struct env_job *job);
 
 #endif

@@ -1,4 +1,4 @@
-/* An open hash table that is never full. */
+/* A hash table with linear probing, which always has a free slot. */
 #include "storage-node/log/compaction/key_map.h"
 
 #include "common/base/assert.h"
@@ -8,7 +8,7 @@
 struct key_place {
     uint64_t keyed;
     uint32_t plain;
-    uint32_t offset; /* behind the base offset, plus one; 0: the place is free */
+    uint32_t offset; /* relative to the base offset, plus one; 0: the slot is free */
 };
 
 struct key_map {
@@ -35,13 +35,13 @@ void key_map_destroy(struct key_map *map)
 
 bool key_map_has_capacity(const struct key_map *map, size_t keys, int64_t offset)
 {
-    /* A quarter stays free: behind that searches get long. */
+    /* A quarter of the slots stays free, because probe sequences get long in a fuller table. */
     const size_t most = map->places - (map->places + 3) / 4;
 
     return keys <= most - map->count && offset - map->base_offset < (int64_t)UINT32_MAX;
 }
 
-/* Where the key is, or may be put. */
+/* The index of the key's slot, or of the free slot for it. Stores the key's hashes in *wanted. */
 static size_t key_map_place(const struct key_map *map, struct bytes key, struct key_place *wanted)
 {
     size_t at;

@@ -1,6 +1,6 @@
-/* The newest offset of each key, for compaction: sixteen bytes a key in a table of fixed size, whatever the keys'
- * length. Two hashes with 96 bits in all stand for a key, one of them under the process's secret, so that nobody can
- * choose keys that are taken for each other. */
+/* Compaction's map from each key to its newest offset: a table of fixed size with 16 bytes per key, whatever the key's
+ * length. A key is represented by two hashes of 96 bits in total. One is keyed with the process's secret, so that a
+ * client cannot construct keys that collide. */
 #ifndef LOG_KEY_MAP_H
 #define LOG_KEY_MAP_H
 
@@ -8,14 +8,15 @@
 
 struct key_map;
 
-/* For offsets from `base_offset` on, and less than 2^32 - 1 behind it. `size` bytes, at least room for one key. */
+/* Creates a map of `size` bytes, with capacity for at least one key. Its offsets must be at least `base_offset`, and
+ * less than 2^32 - 1 above it. */
 struct key_map *key_map_create(size_t size, int64_t base_offset);
 void key_map_destroy(struct key_map *map); /* NULL is allowed */
-/* Whether so many keys more, and this offset, may still be put. */
+/* Whether `keys` more keys fit, and `offset` is within the map's range. */
 bool key_map_has_capacity(const struct key_map *map, size_t keys, int64_t offset);
-/* There must be room. Offsets ascend. */
+/* Requires key_map_has_capacity. Offsets must be put in ascending order. */
 void key_map_put(struct key_map *map, struct bytes key, int64_t offset);
-/* -1: the key was not put. */
+/* The newest offset of the key; -1 if it is not in the map. */
 int64_t key_map_find(const struct key_map *map, struct bytes key);
 
 #endif

@@ -65,7 +65,7 @@ void transaction_outcomes_sort(struct transaction_outcomes *outcomes)
     }
 }
 
-/* The producer's last one that begins at the offset or before; NULL: there is none. */
+/* The producer's last aborted transaction that begins at or before `offset`; NULL if there is none. */
 static struct aborted_records *aborted_before(const struct transaction_outcomes *outcomes, int64_t producer_id,
                                               int64_t offset)
 {

@@ -51,8 +51,8 @@ enum status join_file_hide(const struct log_files *files, int64_t base_offset)
         segment_path(files, base_offset, (enum segment_part)part, SEGMENT_JOINED, to);
         status = disk_rename(files->disk, from, to);
         if (status == STATUS_NO_SPACE) {
-            /* The longer name needs another block of the directory. Removing the file is as good once the segment that
-             * has its records is there for good: a full disk may keep the loop waiting. */
+            /* The longer name needs another directory block. Deleting the file instead is safe once the rename of the
+             * joined segment is durable, so sync first. Blocking the loop is acceptable on a full disk. */
             status = disk_sync_directory(files->disk, files->directory);
             status = status == STATUS_OK ? disk_remove(files->disk, from) : status;
         }
@@ -72,12 +72,13 @@ enum status join_file_end(const struct log_files *files, const int64_t *others, 
     for (size_t i = 0; i < count; i++) {
         for (int part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT; part++) {
             segment_path(files, others[i], (enum segment_part)part, SEGMENT_JOINED, path);
-            (void)!disk_remove(files->disk, path); /* not there, or the next start removes it */
+            (void)!disk_remove(files->disk, path); /* a file that remains is deleted at the next start */
         }
     }
     log_file_path(files, JOINED_FILE_NAME, path);
     status = disk_remove(files->disk, path);
-    /* It must not come back when the segment has been cut, or written anew. */
+    /* Sync the removal: recovery would misread the file if it reappeared after the segment was truncated or
+     * rewritten. */
     return status == STATUS_OK || status == STATUS_NOT_FOUND ? disk_sync_directory(files->disk, files->directory)
                                                              : status;
 }

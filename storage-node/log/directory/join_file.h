@@ -1,11 +1,11 @@
-/* Several small segments that compaction has made one, until nothing of the old ones is left:
+/* .millrace_joined makes it crash-safe for compaction to join several small segments into one:
  *
- *     1  .millrace_joined tells which offsets the new one has, durably                    a worker
- *     2  the new .log takes the first one's name, the others' files get another ending    the loop
- *     3  names are made durable, the others removed, then .millrace_joined                a worker
+ *     1  worker  writes the joined segment's offset range to .millrace_joined, durably
+ *     2  loop    renames the new .log over that of the first segment, and adds a suffix to the other segments' files
+ *     3  worker  syncs the directory, deletes the other segments' files, then deletes .millrace_joined
  *
- * A power cut may keep any of the names of step 2. A start looks how far the first segment goes: if to the end, the
- * others are not needed, else they get their names back (recovery_join.c). */
+ * A power failure may preserve any subset of the renames of step 2. Recovery checks where the first segment ends: if it
+ * covers the whole range, the others are deleted; otherwise they get their names back (recovery_join.c). */
 #ifndef LOG_JOIN_FILE_H
 #define LOG_JOIN_FILE_H
 
@@ -13,7 +13,7 @@
 #include "common/base/status.h"
 #include "storage-node/log/segment/segment_name.h"
 
-/* Offsets that one segment has now. */
+/* The offset range of the joined segment; the end is exclusive. */
 struct joined_range {
     int64_t base_offset;
     int64_t end_offset;
@@ -21,11 +21,12 @@ struct joined_range {
 
 /* Step 1. Blocks. */
 MUST_USE enum status join_file_write(const struct log_files *files, const struct joined_range *range);
-/* False: it is not there, or was not written to its end, so that step 2 has not begun. */
+/* False: the file is missing or incomplete, which means that step 2 has not begun. */
 bool join_file_read(const struct log_files *files, struct joined_range *range);
-/* Step 2 for the files of one of the others, which may be missing. */
+/* Step 2 for one of the other segments: renames those of its files that exist. */
 MUST_USE enum status join_file_hide(const struct log_files *files, int64_t base_offset);
-/* Step 3; `others` are base offsets, none if they are left to the next start. Blocks. */
+/* Step 3. `others` has the other segments' base offsets; the files of any that it omits are left to recovery.
+ * Blocks. */
 MUST_USE enum status join_file_end(const struct log_files *files, const int64_t *others, size_t count);
 
 #endif

@@ -1,4 +1,4 @@
-/* One line with a number. */
+/* An offset file is one line with a decimal number. */
 #include "storage-node/log/directory/offset_file.h"
 
 #include "common/base/encoding.h"

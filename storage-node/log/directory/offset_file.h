@@ -1,4 +1,4 @@
-/* A file of a partition's directory that holds one offset, as text. */
+/* Small text files in a partition's directory, such as those that hold a single offset. */
 #ifndef LOG_OFFSET_FILE_H
 #define LOG_OFFSET_FILE_H
 
@@ -7,12 +7,12 @@
 #include "common/base/status.h"
 #include "storage-node/log/segment/segment_name.h"
 
-/* Writes a file of the directory: durable when it returns, its name too; a crash in between may leave a part of the
- * text. Blocks. */
+/* Writes the file `name` in place and makes its contents and its name durable. A crash during the call may leave part
+ * of the text. Blocks. */
 MUST_USE enum status text_file_write(const struct log_files *files, const char *name, struct string text);
-/* Likewise; a crash in between may leave no offset in it. */
+/* Writes `offset` with text_file_write. A crash during the call may leave a file without an offset. */
 MUST_USE enum status offset_file_write(const struct log_files *files, const char *name, int64_t offset);
-/* -1: it is not there, or has none. */
+/* Returns -1 if the file is missing, is unreadable or has no offset. Blocks. */
 int64_t offset_file_read(const struct log_files *files, const char *name);
 
 #endif

@@ -1,4 +1,4 @@
-/* Giving up a partition's directory: renamed at once, removed later or kept for the operator. */
+/* Retires a partition's directory: it is renamed at once, and then deleted or left for the operator. */
 #ifndef LOG_PARTITION_DIRECTORY_H
 #define LOG_PARTITION_DIRECTORY_H
 
@@ -10,22 +10,22 @@
 
 struct disk;
 
-#define PARTITION_DIRECTORY_DELETE "-delete" /* its files are removed, by the next start at the latest */
-#define PARTITION_DIRECTORY_STRAY "-stray"   /* nobody looks at it, it is the operator's */
+#define PARTITION_DIRECTORY_DELETE "-delete" /* to be deleted, at the next start at the latest */
+#define PARTITION_DIRECTORY_STRAY "-stray"   /* ignored by the node and left for the operator */
 
-#define PARTITION_DIRECTORY_FUTURE "-future" /* a copy in the making, see log_copy.h */
+#define PARTITION_DIRECTORY_FUTURE "-future" /* an incomplete copy; see log_copy.h */
 
-/* The path `directory`.<unique>ENDING in `renamed`. TOO_LARGE, INVALID. */
+/* Writes the path `directory`.<unique>ENDING to `renamed`. Fails with TOO_LARGE or INVALID. */
 MUST_USE enum status partition_directory_name(const char *directory, struct uuid unique, const char *ending,
                                               char renamed[4096]);
-/* Renames a partition's directory to `TOPIC-N.<uuid>ENDING`, one of the first two above, so that the name is free.
- * `renamed` gets the new path. The log must be closed. Syncs nothing: if a power cut brings the old name back, the
- * directory's metadata still says whose it was. */
+/* Renames a partition's directory to `TOPIC-N.<uuid>ENDING`, which frees its name. `ending` is the one for deletion or
+ * for strays, and `renamed` receives the new path. The log must be closed. Nothing is synced: if a power failure
+ * restores the old name, the directory's partition.metadata still identifies its topic. */
 MUST_USE enum status partition_directory_retire(struct disk *disk, const char *directory, struct uuid unique,
                                                 const char *ending, char renamed[4096]);
-/* Whether something may be in the segments of a directory; blocking. */
+/* Sets *has if the directory's segments may contain records. Blocks. */
 MUST_USE enum status partition_directory_has_records(struct disk *disk, const char *directory, bool *has);
-/* Makes the name of a directory of this kind durable, then removes it with all files; blocking. */
+/* Makes the name of a retired directory durable, then deletes the directory with all its files. Blocks. */
 MUST_USE enum status partition_directory_remove(struct disk *disk, const char *directory);
 
 #endif

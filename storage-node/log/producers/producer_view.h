@@ -1,4 +1,5 @@
-/* What a log's owner sees of the producers that write to it. */
+/* The types through which a log's owner sees producer state: the verdicts on batches and markers, and active
+ * producers. */
 #ifndef LOG_PRODUCER_VIEW_H
 #define LOG_PRODUCER_VIEW_H
 
@@ -7,18 +8,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* What producer-state checks say of a batch (KIP-98, KIP-360). */
+/* The result of checking a batch against the producer state (KIP-98, KIP-360). */
 enum append_verdict {
     APPEND_OK,
-    /* in the window of the last five: result holds the offsets it got then; not stored again */
+    /* A retry of one of the producer's last five batches. It is not stored again; the result has its original
+     * offsets. */
     APPEND_DUPLICATE,
     APPEND_OUT_OF_ORDER,     /* OUT_OF_ORDER_SEQUENCE_NUMBER */
-    /* a new producer's, and one in front of it may have been refused: LEADER_NOT_AVAILABLE, which clients repeat */
+    /* From a new producer whose preceding batch may have been rejected: LEADER_NOT_AVAILABLE, which clients retry. */
     APPEND_EARLY,
     APPEND_STALE_EPOCH,      /* INVALID_PRODUCER_EPOCH */
-    APPEND_IN_TRANSACTION,   /* INVALID_TXN_STATE: the producer has begun a transaction, and this is not part of it */
+    APPEND_IN_TRANSACTION,   /* INVALID_TXN_STATE: a non-transactional batch while the producer's transaction is open */
     APPEND_UNKNOWN_PRODUCER, /* UNKNOWN_PRODUCER_ID: not used while KIP-360 semantics accept any first sequence */
-    /* the log is offline, or has no room for another producer: KAFKA_STORAGE_ERROR, which clients repeat */
+    /* The log is offline, or cannot track another producer: KAFKA_STORAGE_ERROR, which clients retry. */
     APPEND_FAILED
 };
 
@@ -36,7 +38,7 @@ enum marker_verdict {
     MARKER_STALE_COORDINATOR /* TRANSACTION_COORDINATOR_FENCED */
 };
 
-/* Producers that are looked at in one call, about a tenth of a millisecond: there may be 250,000. */
+/* Producers that one call examines, in about 0.1 ms. The work is split because there may be 250,000. */
 #define PRODUCERS_PER_LOOK THRESHOLD("producers.per_look", 1024, 1, 4)
 
 /* Active producers, for DescribeProducers. */

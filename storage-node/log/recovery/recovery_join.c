@@ -1,9 +1,9 @@
-/* Segments that compaction was making one when the process ended: see join_file.h. */
+/* Completes or reverts a join of segments that a crash interrupted; see join_file.h. */
 #include "storage-node/log/recovery/recovery.h"
 
 #include "storage-node/log/directory/join_file.h"
 
-/* Where the batches of the segment's file end; its base offset if there is none. */
+/* Sets *end to the offset after the last batch in the segment's file, or to its base offset if there is none. */
 static enum status join_find_end(struct recovery *recovery, int64_t base_offset, int64_t *end)
 {
     const struct log_files *files = &recovery->log->files;
@@ -31,7 +31,8 @@ static enum status join_find_end(struct recovery *recovery, int64_t base_offset,
     return status == STATUS_IO ? status : STATUS_OK;
 }
 
-/* Their records are in the first one. Other files than the .log go as strays. */
+/* Deletes the other segments of the range, whose records are in the first. Only each .log is deleted here; recovery
+ * removes the remaining files as orphans. */
 static enum status join_drop_others(struct recovery *recovery, const struct joined_range *range)
 {
     const struct log_files *files = &recovery->log->files;
@@ -54,7 +55,8 @@ static enum status join_drop_others(struct recovery *recovery, const struct join
     return status;
 }
 
-/* They are still needed. Their indexes are made anew. */
+/* Gives the other segments their names back, because the first does not have their records. Their indexes are
+ * rebuilt. */
 static enum status join_restore_others(struct recovery *recovery, const struct joined_range *range)
 {
     const struct log_files *files = &recovery->log->files;

@@ -1,4 +1,4 @@
-/* Both indexes of a segment, from the loop to a worker and back. */
+/* See index_flush.h. */
 #include "storage-node/log/segment/index_flush.h"
 
 void index_flush_begin(struct index_flush *flush, struct log_files *files, struct segment *segment, uint16_t due)
@@ -13,7 +13,7 @@ void index_flush_begin(struct index_flush *flush, struct log_files *files, struc
     }
 }
 
-/* Times first, as ever: segment.c. */
+/* The time index goes first: recovery assumes that its file covers every batch that the offset index's file does. */
 void index_flush_run(struct index_flush *flush)
 {
     if (flush->status == STATUS_OK) {

@@ -1,26 +1,28 @@
-/* Index entries that a worker writes. The system may put whoever makes a file longer to sleep, however few the bytes:
- * where a disk is so busy that workers write the batches, they take along the entries that are due. These stay in
- * memory meanwhile, so look-ups notice nothing, and the loop may write them too: the same bytes at the same place. */
+/* Writes pending index entries on a worker. The kernel may block any write that extends a file, however small, so while
+ * workers write a log's batches (log_writer.c) they also write the index entries that are due. The entries stay in
+ * memory meanwhile, so look-ups are unaffected. The loop may write them too, which is harmless: it writes the same
+ * bytes at the same position. */
 #ifndef LOG_INDEX_FLUSH_H
 #define LOG_INDEX_FLUSH_H
 
 #include "storage-node/log/segment/segment.h"
 
-/* Zeroed: nothing to do. */
+/* A zeroed struct has nothing to write. */
 struct index_flush {
     struct index_copy times;
     struct index_copy offsets;
     enum status status;
 };
 
-/* Copies what waits in the indexes of `segment`, if one has `due` entries or more. No batch may be noted before
- * index_flush_end. */
+/* Copies the pending entries of both indexes of `segment`, if either has at least `due`. No batch may be added to the
+ * segment until index_flush_end. */
 void index_flush_begin(struct index_flush *flush, struct log_files *files, struct segment *segment, uint16_t due);
-/* On a worker. Blocking. */
+/* Writes the entries. Blocks; call on a worker. */
 void index_flush_run(struct index_flush *flush);
-/* The segment learns what is in its files now. After a failure, which is returned, the entries go on waiting. */
+/* Marks the entries as written in `segment` and frees the copies. After a failure, which is returned, they stay
+ * pending. */
 MUST_USE enum status index_flush_end(struct index_flush *flush, struct segment *segment);
-/* Instead, where the segment may be gone. */
+/* Frees the copies. Use instead of index_flush_end if the segment may no longer exist. */
 void index_flush_drop(struct index_flush *flush);
 
 #endif
