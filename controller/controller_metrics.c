@@ -1,15 +1,15 @@
-/* Writing a controller's metrics: see controller_metrics.h. */
+/* See controller_metrics.h. */
 #include "controller/controller_metrics.h"
 
 #include <stdio.h>
 
-/* What lines of topics may take of the page. */
+/* The most bytes of the page that per-topic metrics may take. */
 #define TOPIC_BYTES_MAX ((size_t)1 << 20)
 
 struct cluster_sums {
     uint64_t partitions;
     uint64_t offline;
-    uint64_t not_preferred; /* another replica leads than the first */
+    uint64_t not_preferred; /* partitions that are not led by their preferred replica */
     uint64_t fenced;        /* nodes */
 };
 
@@ -72,7 +72,7 @@ static void write_elections(const struct machine_tally *tally, struct exposition
     exposition_rows(out, rows, ARRAY_COUNT(rows));
 }
 
-/* Who else would say it: what kafka_exporter tells of the cluster. */
+/* The cluster metrics that kafka_exporter provides for Kafka, under its names. */
 static void write_members(const struct image *image, struct exposition *out)
 {
     exposition_family(out, METRIC_GAUGE, "kafka_brokers", "Registered nodes; active controller only.");
@@ -95,7 +95,7 @@ static void write_members(const struct image *image, struct exposition *out)
     }
 }
 
-/* The first ones by name, if there are so many that the page would grow too large. */
+/* Writes the topics in order of name, and omits those beyond TOPIC_BYTES_MAX. */
 static void write_topics(const struct image *image, struct exposition *out)
 {
     const size_t begin = out->text.size;

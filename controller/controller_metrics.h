@@ -1,4 +1,4 @@
-/* The metrics of a controller: what its loop has told, and how that is written. */
+/* A snapshot of a controller's metrics, taken on its loop, and its rendering for the metrics page. */
 #ifndef CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
 #define CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
 
@@ -8,22 +8,22 @@
 #include "controller/machine/machine.h"
 
 struct controller_metrics {
-    bool known;          /* false: it has never told */
-    bool active;         /* it decides */
+    bool known;          /* false: the loop has not delivered a snapshot yet */
+    bool active;         /* this is the active controller */
     uint64_t now_ns;
-    struct image *image; /* committed; a reference, or NULL */
+    struct image *image; /* the committed metadata; a reference, or NULL */
     struct quorum_status quorum;
     struct machine_tally tally;
-    double commit_seconds;   /* of a batch, on average of late */
-    double entries_a_second; /* of the log, likewise */
+    double commit_seconds;   /* recent average time to commit a batch */
+    double entries_a_second; /* recent growth rate of the Raft log */
     struct rpc_server_stats server;
     struct rpc_counters *tallies; /* one for each route */
     const struct rpc_route *routes;
     size_t route_count;
 };
 
-/* On the thread of the HTTP listener. What concerns the whole cluster only the active controller says, so that sums
- * over all are right. */
+/* Runs on the thread of the HTTP listener. Only the active controller reports cluster-wide values, so that sums over
+ * all controllers are correct. */
 void controller_metrics_write(const struct controller_metrics *facts, struct exposition *out);
 
 #endif

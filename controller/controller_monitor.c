@@ -1,5 +1,5 @@
-/* Asking the controller's loop, and answering health and metrics with what it says: see controller_monitor.h. There are
- * two sets of facts: the loop writes one while the other can be read. */
+/* Collects snapshots from the controller's loop and serves the health and metrics pages from them; see
+ * controller_monitor.h. There are two snapshots: the loop writes one while the HTTP thread reads the other. */
 #include "controller/controller_monitor.h"
 
 #include "common/base/memory.h"
@@ -9,14 +9,14 @@
 #include "controller/controller.h"
 #include "controller/controller_metrics.h"
 
-/* Who has no time now is taken by his last word. */
+/* How long to wait for a snapshot. If the loop is too busy to respond, its previous one is used. */
 #define PATIENCE_NS (100 * NS_PER_MS)
-/* A loop that is silent for so long hangs. */
+/* A loop that has not responded for this long is considered hung. */
 #define HANGS_NS (30 * NS_PER_SECOND)
-/* Rates are those of at least so long. */
+/* The shortest interval over which rates are measured. */
 #define PACE_NS (5 * NS_PER_SECOND)
 
-/* How things stood some time ago, and what has come of it since. */
+/* The counters at the start of the current interval, and the rates of the previous one. */
 struct pace {
     uint64_t now_ns;
     uint64_t last_index;
@@ -34,11 +34,11 @@ struct controller_monitor {
     struct handoffs handoffs;
     struct handoff handoff;
     struct controller_metrics facts[2];
-    struct controller_metrics *last;  /* the asker's */
-    struct controller_metrics *draft; /* the loop's while it is asked */
+    struct controller_metrics *last;  /* belongs to the HTTP thread */
+    struct controller_metrics *draft; /* belongs to the loop while a snapshot is requested */
 };
 
-/* On the loop. */
+/* Runs on the controller's loop. */
 static void monitor_gather(struct handoff *handoff)
 {
     const struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, handoff);
@@ -100,7 +100,7 @@ static void controller_health(void *context, enum health_question question, stru
     }
 }
 
-/* What Kafka tells as rates and averages: over the time since the last page, if that is long enough. */
+/* Updates the metrics that Kafka reports as rates and averages, if PACE_NS has passed since their last update. */
 static void monitor_compare(struct controller_monitor *monitor)
 {
     struct controller_metrics *facts = monitor->last;

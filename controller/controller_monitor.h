@@ -1,4 +1,4 @@
-/* A controller as those see it who watch it: its pages on the HTTP listener. */
+/* A controller's monitoring: the health and metrics pages of the HTTP listener. */
 #ifndef CONTROLLER_CONTROLLER_MONITOR_H
 #define CONTROLLER_CONTROLLER_MONITOR_H
 
@@ -8,12 +8,12 @@ struct controller;
 struct controller_monitor;
 struct env;
 
-/* Between controller_create and the loop's first turn. Borrows the controller and its config. */
+/* Call after controller_create and before the loop starts. Borrows the controller and its config. */
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
                                                     const struct config *config);
-/* When the loop has ended, before it is drained for the last time: who asks now gets no answer from it. */
+/* Call when the loop has ended and no longer responds, before it is drained for the last time. */
 void controller_monitor_stop(struct controller_monitor *monitor);
-/* After that; before controller_destroy. */
+/* Call after that last drain, before controller_destroy. */
 void controller_monitor_destroy(struct controller_monitor *monitor);
 
 #endif

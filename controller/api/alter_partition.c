@@ -1,4 +1,4 @@
-/* AlterPartition (KIP-497): a leader proposes who is in sync. */
+/* AlterPartition (KIP-497): a partition's leader proposes a new ISR. */
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"
 #include "wire/alter_partition.h"
@@ -16,7 +16,8 @@ static void fail(struct rpc_request *request, int16_t error)
     response->error_code = error;
 }
 
-/* Always decided at once: who leads waits for it with what it may acknowledge, and should not wait behind somebody's
- * thousand new topics. Only a registered node is listened to, and names a thousand partitions at most. */
+/* Always decided at once, on the loop: the leader's acknowledgements wait for the result, which must not queue behind
+ * the creation of a thousand topics. The work is bounded, because only registered nodes are served and they send at
+ * most a thousand partitions per request. */
 const struct api_write api_alter_partition = {
     .key = API_ALTER_PARTITION, .decide = decide, .fail = fail, .direct = true};

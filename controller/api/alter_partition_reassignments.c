@@ -1,4 +1,4 @@
-/* AlterPartitionReassignments (KIP-455): moves begin, change their aim, or end. */
+/* AlterPartitionReassignments (KIP-455): starts, changes or cancels reassignments. */
 #include "common/rpc/server/error_response.h"
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"

@@ -1,4 +1,4 @@
-/* AssignReplicasToDirs (KIP-858): a node tells in which of its log directories replicas lie. */
+/* AssignReplicasToDirs (KIP-858): a node reports which of its log directories hold its replicas. */
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"
 #include "wire/assign_replicas_to_dirs.h"

@@ -1,4 +1,4 @@
-/* DescribeUserScramCredentials (KIP-554): who has a password, never the password. */
+/* DescribeUserScramCredentials (KIP-554): lists the users' mechanisms and iteration counts, never their secrets. */
 #include "common/rpc/server/image_request.h"
 #include "controller/api/api.h"
 #include "controller/state/user_table.h"

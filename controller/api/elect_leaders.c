@@ -16,7 +16,7 @@ static void fail(struct rpc_request *request, int16_t error)
     rpc_answer_failure(request, error, "The controllers did not elect.");
 }
 
-/* All partitions are always many. */
+/* A request for all partitions always counts as large. */
 static size_t size(const struct rpc_request *request)
 {
     const struct elect_leaders_request *body = request->body;

@@ -1,4 +1,4 @@
-/* ListPartitionReassignments (KIP-455): which partitions are being moved, and where. */
+/* ListPartitionReassignments (KIP-455): the reassignments in progress, with their adding and removing replicas. */
 #include "controller/api/api.h"
 
 #include "common/rpc/server/image_request.h"
@@ -14,7 +14,7 @@ static int32_t *copy_ids(struct arena *arena, const int32_t *ids, int16_t count)
     return copy;
 }
 
-/* Adds the partition if it is being moved; there is room for `left` rows. */
+/* Adds the partition to `row` if it is being reassigned. `left` is the most partitions that can still be added. */
 static void tell_partition(struct arena *arena, const struct topic_image *topic, int32_t index, int32_t left,
                            struct list_partition_reassignments_response_topics *row)
 {
@@ -39,7 +39,7 @@ static void tell_partition(struct arena *arena, const struct topic_image *topic,
     told->removing_replicas = copy_ids(arena, partition.removing, partition.removing_count);
 }
 
-/* `wanted` NULL: all partitions of the topic. */
+/* If `wanted` is NULL, considers all partitions of the topic. */
 static void tell_topic(struct arena *arena, const struct topic_image *topic,
                        const struct list_partition_reassignments_request_topics *wanted,
                        struct list_partition_reassignments_response *response)

@@ -1,20 +1,20 @@
-/* Elections that nobody asks for.
+/* Leader elections that the active controller starts by itself.
  *
- * A node that comes or goes may change more partitions than an entry of the log holds: the first ones go with what
- * happened to the node, the others follow here, entry by entry. Which they are is read from the image, so another
- * controller that becomes active goes on where this one stopped.
+ * When a node is fenced or returns, more partitions may change than fit into one log entry. The first changes are
+ * committed with the node's own record, and the others follow here, one entry at a time. What remains is read from the
+ * image, so a new active controller continues where its predecessor stopped.
  *
- * Unclean elections are made here alone: a partition that loses its leader has none first, and for a moment its
- * replicas tell how long their logs are (log_ends.h).
+ * Automatic unclean elections happen only here: a partition that loses its leader first becomes leaderless, which gives
+ * its replicas time to report their log end offsets (log_ends.h).
  *
- * Now and then partitions go back to their preferred leaders. */
+ * A timer periodically returns leadership to the preferred replicas. */
 #include "controller/machine/machine.h"
 
 #include "common/trace/trace.h"
 #include "controller/state/election.h"
 #include "controller/state/partition_table.h"
 
-/* After an entry that did not get into the log. */
+/* The back-off after an entry could not be committed. */
 #define RETRY_NS (20 * NS_PER_MS)
 
 static void written(struct machine_write *write, enum status status)
@@ -32,7 +32,8 @@ static void written(struct machine_write *write, enum status status)
     }
 }
 
-/* Proposes the next entry for this node, or of preferred leaders if it is -1; false if there is nothing to change. */
+/* Proposes the next entry of elections for this node, or for preferred leaders if it is -1. False: nothing to
+ * change. */
 static bool elect(struct machine *machine, int32_t broker_id)
 {
     struct arena arena;

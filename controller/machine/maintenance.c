@@ -7,7 +7,7 @@
 #include "controller/state/internal_growth.h"
 #include "controller/state/node_settings.h"
 
-/* After an entry that did not get into the log, and while nothing can be decided. */
+/* The retry interval after an entry could not be committed, and while the controller cannot make decisions. */
 #define RETRY_NS (100 * NS_PER_MS)
 
 static void written(struct machine_write *write, enum status status)

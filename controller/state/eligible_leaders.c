@@ -1,4 +1,4 @@
-/* What eligible leader replicas need of the minimum of in-sync replicas. */
+/* See eligible_leaders.h. */
 #include "controller/state/eligible_leaders.h"
 
 #include "common/config/reported_settings.h"
@@ -20,7 +20,7 @@ int32_t eligible_leaders_minimum(const struct decision *decision, const struct t
     return (int32_t)topic_config_integer(&sources, MIN_INSYNC_REPLICAS);
 }
 
-/* Checked when it was set. */
+/* The text was validated when the setting was changed. */
 static int32_t read_minimum(struct string text)
 {
     int32_t minimum = 0;

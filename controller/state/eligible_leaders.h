@@ -1,11 +1,11 @@
-/* The minimum of in-sync replicas, where eligible leader replicas depend on it (KIP-966). Who left the ISR while it was
- * below the minimum lacks nothing that was committed, but only if the partition's leader commits nothing below the
- * same minimum. So with the feature
+/* Keeps min.insync.replicas consistent with the eligible leader replicas (ELR, KIP-966). A replica that leaves the ISR
+ * while that is below the minimum has every committed record, but only if the leader applies the same minimum and
+ * commits nothing below it. With the feature enabled, therefore:
  *
- *     - the minimum counts as the cluster's and the topic's dynamic configs say, and without them as the highest
+ *     - the minimum comes from the dynamic configs of the topic and the cluster, and without those it is the highest
  *       one in the servers' files (node_settings.h);
- *     - no single node has one of its own;
- *     - who was eligible under a higher minimum ceases to be when it sinks. */
+ *     - no node has a dynamic minimum of its own;
+ *     - lowering the minimum clears the ELR of each partition whose ISR then meets it. */
 #ifndef STATE_ELIGIBLE_LEADERS_H
 #define STATE_ELIGIBLE_LEADERS_H
 
@@ -14,14 +14,15 @@
 #define MIN_INSYNC_REPLICAS "min.insync.replicas"
 
 bool eligible_leaders_enabled(const struct image *image);
-/* The topic's minimum; NULL: of topics without configs of their own. */
+/* The topic's min.insync.replicas. If `topic` is NULL, the value for topics without configs of their own. */
 int32_t eligible_leaders_minimum(const struct decision *decision, const struct topic_image *topic);
 /* The cluster's minimum if its dynamic setting is `dynamic`, or is not set if that is null. Borrowed; never null. */
 struct string eligible_leaders_cluster_minimum(const struct image *image, struct string dynamic);
-/* The minimum becomes `minimum`, or what counts without it if that is null: for `topic`, or for all that have none of
- * their own if it is NULL. Adds the records for partitions that have enough in sync now. */
+/* Adds the records that clear the ELR of partitions whose ISR meets the new `minimum`; a null `minimum` means that the
+ * setting is removed. Applies to `topic`, or, if that is NULL, to all topics without a minimum of their own. */
 void eligible_leaders_settle(const struct decision *decision, const struct topic_image *topic, struct string minimum);
-/* The records of a cluster that begins to keep them. */
+/* Adds the records that go with enabling the feature: removes per-node minimums, and makes a minimum above 1 in the
+ * controller's file the cluster's dynamic setting if there is none. */
 void eligible_leaders_begin(const struct decision *decision);
 
 #endif

@@ -1,4 +1,4 @@
-/* Short lists of node ids, as replicas and ISR are: METADATA_REPLICAS_MAX at most. */
+/* Helpers for short lists of node ids, such as replica lists and ISRs, with at most METADATA_REPLICAS_MAX entries. */
 #ifndef STATE_IDS_H
 #define STATE_IDS_H
 
@@ -16,7 +16,7 @@ static inline bool ids_have(const int32_t *ids, int32_t count, int32_t id)
     return false;
 }
 
-/* Takes `id` out of the list; returns how many are left. */
+/* Removes `id` from the list and returns the new count. */
 static inline int16_t ids_without(int32_t *ids, int16_t count, int32_t id)
 {
     int16_t kept = 0;

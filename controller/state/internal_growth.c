@@ -1,4 +1,4 @@
-/* The growth of internal topics, as decisions. */
+/* See internal_growth.h. */
 #include "controller/state/internal_growth.h"
 
 #include "common/config/internal_topics.h"

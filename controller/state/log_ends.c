@@ -1,4 +1,4 @@
-/* Ends of logs that nobody leads. */
+/* See log_ends.h. */
 #include "controller/state/log_ends.h"
 
 #include "common/base/memory.h"
@@ -6,8 +6,8 @@
 struct ended_partition {
     struct uuid topic_id;
     int32_t index;
-    int32_t leader_epoch; /* since which it has no leader */
-    uint64_t since_ns;    /* when somebody asked first; 0: nobody has */
+    int32_t leader_epoch; /* the epoch in which the partition has no leader */
+    uint64_t since_ns;    /* when log_ends_longest was first called; 0: not yet */
     int16_t count;
     struct log_end ends[METADATA_REPLICAS_MAX];
 };
@@ -30,7 +30,7 @@ static bool ended_is(const void *value, const void *key)
     return ended->index == wanted->index && uuid_equal(ended->topic_id, wanted->topic_id);
 }
 
-/* What is known of the partition in this leader epoch; NULL: too many are known. */
+/* Finds or creates the partition's entry, and resets it if `leader_epoch` is newer. NULL: the table is full. */
 static struct ended_partition *ends_of(struct log_ends *ends, struct uuid topic_id, int32_t index,
                                        int32_t leader_epoch)
 {

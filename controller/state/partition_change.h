@@ -1,15 +1,17 @@
-/* What becomes of one partition when its replicas come and go, fall behind or catch up. Pure, and the same for every
- * cause: nodes that are fenced, leaders that propose another ISR, elections that somebody asks for. Kafka's rules.
+/* Computes the next state of one partition by Kafka's rules. The logic is pure, and shared by every cause of a change:
+ * fenced nodes, ISR proposals, reassignments and requested elections.
  *
- * A leader comes from the ISR, in the order of the replicas, unless the present one can stay. Where eligible leader
- * replicas are kept (KIP-966) the ISR may become empty: who left it while it was below min.insync.replicas has all that
- * was committed since, and may lead when nobody is in sync. Elsewhere the last member stays in the ISR, without
- * leading. Only an unclean election takes somebody else, who then is the whole ISR.
+ * The current leader stays if it can; otherwise the first available ISR member in the replica list is elected. With
+ * eligible leader replicas (ELR, KIP-966) the ISR may become empty. A replica that left it while it was below
+ * min.insync.replicas has every committed record, and may be elected when the ISR is empty. Without ELR, the last
+ * member stays in the ISR although it does not lead. Only an unclean election chooses any other replica, which then
+ * forms the ISR alone.
  *
- * A move (KIP-455) has all replicas, old and new, until those that join are in sync; then the others leave.
+ * During a reassignment (KIP-455) the partition has both its old and its new replicas. The old ones are removed once
+ * those that are being added are in sync.
  *
- * Partition epochs grow with every change, leader epochs with every change of leader and when a replica is gone
- * (Kafka's rules since 3.6). */
+ * The partition epoch increases with every change. The leader epoch increases when the leader changes or a replica is
+ * removed (Kafka's rules since 3.6). */
 #ifndef STATE_PARTITION_CHANGE_H
 #define STATE_PARTITION_CHANGE_H
 
@@ -18,20 +20,20 @@
 enum partition_election {
     ELECTION_ANY,       /* keep the leader if it can stay */
     ELECTION_PREFERRED, /* the first replica, if it can lead */
-    ELECTION_UNCLEAN,   /* as ANY, and if nobody else is left one who may lack records */
+    ELECTION_UNCLEAN,   /* like ELECTION_ANY, but as a last resort elect a replica that may lack records */
 };
 
-/* What the rest of the cluster says about the partition. */
+/* The inputs from the rest of the cluster's state. */
 struct partition_rules {
-    uint32_t active; /* bit i: number i of the wished replicas could lead now: node active, directory online */
-    int32_t lost;    /* a node whose log may lack what it once had: it leaves ISR and ELR; -1: none */
-    int32_t min_isr; /* min.insync.replicas; only looked at with `eligible` */
-    bool eligible;   /* eligible leader replicas are kept */
+    uint32_t active; /* bit i: replica i of struct partition_next is on an active node and an online directory */
+    int32_t lost;    /* a node whose replica may have lost records and leaves the ISR and the ELR; -1: none */
+    int32_t min_isr; /* min.insync.replicas; used only with `eligible` */
+    bool eligible;   /* eligible leader replicas are enabled */
     enum partition_election election;
-    int32_t longest; /* of those who may lack records the one with the longest log; -1: not known */
+    int32_t longest; /* for an unclean election, the node with the longest log; -1: not known */
 };
 
-/* The partition as it shall be. */
+/* The partition's target state. */
 struct partition_next {
     int32_t leader; /* -1: none */
     int16_t replica_count;
@@ -48,18 +50,19 @@ struct partition_next {
     int32_t removing[METADATA_REPLICAS_MAX];
     struct uuid directories[METADATA_REPLICAS_MAX]; /* zero: unassigned */
     bool unclean;    /* the leader may lack acknowledged records */
-    bool new_leader; /* another one, or the same in a new epoch, because replicas went */
+    bool new_leader; /* the leader epoch increases: the leader has changed, or a replica was removed */
 };
 
-/* As it is: whoever wants a change makes it in replicas, adding, removing, directories and ISR. */
+/* Initializes `next` with the current state. The caller then edits replicas, adding, removing, directories and the
+ * ISR. */
 void partition_next_init(struct partition_next *next, const struct partition_image *partition);
-/* True if the node has a replica that could lead now. */
+/* Whether node `id` has a replica whose bit is set in rules->active. */
 bool partition_next_active(const struct partition_next *next, const struct partition_rules *rules, int32_t id);
-/* Everything that follows from the wish: a move that is complete ends, the ISR loses who must leave it, a leader is
- * chosen. */
+/* Derives the consequences of the caller's edits to `next`: completes a reassignment that is ready, updates the ISR and
+ * the ELR, and elects a leader. */
 void partition_change(const struct partition_image *partition, const struct partition_rules *rules,
                       struct partition_next *next);
-/* Adds the record that makes the partition so. False: nothing changes, and there is none. */
+/* Adds the PartitionChangeRecord that turns `partition` into `next`. False: nothing changes, and no record is added. */
 bool partition_change_add(const struct decision *decision, struct uuid topic, int32_t index,
                           const struct partition_image *partition, const struct partition_next *next);
 

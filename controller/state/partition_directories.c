@@ -1,4 +1,4 @@
-/* AssignReplicasToDirs, as a decision. */
+/* Decides AssignReplicasToDirs requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
 #include "controller/state/broker_table.h"
@@ -18,15 +18,16 @@ static bool has_directory(const struct broker_image *broker, struct uuid directo
     return false;
 }
 
-/* Somebody else has all that was committed. */
+/* Whether a replica other than `id` has all committed records. */
 static bool others_have_it(const struct partition_image *partition, int32_t id)
 {
     return partition->isr_count > (ids_have(partition->isr, partition->isr_count, id) ? 1 : 0) ||
            partition->elr_count > (ids_have(partition->elr, partition->elr_count, id) ? 1 : 0);
 }
 
-/* A replica that has reported its loss may name its directory again if that cannot give it the lead by itself. An
- * unclean election can then choose it: else a partition all of whose replicas have lost records never gets a leader. */
+/* A replica that has reported lost records may be assigned a directory again if that alone cannot make it the leader.
+ * An unclean election can then choose it; otherwise a partition whose replicas have all lost records would never get a
+ * leader. */
 static bool stays_ineligible(const struct partition_image *partition, struct uuid directory, int32_t id)
 {
     return uuid_equal(directory, DIRECTORY_LOST) && !ids_have(partition->isr, partition->isr_count, id) &&
@@ -58,13 +59,13 @@ static enum kafka_error place_one(const struct decision *decision, const struct 
         return ERROR_NONE;
     }
     if (told && next.replica_count == 1) {
-        return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE; /* it goes on with what there is: nobody has more */
+        return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE; /* the only replica continues with the records that it has */
     }
-    /* Another disk is in the place of the one that had the replica, which begins anew there (D13 of the design). */
+    /* If the replica's previous directory is no longer registered, its disk was replaced and it starts empty. */
     lost = told || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
     if (lost && !told && !others_have_it(&partition, broker_id) &&
         !stays_ineligible(&partition, next.directories[at], broker_id)) {
-        return ERROR_KAFKA_STORAGE_ERROR; /* it must not lead with nothing: the old disk may come back */
+        return ERROR_KAFKA_STORAGE_ERROR; /* an empty replica must not lead: the old disk may return */
     }
     next.directories[at] = directory;
     rules = election_rules(decision, topic);
@@ -78,7 +79,7 @@ static enum kafka_error place_one(const struct decision *decision, const struct 
     return ERROR_NONE;
 }
 
-/* A replica lies in one directory. */
+/* Finds partitions that the request lists more than once: a replica can be in only one directory. */
 static const enum repeat *find_repeats(const struct decision *decision,
                                        const struct assign_replicas_to_dirs_request *request)
 {
@@ -106,7 +107,7 @@ static const enum repeat *find_repeats(const struct decision *decision,
     return repeats_find(keys, count, decision->arena);
 }
 
-/* Returns the repeats behind those of the topic. */
+/* Returns `repeats` advanced past this topic's partitions. */
 static const enum repeat *place_topic(const struct decision *decision, const struct broker_image *broker,
                                       struct uuid directory,
                                       const struct assign_replicas_to_dirs_request_directories_topics *wanted,

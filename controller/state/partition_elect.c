@@ -1,4 +1,4 @@
-/* ElectLeaders, and the elections that nobody has to ask for, as decisions. */
+/* Decides ElectLeaders requests and the periodic election of preferred leaders; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
 #include "controller/state/election.h"
@@ -6,7 +6,7 @@
 
 #include "wire/elect_leaders.h"
 
-/* Of the protocol. */
+/* The values of ElectionType in the request. */
 enum election_type { ELECTION_TYPE_PREFERRED = 0, ELECTION_TYPE_UNCLEAN = 1 };
 
 struct electing {
@@ -67,7 +67,7 @@ static void set_result(struct elect_leaders_response_replica_election_results_pa
     row->error_message = text_of(error);
 }
 
-/* Every partition; those that need no election are not told. */
+/* Elects for all partitions. The response omits those that need no election. */
 static void elect_all(const struct electing *electing, struct elect_leaders_response *response)
 {
     const struct image *image = electing->decision->image;
@@ -99,7 +99,7 @@ static void elect_all(const struct electing *electing, struct elect_leaders_resp
     }
 }
 
-/* Topics and partitions may be named in any order, each once. */
+/* Finds partitions that the request lists more than once, in whatever order it lists them. */
 static const enum repeat *find_repeats(const struct decision *decision, const struct elect_leaders_request *request)
 {
     struct bytes *keys;
@@ -168,7 +168,7 @@ void partition_table_elect(const struct decision *decision, const struct elect_l
     }
 }
 
-/* The partitions of one topic that the node should lead; false if there are more than one decision may change. */
+/* Elects `node` for the topic's partitions that prefer it. False: the decision is full, and partitions remain. */
 static bool balance_topic(const struct electing *electing, const struct topic_image *topic, int32_t node,
                           size_t records_max)
 {

@@ -1,4 +1,4 @@
-/* AlterPartitionReassignments, as a decision. */
+/* Decides AlterPartitionReassignments requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
 #include "controller/state/election.h"
@@ -13,7 +13,7 @@
 struct moving {
     const struct decision *decision;
     struct placement placement;
-    bool any_count; /* a partition may get more or fewer replicas */
+    bool any_count; /* the request allows a change of the replication factor */
 };
 
 static void fail(struct alter_partition_reassignments_response_responses_partitions *row, enum kafka_error error,
@@ -56,7 +56,7 @@ static bool check_target(const struct moving *moving, const struct partition_nex
     return true;
 }
 
-/* Where the replica lies, or where a new one is to be put. */
+/* The log directory of the node's existing replica, or the one chosen for a new replica. */
 static struct uuid directory_of(struct moving *moving, const struct partition_next *before, int32_t id)
 {
     struct uuid directory;
@@ -70,8 +70,8 @@ static struct uuid directory_of(struct moving *moving, const struct partition_ne
     return directory;
 }
 
-/* The wished replicas first, then those that leave. Who was joining already is still waited for. False if these are
- * more than a partition can have. */
+/* Sets the replica list to the target replicas, followed by those to be removed. A target replica that an earlier
+ * reassignment was adding still counts as being added. False: the list would exceed METADATA_REPLICAS_MAX. */
 static bool set_target(struct moving *moving,
                        const struct alter_partition_reassignments_request_topics_partitions *wanted,
                        struct partition_next *next)
@@ -104,7 +104,7 @@ static bool set_target(struct moving *moving,
     return true;
 }
 
-/* Back to what was before the move. False if that leaves nobody in sync. */
+/* Cancels the reassignment by dropping the replicas that it was adding. False: that leaves the ISR empty. */
 static bool revert(struct partition_next *next)
 {
     int16_t kept = 0;

@@ -1,4 +1,4 @@
-/* AlterPartition, as a decision. */
+/* Decides AlterPartition requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
 #include "controller/state/broker_table.h"
@@ -10,17 +10,17 @@
 
 struct alteration {
     const struct decision *decision;
-    int32_t broker_id; /* who asks */
+    int32_t broker_id; /* the sender of the request */
 };
 
-/* The ISR that is wished for: version 2 names ids, later ones their epochs too. */
+/* A proposed ISR. Version 2 of the request has only node ids; later versions add their broker epochs. */
 struct wish {
     int32_t count;
     int32_t ids[METADATA_REPLICAS_MAX];
-    int64_t epochs[METADATA_REPLICAS_MAX]; /* -1: not told */
+    int64_t epochs[METADATA_REPLICAS_MAX]; /* -1: not given */
 };
 
-/* False if it cannot be an ISR of any partition. */
+/* False if the proposed ISR is empty, is too large or has a duplicate. */
 static bool read_wish(const struct alter_partition_request_topics_partitions *wanted, struct wish *wish)
 {
     const bool with_epochs = wanted->new_isr_with_epochs_count > 0;
@@ -39,7 +39,8 @@ static bool read_wish(const struct alter_partition_request_topics_partitions *wa
     return true;
 }
 
-/* A node that is there, as the leader saw it catch up, with the directory of its replica. */
+/* Whether a replica may be in the ISR: its node is active, its log directory is online, and its broker epoch is still
+ * the one with which the leader saw it catch up. */
 static bool is_eligible(const struct image *image, const struct partition_next *partition, uint32_t active, int32_t id,
                         int64_t epoch)
 {
@@ -51,7 +52,8 @@ static bool is_eligible(const struct image *image, const struct partition_next *
     return false;
 }
 
-/* Kafka's checks in Kafka's order: a leader that is ahead of this controller talks to a deposed one. */
+/* Applies Kafka's checks in Kafka's order. If the leader's epochs are ahead of the image, this controller was
+ * deposed. */
 static enum kafka_error judge(const struct alteration *alteration, const struct partition_image *partition,
                               const struct alter_partition_request_topics_partitions *wanted, struct wish *wish)
 {
@@ -117,7 +119,7 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     row->partition_epoch +=
         partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next);
     if (next.leader != partition.leader) {
-        /* The end of a move has taken its replica away: it has to look who leads now. */
+        /* The completed reassignment has removed the sender's replica; it learns the new leader from the metadata. */
         row->error_code = ERROR_NEW_LEADER_ELECTED;
         return;
     }
@@ -129,7 +131,7 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     memcpy(row->isr, next.isr, (size_t)next.isr_count * sizeof(*row->isr));
 }
 
-/* A partition that is named twice would be changed twice on the same state. */
+/* Finds partitions that the request lists more than once, which would be changed twice from the same state. */
 static const enum repeat *find_repeats(const struct decision *decision, const struct alter_partition_request *request)
 {
     int32_t count = 0;

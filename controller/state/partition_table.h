@@ -1,4 +1,6 @@
-/* Decisions about partitions: who is in sync, who leads. */
+/* The controller's decisions about existing partitions: ISR changes, leader elections, reassignments and directory
+ * assignments. Each function reads the decision's image, adds records to the decision, and fills in the response from
+ * the decision's arena. The rules for a single partition are in partition_change.h. */
 #ifndef STATE_PARTITION_TABLE_H
 #define STATE_PARTITION_TABLE_H
 
@@ -13,33 +15,33 @@ struct assign_replicas_to_dirs_response;
 struct elect_leaders_request;
 struct elect_leaders_response;
 
-/* A leader's wishes for the ISR of its partitions (KIP-497, KIP-903), each judged by itself. A partition's row tells
- * the state that is true once the records are committed, or why its wish is refused:
+/* AlterPartition (KIP-497, KIP-903): validates each of a leader's ISR proposals separately. The response has the state
+ * that a partition will have once the records are committed, or one of these errors:
  *
  *     NOT_CONTROLLER          the leader knows a newer state than this controller
- *     FENCED_LEADER_EPOCH     there is a newer leader
- *     INVALID_UPDATE_VERSION  it builds on an older state of the partition
- *     INELIGIBLE_REPLICA      a member is not registered with that epoch, is fenced or leaves, or its disk has failed
- *     NEW_LEADER_ELECTED      carried out, and that ended a move that took the leader's replica away
- *     INVALID_REQUEST         not the leader; or no ISR: without the leader, with somebody else than replicas */
+ *     FENCED_LEADER_EPOCH     the partition has a newer leader epoch
+ *     INVALID_UPDATE_VERSION  the proposal is based on an older partition epoch
+ *     INELIGIBLE_REPLICA      a member has another broker epoch, is fenced or shutting down, or its disk has failed
+ *     NEW_LEADER_ELECTED      the change was applied, and completed a reassignment that removed the leader's replica
+ *     INVALID_REQUEST         the sender is not the leader, or the ISR omits the leader or includes a non-replica */
 void partition_table_alter(const struct decision *decision, const struct alter_partition_request *request,
                            struct alter_partition_response *response);
 
-/* Elections that somebody asks for (KIP-460): of preferred leaders, or for partitions without a leader of any replica
- * that is there, whatever it lacks. */
+/* ElectLeaders (KIP-460): a preferred election, or an unclean one, in which a leaderless partition may elect any
+ * available replica, whatever records that lacks. */
 void partition_table_elect(const struct decision *decision, const struct elect_leaders_request *request,
                            struct elect_leaders_response *response);
-/* Gives partitions back to their preferred leaders where these can lead, elections_max of the decision at most. Returns
- * how many. */
+/* Returns leadership to the preferred replicas that can lead, for at most decision->elections_max partitions. Returns
+ * the number of partitions changed. */
 size_t partition_table_balance(const struct decision *decision);
 
-/* Moves (KIP-455): gives partitions other replicas, or ends what is under way. A partition has its old and new replicas
- * until the new ones are in sync; the AlterPartition that says so ends the move. */
+/* AlterPartitionReassignments (KIP-455): starts, changes or cancels reassignments. A partition has both its old and its
+ * new replicas until the new ones are in sync; the AlterPartition that reports this completes the reassignment. */
 void partition_table_reassign(const struct decision *decision,
                               const struct alter_partition_reassignments_request *request,
                               struct alter_partition_reassignments_response *response);
 
-/* A node's replicas lie where it says (KIP-858). */
+/* AssignReplicasToDirs (KIP-858): records the log directories of a node's replicas, or that they have lost records. */
 void partition_table_assign_dirs(const struct decision *decision, const struct assign_replicas_to_dirs_request *request,
                                  struct assign_replicas_to_dirs_response *response);
 

@@ -1,4 +1,4 @@
-/* Users' passwords, as decisions. */
+/* See user_table.h. */
 #include "controller/state/user_table.h"
 
 #include "common/sasl/scram.h"
@@ -7,15 +7,15 @@
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
 
-/* Users are compared with those before them in the request. */
+/* The most entries per request, because the search for duplicate users takes quadratic time. */
 #define CHANGES_MAX 1000
 
-/* One thing that the request asks for. */
+/* One deletion or upsertion of the request. */
 struct change {
     struct string name;
     int8_t mechanism;
-    const struct alter_user_scram_credentials_request_upsertions *wanted; /* NULL: the credential is to go */
-    struct alter_user_scram_credentials_response_results *result;      /* of the user */
+    const struct alter_user_scram_credentials_request_upsertions *wanted; /* NULL: a deletion */
+    struct alter_user_scram_credentials_response_results *result;      /* shared by the user's changes */
 };
 
 struct alteration {
@@ -77,7 +77,8 @@ static void judge(const struct alteration *alteration, const struct change *chan
     }
 }
 
-/* The user's row, which the first change that names him makes. */
+/* Returns the user's result, which the first change for that user creates. Rejects a repeated change of one
+ * credential. */
 static struct alter_user_scram_credentials_response_results *find_result(const struct alteration *alteration,
                                                                          const struct change *change)
 {
@@ -138,7 +139,7 @@ static void carry_out(const struct decision *decision, const struct change *chan
     record->server_key = bytes_of(credential->server_key.data, change->wanted->salted_password.size);
 }
 
-/* One row that speaks for all users. */
+/* Rejects an oversized request with a single result that stands for all users. */
 static void refuse_all(const struct decision *decision, struct alter_user_scram_credentials_response *response)
 {
     response->results_count = 1;
@@ -240,7 +241,7 @@ static void describe_one(const struct image *image, struct arena *arena, struct 
     }
 }
 
-/* Whether `user` is among those from `first` on, in front of `end`. */
+/* Whether `user` is among the request's users from index `first` up to, but excluding, `end`. */
 static bool names_user(const struct describe_user_scram_credentials_request *request, int32_t first, int32_t end,
                        struct string user)
 {
@@ -271,7 +272,7 @@ void user_table_describe(const struct image *image, struct arena *arena,
     for (int32_t i = 0; i < request->users_count; i++) {
         const struct string user = request->users[i].name;
 
-        /* Who is named twice has one row, which says so. */
+        /* A user that is listed more than once gets a single result, with DUPLICATE_RESOURCE. */
         if (!names_user(request, 0, i, user)) {
             describe_one(image, arena, user, names_user(request, i + 1, request->users_count, user), response);
         }
