@@ -5,8 +5,9 @@
  *     rewrite  copies each segment, from the oldest up to that point, to a temporary file, and syncs it
  *     swap     on the loop: renames the new file over the old one atomically, so that a crash leaves either of them
  *
- * Adjacent segments that fit into one are joined (join_file.h). A rewritten segment keeps its offset range: its last
- * batch is retained, if necessary as an empty one. replica/replica_compaction.c decides which log is compacted next. */
+ * Adjacent segments that fit into one are joined (join_file.h). A rewritten segment keeps its offset range and the
+ * start of each leader epoch: its last batch and each epoch's first batch are retained, if necessary without records.
+ * replica/replica_compaction.c decides which log is compacted next. */
 #ifndef LOG_COMPACTION_H
 #define LOG_COMPACTION_H
 
