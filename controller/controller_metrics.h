@@ -1,6 +1,6 @@
 /* A snapshot of a controller's metrics, taken on its loop, and its rendering for the metrics page. */
-#ifndef CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
-#define CONTROLLER_METRICS_H_CONTROLLER_METRICS_H
+#ifndef CONTROLLER_CONTROLLER_METRICS_H
+#define CONTROLLER_CONTROLLER_METRICS_H
 
 #include "common/metadata/image.h"
 #include "common/metrics/exposition.h"
