@@ -122,30 +122,30 @@ bool batch_crc_matches(struct bytes batch);
  * otherwise. */
 #define BATCH_ERROR_LIST(X)                                                                                         \
     X(NONE, 0, "ok")                                                                                                \
-    X(TRUNCATED, 87, "batch is cut short")                                                                          \
-    X(SIZE, 2, "batch length is impossible")                                                                        \
-    X(SURPLUS, 87, "bytes follow the batch")                                                                        \
-    X(TOO_LARGE, 10, "batch is larger than allowed")                                                                \
+    X(TRUNCATED, 87, "batch is truncated")                                                                          \
+    X(SIZE, 2, "batch length is invalid")                                                                           \
+    X(SURPLUS, 87, "unexpected bytes follow the batch")                                                             \
+    X(TOO_LARGE, 10, "batch is larger than the maximum size")                                                       \
     X(OLD_MAGIC, 87, "magic 0 and 1 are no longer accepted")                                                        \
-    X(UNKNOWN_MAGIC, 2, "magic is unknown")                                                                         \
+    X(UNKNOWN_MAGIC, 2, "magic byte is unknown")                                                                    \
     X(CRC, 2, "checksum does not match")                                                                            \
     X(COMPRESSION, 76, "compression codec is unknown")                                                              \
     X(ATTRIBUTES, 87, "attributes have unknown bits")                                                               \
-    X(BASE_OFFSET, 87, "base offset is wrong")                                                                      \
-    X(OFFSET_RANGE, 87, "last offset delta is wrong")                                                               \
-    X(RECORD_COUNT, 87, "record count is wrong")                                                                    \
+    X(BASE_OFFSET, 87, "base offset is invalid")                                                                    \
+    X(OFFSET_RANGE, 87, "last offset delta is invalid")                                                             \
+    X(RECORD_COUNT, 87, "record count is invalid")                                                                  \
     X(CONTROL, 87, "clients may not write control records")                                                         \
     X(DELETE_HORIZON, 87, "clients may not set a delete horizon")                                                   \
-    X(PRODUCER_ID, 87, "producer id is impossible")                                                                 \
+    X(PRODUCER_ID, 87, "producer id is invalid")                                                                    \
     X(PRODUCER_EPOCH, 87, "producer epoch is negative")                                                             \
     X(SEQUENCE, 87, "base sequence is negative")                                                                    \
     X(TRANSACTION, 87, "transactional batch without producer id")                                                   \
     X(TIMESTAMP_TYPE, 32, "clients may not set the append time")                                                    \
     X(TIMESTAMP, 32, "timestamp is out of range")                                                                   \
     X(DECOMPRESSED_SIZE, 10, "records are too large when decompressed")                                             \
-    X(COMPRESSED_DATA, 87, "compressed data is damaged")                                                            \
+    X(COMPRESSED_DATA, 87, "compressed data is corrupt")                                                            \
     X(RECORD, 87, "a record is malformed")                                                                          \
-    X(RECORD_OFFSET, 87, "a record's offset delta is wrong")                                                        \
+    X(RECORD_OFFSET, 87, "a record's offset delta is invalid")                                                      \
     X(RECORD_KEY, 87, "a record of a compacted topic has no key")
 
 enum batch_error {

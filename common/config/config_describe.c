@@ -127,12 +127,12 @@ static void describe_topic(const struct description *description)
     struct plain_topic *plain = description->plain;
 
     if (!topic_name_valid(topic)) {
-        fail(description, ERROR_INVALID_TOPIC_EXCEPTION, STRING("No topic can have this name."));
+        fail(description, ERROR_INVALID_TOPIC_EXCEPTION, STRING("The topic name is invalid."));
         return;
     }
     if (image_topic_by_name(description->options->image, topic) == NULL) {
         fail(description, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
-             arena_format(description->arena, "There is no topic %.*s.", STRING_ARGS(topic)));
+             arena_format(description->arena, "Topic %.*s does not exist.", STRING_ARGS(topic)));
         return;
     }
     if (!is_plain(description)) {
@@ -235,7 +235,7 @@ static void describe_broker(const struct description *description)
 
     if (id == -2 || (id >= 0 && !own && image_broker(image, id) == NULL)) {
         fail(description, ERROR_INVALID_REQUEST,
-             arena_format(description->arena, "There is no node %.*s.", STRING_ARGS(resource)));
+             arena_format(description->arena, "Node %.*s does not exist.", STRING_ARGS(resource)));
         return;
     }
     description->result->configs =
@@ -270,7 +270,7 @@ static void describe_group(const struct description *description)
     const struct string group = description->resource->resource_name;
 
     if (group.size == 0) {
-        fail(description, ERROR_INVALID_REQUEST, STRING("A group's id is needed."));
+        fail(description, ERROR_INVALID_REQUEST, STRING("The group id must not be empty."));
         return;
     }
     description->result->configs =
@@ -362,7 +362,7 @@ void config_describe(const struct config_describe_options *options, const struct
             describe_group(&description);
             break;
         default:
-            fail(&description, ERROR_INVALID_REQUEST, STRING("This release describes topics, nodes and groups only."));
+            fail(&description, ERROR_INVALID_REQUEST, STRING("Only topic, broker and group configs can be described."));
             break;
         }
     }

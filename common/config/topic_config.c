@@ -231,7 +231,7 @@ enum status topic_config_check(struct string name, struct string value, struct a
         return STATUS_INVALID;
     }
     if (value.data == NULL) {
-        config_problem_set(problem, "%s: a value is needed; delete the config to return to the default",
+        config_problem_set(problem, "%s: a value is required; delete the config to restore the default",
                            definition->definition.name);
         return STATUS_INVALID;
     }

@@ -17,8 +17,8 @@
 /* All six lists, two counts and the directories of one partition. */
 #define PARTITION_WORDS_MAX (METADATA_REPLICAS_MAX * (6 + UUID_WORDS) + 2)
 
-_Static_assert(sizeof(struct uuid) == UUID_WORDS * sizeof(int32_t), "directory ids are kept as words");
-_Static_assert(PARTITION_WORDS_MAX <= UINT16_MAX, "room is 16 bits");
+_Static_assert(sizeof(struct uuid) == UUID_WORDS * sizeof(int32_t), "directory ids are stored as 32-bit words");
+_Static_assert(PARTITION_WORDS_MAX <= UINT16_MAX, "the replica capacity must fit in 16 bits");
 
 struct partition_head {
     int32_t leader;
@@ -34,7 +34,7 @@ struct partition_head {
     bool moves;
 };
 
-_Static_assert(sizeof(struct partition_head) == 24, "the goal is 96 bytes for a partition of three replicas");
+_Static_assert(sizeof(struct partition_head) == 24, "a partition with three replicas must fit in 96 bytes");
 
 struct partition_chunk {
     struct counted counted;

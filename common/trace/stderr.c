@@ -16,7 +16,7 @@
 #include <time.h>
 #include <unistd.h>
 
-_Static_assert(TRACE_LINE_MAX <= PIPE_BUF, "a line must go into a pipe as a whole");
+_Static_assert(TRACE_LINE_MAX <= PIPE_BUF, "a line must fit in one atomic pipe write");
 
 /* Bytes of lines that may wait while others are being written. */
 #define QUEUE_SIZE ((size_t)64 << 10)

@@ -12,7 +12,7 @@ static void decide(struct machine *machine, const struct decision *decision, str
 
 static void fail(struct rpc_request *request, int16_t error)
 {
-    rpc_answer_failure(request, error, "The controllers did not take note of it.");
+    rpc_answer_failure(request, error, "The controllers could not commit the reassignment.");
 }
 
 const struct api_write api_alter_partition_reassignments = {

@@ -12,7 +12,7 @@ static void decide(struct machine *machine, const struct decision *decision, str
 
 static void fail(struct rpc_request *request, int16_t error)
 {
-    rpc_answer_failure(request, error, "The controllers did not change it.");
+    rpc_answer_failure(request, error, "The controllers could not commit the credential change.");
 }
 
 const struct api_write api_alter_user_scram_credentials = {

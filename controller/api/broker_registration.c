@@ -32,7 +32,7 @@ static void decide(struct machine *machine, const struct decision *decision, str
     if (response->error_code == ERROR_POLICY_VIOLATION) {
         /* The answer has no room for words. */
         trace_warn("registration_refused", T_INT("broker", body->broker_id),
-                   T_TEXT("why", "so many nodes are registered that there can be no other"),
+                   T_TEXT("why", "the maximum number of registered nodes is reached"),
                    T_INT("max", BROKER_TABLE_NODES_MAX));
     }
 }

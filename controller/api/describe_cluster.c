@@ -68,7 +68,7 @@ void api_describe_cluster(struct rpc_request *request)
     } else {
         response->endpoint_type = ENDPOINT_TYPE_CONTROLLERS;
         response->error_code = ERROR_UNSUPPORTED_ENDPOINT_TYPE;
-        response->error_message = STRING("endpoint types are 1 for storage nodes and 2 for controllers");
+        response->error_message = STRING("The endpoint type must be 1 (storage nodes) or 2 (controllers).");
     }
     if (body->include_problems) {
         api_find_problems(machine, &(struct problems){.arena = &request->arena, .response = response});

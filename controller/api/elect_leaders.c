@@ -13,7 +13,7 @@ static void decide(struct machine *machine, const struct decision *decision, str
 
 static void fail(struct rpc_request *request, int16_t error)
 {
-    rpc_answer_failure(request, error, "The controllers did not elect.");
+    rpc_answer_failure(request, error, "The controllers could not commit the leader election.");
 }
 
 /* A request for all partitions always counts as large. */

@@ -23,7 +23,7 @@ int32_t assignment_partitions_left(const struct image *image)
 struct string assignment_partitions_text(const struct decision *decision)
 {
     return arena_format(decision->arena,
-                        "One request creates at most %d partitions, and a cluster has at most %d; it has %zu.",
+                        "A request can create at most %d partitions, and the cluster can have at most %d; it has %zu.",
                         ASSIGNMENT_PARTITIONS_MAX, ASSIGNMENT_CLUSTER_PARTITIONS_MAX,
                         image_partition_count(decision->image));
 }
@@ -32,7 +32,7 @@ static enum kafka_error count_error(const struct decision *decision, const struc
                                     struct string *text)
 {
     if (assignment->count < 1) {
-        *text = STRING("A topic has at least one partition.");
+        *text = STRING("The number of partitions must be at least 1.");
         return ERROR_INVALID_PARTITIONS;
     }
     if (assignment->count > ASSIGNMENT_PARTITIONS_MAX) {
@@ -40,16 +40,17 @@ static enum kafka_error count_error(const struct decision *decision, const struc
         return ERROR_INVALID_PARTITIONS;
     }
     if (assignment->replication < 1) {
-        *text = STRING("The replication factor is at least one.");
+        *text = STRING("The replication factor must be at least 1.");
         return ERROR_INVALID_REPLICATION_FACTOR;
     }
     if (assignment->replication > METADATA_REPLICAS_MAX) {
-        *text = arena_format(decision->arena, "A partition has at most %d replicas, not %d.", METADATA_REPLICAS_MAX,
-                             assignment->replication);
+        *text = arena_format(decision->arena, "A partition can have at most %d replicas, not %d.",
+                             METADATA_REPLICAS_MAX, assignment->replication);
         return ERROR_INVALID_REPLICATION_FACTOR;
     }
     if (assignment->count > ASSIGNMENT_REPLICAS_MAX / assignment->replication) {
-        *text = arena_format(decision->arena, "One request creates at most %d replicas, not %d times %d.",
+        *text = arena_format(decision->arena,
+                             "A request can create at most %d replicas, not %d partitions with %d replicas each.",
                              ASSIGNMENT_REPLICAS_MAX, assignment->count, assignment->replication);
         return ERROR_INVALID_PARTITIONS;
     }
@@ -64,7 +65,7 @@ static enum kafka_error replicas_error(const struct decision *decision, const st
     bool active = false;
 
     if (replicas->count != assignment->replication) {
-        *text = arena_format(decision->arena, "Partition %d has %d replicas, others have %d.",
+        *text = arena_format(decision->arena, "Partition %d has %d replicas, but the other partitions have %d.",
                              assignment->first + index,
                              replicas->count, assignment->replication);
         return ERROR_INVALID_REPLICA_ASSIGNMENT;
@@ -72,25 +73,27 @@ static enum kafka_error replicas_error(const struct decision *decision, const st
     for (int32_t i = 0; i < replicas->count; i++) {
         for (int32_t j = 0; j < i; j++) {
             if (replicas->ids[i] == replicas->ids[j]) {
-                *text = arena_format(decision->arena, "Partition %d names node %d twice.", assignment->first + index,
-                                     replicas->ids[i]);
+                *text = arena_format(decision->arena, "The assignment of partition %d lists node %d twice.",
+                                     assignment->first + index, replicas->ids[i]);
                 return ERROR_INVALID_REPLICA_ASSIGNMENT;
             }
         }
         if (image_broker(decision->image, replicas->ids[i]) == NULL) {
-            *text = arena_format(decision->arena, "Partition %d names node %d, which is not registered.",
+            *text = arena_format(decision->arena,
+                                 "The assignment of partition %d lists node %d, which is not registered.",
                                  assignment->first + index, replicas->ids[i]);
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
         if (replicas->count > 1 && !placement_can_follow(placement, replicas->ids[i])) {
-            *text = arena_format(decision->arena, "Node %d runs a version that does not replicate; upgrade it first.",
+            *text = arena_format(decision->arena,
+                                 "Node %d runs a version that does not support replication; upgrade it first.",
                                  replicas->ids[i]);
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
         active = active || placement_has_node(placement, replicas->ids[i]);
     }
     if (!active) {
-        *text = arena_format(decision->arena, "All nodes of partition %d are fenced or shutting down.",
+        *text = arena_format(decision->arena, "All nodes assigned to partition %d are fenced or shutting down.",
                              assignment->first + index);
         return ERROR_INVALID_REPLICA_ASSIGNMENT;
     }
@@ -107,8 +110,10 @@ enum kafka_error assignment_check(const struct decision *decision, const struct 
     }
     if (assignment->manual == NULL &&
         (size_t)assignment->replication > placement_open_count(placement, assignment->replication)) {
-        *text = arena_format(decision->arena, "%d replicas need as many nodes%s, one of them active; there are %zu.",
-                             assignment->replication, assignment->replication > 1 ? " of this version" : "",
+        *text = arena_format(decision->arena,
+                             "Replication factor %d requires as many nodes%s, at least one "
+                             "of them active; available nodes: %zu.",
+                             assignment->replication, assignment->replication > 1 ? " that support replication" : "",
                              placement_open_count(placement, assignment->replication));
         return ERROR_INVALID_REPLICATION_FACTOR;
     }

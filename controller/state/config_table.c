@@ -74,13 +74,13 @@ static const struct config_definition *find_node_definition(struct alteration *a
     }
     if (definition != NULL) {
         fail(alteration, ERROR_INVALID_REQUEST,
-             arena_format(arena, "%.*s cannot be changed while nodes run", STRING_ARGS(key)));
+             arena_format(arena, "%.*s cannot be changed while nodes are running", STRING_ARGS(key)));
         return NULL;
     }
     if (foreign == NULL || foreign->why != NULL) {
         fail(alteration, ERROR_INVALID_CONFIG,
              arena_format(arena, "%.*s: %s", STRING_ARGS(key),
-                          foreign != NULL ? foreign->why : "nodes have no such setting"));
+                          foreign != NULL ? foreign->why : "unknown broker config"));
         return NULL;
     }
     made = arena_need(arena, 1, sizeof(*made));
@@ -98,7 +98,7 @@ static const struct config_definition *find_definition(struct alteration *altera
         if (alteration->name.size > 0 && string_is(key, MIN_INSYNC_REPLICAS) &&
             eligible_leaders_enabled(alteration->decision->image)) {
             fail(alteration, ERROR_INVALID_CONFIG,
-                 STRING(MIN_INSYNC_REPLICAS " is the same for all nodes: set it for a topic or for the whole cluster"));
+                 STRING(MIN_INSYNC_REPLICAS " cannot be set per node: set it for a topic or for the whole cluster"));
             return NULL;
         }
         return find_node_definition(alteration, key);
@@ -108,7 +108,7 @@ static const struct config_definition *find_definition(struct alteration *altera
             return &group_config_find(key)->definition;
         }
         fail(alteration, ERROR_INVALID_CONFIG,
-             arena_format(arena, "%.*s is not a config of consumer groups", STRING_ARGS(key)));
+             arena_format(arena, "%.*s is not a supported group config", STRING_ARGS(key)));
         return NULL;
     }
     if (topic_config_find(key) != NULL) {
@@ -195,7 +195,7 @@ static struct string changed_list(struct alteration *alteration, const struct co
 
     if (definition->type != CONFIG_TYPE_LIST) {
         fail(alteration, ERROR_INVALID_CONFIG,
-             arena_format(arena, "%s is not a list: nothing can be appended or subtracted", definition->name));
+             arena_format(arena, "%s is not a list, so it does not support APPEND or SUBTRACT", definition->name));
         return STRING_NULL;
     }
     if (config_value_parse(definition, present_list(alteration, definition), arena, &present, &problem) != STATUS_OK ||
@@ -229,7 +229,8 @@ static bool add_change(struct alteration *alteration, struct string key, int8_t 
     for (size_t i = 0; i < alteration->change_count; i++) {
         if (string_equal(alteration->changes[i].name, key)) {
             return fail(alteration, ERROR_INVALID_REQUEST,
-                        arena_format(alteration->decision->arena, "%.*s is given twice", STRING_ARGS(key)));
+                        arena_format(alteration->decision->arena, "%.*s is specified more than once",
+                                     STRING_ARGS(key)));
         }
     }
     /* Whether it is set or not, and whether this release knows it or not. */
@@ -244,7 +245,7 @@ static bool add_change(struct alteration *alteration, struct string key, int8_t 
     if (value.data == NULL) {
         return fail(alteration, ERROR_INVALID_REQUEST,
                     arena_format(alteration->decision->arena,
-                                 "%s: a value is needed; delete the config to return to the default",
+                                 "%s: a value is required; delete the config to restore the default",
                                  definition->name));
     }
     switch (operation) {
@@ -256,7 +257,7 @@ static bool add_change(struct alteration *alteration, struct string key, int8_t 
         return value.data != NULL && add_value(alteration, definition, value);
     default:
         return fail(alteration, ERROR_INVALID_REQUEST,
-                    arena_format(alteration->decision->arena, "%d is not an operation.", operation));
+                    arena_format(alteration->decision->arena, "Unknown config operation %d.", operation));
     }
 }
 
@@ -283,31 +284,32 @@ static bool check_resource(struct alteration *alteration, bool repeated)
     struct arena *arena = alteration->decision->arena;
 
     if (repeated) {
-        return fail(alteration, ERROR_INVALID_REQUEST, STRING("The request names this resource more than once."));
+        return fail(alteration, ERROR_INVALID_REQUEST, STRING("The request contains this resource more than once."));
     }
     switch (alteration->type) {
     case CONFIG_TOPIC:
         if (alteration->name.size == 0) {
-            return fail(alteration, ERROR_INVALID_REQUEST, STRING("A topic's name is needed."));
+            return fail(alteration, ERROR_INVALID_REQUEST, STRING("The topic name must not be empty."));
         }
         if (!topic_name_valid(alteration->name)) {
-            return fail(alteration, ERROR_INVALID_TOPIC_EXCEPTION, STRING("No topic can have this name."));
+            return fail(alteration, ERROR_INVALID_TOPIC_EXCEPTION, STRING("The topic name is invalid."));
         }
         if (image_topic_by_name(image, alteration->name) == NULL) {
-            return fail(alteration, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("There is no such topic."));
+            return fail(alteration, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         }
         return true;
     case CONFIG_BROKER:
         if (alteration->name.size > 0 && named_broker(image, alteration->name) == NULL) {
             return fail(alteration, ERROR_INVALID_REQUEST,
-                        arena_format(arena, "There is no node %.*s.", STRING_ARGS(alteration->name)));
+                        arena_format(arena, "Node %.*s does not exist.", STRING_ARGS(alteration->name)));
         }
         return true;
     case CONFIG_GROUP:
-        return alteration->name.size > 0 || fail(alteration, ERROR_INVALID_REQUEST, STRING("A group's id is needed."));
+        return alteration->name.size > 0 ||
+               fail(alteration, ERROR_INVALID_REQUEST, STRING("The group id must not be empty."));
     default:
         return fail(alteration, ERROR_INVALID_REQUEST,
-                    STRING("This version has configs of topics, nodes and groups only."));
+                    STRING("Only topic, broker and group configs can be altered."));
     }
 }
 

@@ -108,30 +108,31 @@ static struct string update_problem(const struct update *update)
     int32_t incapable;
 
     if (support == NULL) {
-        return arena_format(arena, "%.*s is not a feature of this version.", STRING_ARGS(update->name));
+        return arena_format(arena, "Feature %.*s is not supported by this version.", STRING_ARGS(update->name));
     }
     if (update->level < support->level_min || update->level > support->level_max) {
-        return arena_format(arena, "%s has the levels %d to %d, not %d.", support->name, support->level_min,
+        return arena_format(arena, "%s supports levels %d to %d, not %d.", support->name, support->level_min,
                             support->level_max, update->level);
     }
     if (update->level < present && !update->downgrade) {
-        return arena_format(arena, "%s is at level %d; going back has to be asked for.", support->name, present);
+        return arena_format(arena, "%s is at level %d; a lower level must be requested as a downgrade.",
+                            support->name, present);
     }
     if (update->level > present && update->downgrade) {
-        return arena_format(arena, "%s is at level %d; %d would not be a way back.", support->name, present,
-                            update->level);
+        return arena_format(arena, "%s is at level %d; it cannot be downgraded to the higher level %d.",
+                            support->name, present, update->level);
     }
     if (string_is(update->name, FEATURE_ELIGIBLE_LEADERS) && update->level < present &&
         leaders_eligible(update->decision->image)) {
-        return STRING("Some partitions have fewer replicas in sync than they should; bring them back first.");
+        return STRING("Some partitions have too few in-sync replicas; wait for their replicas to catch up first.");
     }
     if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_USERS &&
         image_credential_count(update->decision->image) > 0) {
-        return STRING("There are users with passwords, which earlier versions cannot read; delete them first.");
+        return STRING("SCRAM credentials exist, which earlier versions cannot read; delete them first.");
     }
     incapable = find_incapable(update);
     if (incapable >= 0) {
-        return arena_format(arena, "Node %d cannot work with level %d of %s: it runs another version.", incapable,
+        return arena_format(arena, "Node %d does not support level %d of %s: it runs a different version.", incapable,
                             update->level, support->name);
     }
     return STRING_NULL;
@@ -144,12 +145,12 @@ static struct string judge(struct update *update, const struct update_features_r
 
     for (int32_t i = 0; i < index; i++) {
         if (string_equal(request->feature_updates[i].feature, wanted->feature)) {
-            return STRING("The request names a feature more than once.");
+            return STRING("The request contains a feature more than once.");
         }
     }
     if (version > 0 &&
         (wanted->upgrade_type < UPGRADE_TYPE_UPGRADE || wanted->upgrade_type > UPGRADE_TYPE_UNSAFE_DOWNGRADE)) {
-        return arena_format(update->decision->arena, "%d is not a kind of upgrade.", wanted->upgrade_type);
+        return arena_format(update->decision->arena, "Unknown upgrade type %d.", wanted->upgrade_type);
     }
     update->name = wanted->feature;
     update->level = wanted->max_version_level;
@@ -198,7 +199,7 @@ void feature_table_update(const struct decision *decision, int16_t version,
     response->error_message = STRING_NULL;
     if (request->feature_updates_count > UPDATES_MAX) {
         response->error_code = ERROR_INVALID_REQUEST;
-        response->error_message = STRING("There are not so many features.");
+        response->error_message = STRING("The request contains too many feature updates.");
         return;
     }
     for (int32_t i = 0; i < request->feature_updates_count && response->error_code == ERROR_NONE; i++) {

@@ -46,15 +46,15 @@ static struct string text_of(enum kafka_error error)
     case ERROR_NONE:
         return STRING_NULL;
     case ERROR_ELECTION_NOT_NEEDED:
-        return STRING("The partition has such a leader already.");
+        return STRING("The partition does not need a leader election.");
     case ERROR_PREFERRED_LEADER_NOT_AVAILABLE:
-        return STRING("The preferred leader is not in sync, or its node is not there.");
+        return STRING("The preferred leader is not in sync, or its node is unavailable.");
     case ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
-        return STRING("No node that has a replica is there.");
+        return STRING("No replica of the partition is on an available node.");
     case ERROR_INVALID_REQUEST:
-        return STRING("The request names this partition more than once.");
+        return STRING("The request contains this partition more than once.");
     default:
-        return STRING("There is no such partition.");
+        return STRING("The partition does not exist.");
     }
 }
 

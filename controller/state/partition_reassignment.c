@@ -32,19 +32,20 @@ static bool check_target(const struct moving *moving, const struct partition_nex
 
     if (wanted->replicas_count < 1 || wanted->replicas_count > METADATA_REPLICAS_MAX) {
         fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
-             arena_format(decision->arena, "A partition has 1 to %d replicas.", METADATA_REPLICAS_MAX));
+             arena_format(decision->arena, "A partition must have 1 to %d replicas.", METADATA_REPLICAS_MAX));
         return false;
     }
     if (!moving->any_count && wanted->replicas_count != settled) {
         fail(row, ERROR_INVALID_REPLICATION_FACTOR,
-             arena_format(decision->arena, "The partition has %d replicas, not %d, and that is not to be changed.",
+             arena_format(decision->arena,
+                          "The replication factor would change from %d to %d, which the request does not allow.",
                           settled, wanted->replicas_count));
         return false;
     }
     for (int32_t i = 0; i < wanted->replicas_count; i++) {
         if (ids_have(wanted->replicas, i, wanted->replicas[i])) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
-                 arena_format(decision->arena, "Node %d is named twice.", wanted->replicas[i]));
+                 arena_format(decision->arena, "Node %d is listed twice.", wanted->replicas[i]));
             return false;
         }
         if (image_broker(decision->image, wanted->replicas[i]) == NULL) {
@@ -143,24 +144,24 @@ static void move_one(struct moving *moving, const struct topic_image *topic, con
     struct partition_next next;
 
     if (!topic_image_partition(topic, wanted->partition_index, &partition)) {
-        fail(row, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("There is no such partition."));
+        fail(row, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The partition does not exist."));
         return;
     }
     partition_next_init(&next, &partition);
     if (wanted->replicas_count < 0) {
         if (partition.adding_count == 0 && partition.removing_count == 0) {
-            fail(row, ERROR_NO_REASSIGNMENT_IN_PROGRESS, STRING("The partition is not being moved."));
+            fail(row, ERROR_NO_REASSIGNMENT_IN_PROGRESS, STRING("No reassignment of the partition is in progress."));
             return;
         }
         if (!revert(&next) && rules.election != ELECTION_UNCLEAN) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
-                 STRING("Only new replicas are in sync: going back would lose records."));
+                 STRING("Only new replicas are in sync: canceling the reassignment would lose records."));
             return;
         }
         if (deletes_needed_copies(decision, topic, &partition, &next)) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
-                 STRING("Without its new replicas the partition has fewer in sync than min.insync.replicas: "
-                        "wait for the old replicas, or lower that setting."));
+                 STRING("Canceling the reassignment would leave fewer in-sync replicas than min.insync.replicas: wait "
+                        "for the old replicas, or lower that setting."));
             return;
         }
     } else {
@@ -169,7 +170,8 @@ static void move_one(struct moving *moving, const struct topic_image *topic, con
         }
         if (!set_target(moving, wanted, &next)) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
-                 arena_format(decision->arena, "While it moves, the partition would have more than %d replicas.",
+                 arena_format(decision->arena,
+                              "The partition would have more than %d replicas during the reassignment.",
                               METADATA_REPLICAS_MAX));
             return;
         }
@@ -218,9 +220,9 @@ static void move_topic(struct moving *moving, const struct alter_partition_reass
         row->partition_index = wanted->partitions[i].partition_index;
         row->error_message = STRING_NULL;
         if (repeats[i] != REPEAT_NONE) {
-            fail(row, ERROR_INVALID_REQUEST, STRING("The request names this partition more than once."));
+            fail(row, ERROR_INVALID_REQUEST, STRING("The request contains this partition more than once."));
         } else if (topic == NULL) {
-            fail(row, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("There is no such topic."));
+            fail(row, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         } else {
             move_one(moving, topic, &rules, &wanted->partitions[i], row);
         }
@@ -240,7 +242,8 @@ void partition_table_reassign(const struct decision *decision,
     if (image_feature(decision->image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_MOVES) {
         response->error_code = ERROR_UNSUPPORTED_VERSION;
         response->error_message =
-            STRING("Partitions can be moved when all servers run this version and metadata.version is raised to 31.");
+            STRING("Partition reassignment requires that all servers run this "
+                   "version and metadata.version is raised to 31.");
         return;
     }
     repeats = find_repeats(decision, request);

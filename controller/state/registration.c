@@ -298,7 +298,7 @@ void controller_table_register(const struct decision *decision, const struct con
     if (request->controller_id < 0 || request->listeners_count < 1 ||
         request->listeners_count > METADATA_ENDPOINTS_MAX || request->features_count > FEATURES_MAX) {
         response->error_code = ERROR_INVALID_REGISTRATION;
-        response->error_message = STRING("A controller registers with an id and one to eight listeners.");
+        response->error_message = STRING("A controller registration requires a valid id and 1 to 8 listeners.");
         return;
     }
     record = record_list_add(decision->records, METADATA_REGISTER_CONTROLLER_RECORD);

@@ -52,7 +52,8 @@ static bool check_name(struct creation *creation, struct new_topic *topic)
         return false;
     }
     if (string_is(name, CLUSTER_METADATA_TOPIC)) {
-        fail(topic, ERROR_INVALID_TOPIC_EXCEPTION, STRING("The topic __cluster_metadata is the controllers' own."));
+        fail(topic, ERROR_INVALID_TOPIC_EXCEPTION,
+             STRING("The topic __cluster_metadata is reserved for the controllers."));
         return false;
     }
     if (image_topic_by_name(image, name) != NULL) {
@@ -62,8 +63,9 @@ static bool check_name(struct creation *creation, struct new_topic *topic)
     other = topic_name_collision(&creation->names, name);
     if (other.data != NULL || topic->collides) {
         fail(topic, ERROR_INVALID_TOPIC_EXCEPTION,
-             arena_format(arena, "Topic '%.*s' collides with '%.*s': '.' and '_' count as the same.", STRING_ARGS(name),
-                          STRING_ARGS(other.data != NULL ? other : STRING("another of this request"))));
+             arena_format(arena, "Topic '%.*s' collides with '%.*s': '.' and '_' are treated as the same character.",
+                          STRING_ARGS(name),
+                          STRING_ARGS(other.data != NULL ? other : STRING("another topic in this request"))));
         return false;
     }
     return true;
@@ -87,7 +89,8 @@ static bool manual_assignment(const struct creation *creation, struct new_topic 
             replicas[from->partition_index].ids != NULL || from->broker_ids_count < 1 ||
             from->broker_ids_count > METADATA_REPLICAS_MAX) {
             fail(topic, ERROR_INVALID_REPLICA_ASSIGNMENT,
-                 STRING("A manual assignment names each partition from 0 on once, with at least one replica."));
+                 STRING("A manual assignment must list each partition once, "
+                        "consecutively from 0, with at least one replica."));
             return false;
         }
         replicas[from->partition_index] =
@@ -157,7 +160,7 @@ static bool check_configs(struct creation *creation, struct new_topic *topic)
     struct config_problem problem;
 
     if (topic->request->configs_count > (int32_t)topic_config_count()) {
-        fail(topic, ERROR_INVALID_CONFIG, STRING("A config is given twice."));
+        fail(topic, ERROR_INVALID_CONFIG, STRING("A config is specified more than once."));
         return false;
     }
     topic->configs = arena_need(arena, (size_t)topic->request->configs_count, sizeof(*topic->configs));
@@ -165,7 +168,7 @@ static bool check_configs(struct creation *creation, struct new_topic *topic)
         for (int32_t j = 0; j < i; j++) {
             if (string_equal(configs[i].name, configs[j].name)) {
                 fail(topic, ERROR_INVALID_CONFIG,
-                     arena_format(arena, "%.*s is given twice", STRING_ARGS(configs[i].name)));
+                     arena_format(arena, "%.*s is specified more than once", STRING_ARGS(configs[i].name)));
                 return false;
             }
         }
@@ -291,7 +294,7 @@ void topic_table_create(const struct decision *decision, const struct create_top
         topic.response->name = topic.request->name;
         response->topics_count++;
         if (repeats[i] == REPEAT_FIRST) {
-            fail(&topic, ERROR_INVALID_REQUEST, STRING("The request names this topic more than once."));
+            fail(&topic, ERROR_INVALID_REQUEST, STRING("The request contains this topic more than once."));
         } else {
             create_one(&creation, &topic);
         }

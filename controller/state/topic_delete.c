@@ -39,17 +39,17 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     row->name = target->name;
     row->topic_id = target->id;
     if (repeated || (target->name.data != NULL) != uuid_is_zero(target->id)) {
-        fail(row, ERROR_INVALID_REQUEST, STRING("Each topic is to be named once, by its name or by its id."));
+        fail(row, ERROR_INVALID_REQUEST, STRING("Each topic must be specified once, either by name or by id."));
         return;
     }
     if (!config_boolean(decision->config, "delete.topic.enable")) {
         fail(row, deletion->version < VERSION_WITH_DISABLED ? ERROR_INVALID_REQUEST : ERROR_TOPIC_DELETION_DISABLED,
-             STRING("Deleting topics is switched off (delete.topic.enable)."));
+             STRING("Topic deletion is disabled (delete.topic.enable)."));
         return;
     }
     if (target->topic == NULL) {
         fail(row, target->name.data != NULL ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_UNKNOWN_TOPIC_ID,
-             STRING("There is no such topic."));
+             STRING("The topic does not exist."));
         return;
     }
     row->name = topic_image_name(target->topic);

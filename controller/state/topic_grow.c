@@ -29,7 +29,7 @@ static bool manual_assignment(const struct growth *growth, const struct create_p
 
     if (wanted->assignments_count != assignment->count) {
         fail(result, ERROR_INVALID_REPLICA_ASSIGNMENT,
-             arena_format(growth->decision->arena, "%d partitions are to be added, but %d assignments are given.",
+             arena_format(growth->decision->arena, "The request adds %d partitions but contains %d assignments.",
                           assignment->count, wanted->assignments_count));
         return false;
     }
@@ -53,19 +53,20 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
     enum kafka_error error;
 
     if (topic == NULL) {
-        fail(result, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("There is no such topic."));
+        fail(result, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         return;
     }
     if (topic_name_internal(wanted->name)) {
         fail(result, ERROR_INVALID_TOPIC_EXCEPTION,
-             STRING("An internal topic cannot get more partitions: groups and transactions are found by the number "
-                    "of its partitions, and would lose their state."));
+             STRING("Partitions cannot be added to an internal topic: groups and transactions are mapped to its "
+                    "partitions by their count, and would lose their state."));
         return;
     }
     if (wanted->count <= before) {
         fail(result, ERROR_INVALID_PARTITIONS,
-             arena_format(decision->arena, "The topic has %d partitions already; %d are not more than that.", before,
-                          wanted->count));
+             arena_format(decision->arena,
+                          "The topic already has %d partitions; the requested count, %d, must be higher.",
+                          before, wanted->count));
         return;
     }
     assignment.count = wanted->count - before;
@@ -118,7 +119,7 @@ void topic_table_grow(const struct decision *decision, const struct create_parti
         result->name = wanted->name;
         response->results_count++;
         if (repeats[i] == REPEAT_FIRST) {
-            fail(result, ERROR_INVALID_REQUEST, STRING("The request names this topic more than once."));
+            fail(result, ERROR_INVALID_REQUEST, STRING("The request contains this topic more than once."));
         } else {
             grow_one(&growth, wanted, result);
         }

@@ -9,17 +9,17 @@
 const char *topic_name_error(struct string name, struct arena *arena)
 {
     if (name.size == 0) {
-        return "A topic needs a name.";
+        return "The topic name must not be empty.";
     }
     if (string_is(name, ".") || string_is(name, "..")) {
         return "A topic cannot be named '.' or '..'.";
     }
     if (name.size > TOPIC_NAME_MAX) {
-        return arena_format(arena, "The topic's name has %zu characters; at most %d are possible.", name.size,
+        return arena_format(arena, "The topic name has %zu characters; the maximum is %d.", name.size,
                             TOPIC_NAME_MAX)
             .data;
     }
-    return topic_name_valid(name) ? NULL : "A topic's name consists of ASCII letters, digits, '.', '_' and '-'.";
+    return topic_name_valid(name) ? NULL : "A topic name may contain only ASCII letters, digits, '.', '_' and '-'.";
 }
 
 static bool is_joker(char c)

@@ -51,7 +51,8 @@ static void judge_upsertion(const struct change *change)
     } else if (wanted->salt.size == 0 || wanted->salt.size > SCRAM_SALT_MAX) {
         refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("The salt must have 1 to 256 bytes"));
     } else if (wanted->salted_password.size != scram_key_size((enum sasl_mechanism)wanted->mechanism)) {
-        refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("The salted password is not as long as the hash"));
+        refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL,
+               STRING("The salted password must have the length of the mechanism's hash"));
     }
 }
 
@@ -63,13 +64,13 @@ static void judge(const struct alteration *alteration, const struct change *chan
     if (change->name.size == 0) {
         refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("Username must not be empty"));
     } else if (change->name.size > SCRAM_NAME_MAX || memchr(change->name.data, '\0', change->name.size) != NULL) {
-        refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("Username is too long or has a zero byte"));
+        refuse(result, ERROR_UNACCEPTABLE_CREDENTIAL, STRING("Username is too long or contains a NUL byte"));
     } else if (!mechanism_known(change->mechanism)) {
         refuse(result, ERROR_UNSUPPORTED_SASL_MECHANISM, STRING("Unknown SCRAM mechanism"));
     } else if (image_feature(image, STRING(FEATURE_METADATA_VERSION)) < METADATA_VERSION_WITH_USERS) {
         refuse(result, ERROR_UNSUPPORTED_VERSION,
-               STRING("Users can have passwords when all servers run this version and metadata.version is raised to "
-                      "31."));
+               STRING("SCRAM credentials require that all servers run this version "
+                      "and metadata.version is raised to 31."));
     } else if (change->wanted != NULL) {
         judge_upsertion(change);
     } else if (image_credential(image, change->name, change->mechanism) == NULL) {
@@ -145,7 +146,7 @@ static void refuse_all(const struct decision *decision, struct alter_user_scram_
     response->results_count = 1;
     response->results = arena_need(decision->arena, 1, sizeof(*response->results));
     alter_user_scram_credentials_response_results_init(response->results);
-    refuse(response->results, ERROR_INVALID_REQUEST, STRING("At most 1000 credentials are changed by one request."));
+    refuse(response->results, ERROR_INVALID_REQUEST, STRING("A request can alter at most 1000 credentials."));
 }
 
 void user_table_alter(const struct decision *decision, const struct alter_user_scram_credentials_request *request,
@@ -265,7 +266,7 @@ void user_table_describe(const struct image *image, struct arena *arena,
     }
     if (request->users_count > CHANGES_MAX) {
         response->error_code = ERROR_INVALID_REQUEST;
-        response->error_message = STRING("Ask for at most 1000 users, or for all.");
+        response->error_message = STRING("A request can describe at most 1000 named users, or all users.");
         return;
     }
     response->results = arena_need(arena, (size_t)request->users_count, sizeof(*response->results));

@@ -9,7 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-_Static_assert(METADATA_REPLICAS_MAX <= PARTITION_REPLICAS_MAX, "a role holds what the metadata says");
+_Static_assert(METADATA_REPLICAS_MAX <= PARTITION_REPLICAS_MAX, "a role must hold all replicas of a partition");
 
 enum change_kind { CHANGE_REMOVED, CHANGE_PARTITIONS, CHANGE_CONFIG, CHANGE_ALL_CONFIGS };
 

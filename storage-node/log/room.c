@@ -31,8 +31,10 @@
 #define ROOM_WRITE_MAX THRESHOLD("log.room_write_bytes", 128U << 10, 100, 2000)
 
 #define ZEROS_SIZE (64U << 10)
-_Static_assert(ROOM_MAX / ZEROS_SIZE + 1 == LOG_ROOM_PARTS, "the parts hold the room and the rest of a block");
-_Static_assert(ZEROS_SIZE >= SEGMENT_MARK_SIZE && ZEROS_SIZE >= ROOM_BLOCK, "one part holds a mark, or a block's rest");
+_Static_assert(ROOM_MAX / ZEROS_SIZE + 1 == LOG_ROOM_PARTS,
+               "the parts must cover the padding and the remainder of a block");
+_Static_assert(ZEROS_SIZE >= SEGMENT_MARK_SIZE && ZEROS_SIZE >= ROOM_BLOCK,
+               "one part must hold a mark or the remainder of a block");
 
 static const uint8_t zeros[ZEROS_SIZE];
 

@@ -32,7 +32,7 @@
 
 #include <stdio.h>
 
-_Static_assert(NODE_LOG_DIRS_MAX <= DIRECTORIES_MAX, "what is accepted can be opened");
+_Static_assert(NODE_LOG_DIRS_MAX <= DIRECTORIES_MAX, "the node must be able to open every configured log directory");
 
 /* Descriptors kept for sockets and the like; the rest may hold segment files. */
 #define NODE_DESCRIPTORS_FOR_FILES_PERCENT 40

@@ -73,7 +73,8 @@ static void check_internal_topics(const struct image *image, struct problems *pr
         }
         if (strength.replicas < strength.replicas_wanted) {
             problems_add(problems, PROBLEM_UNHEALTHY, "weak_internal_topic",
-                         "%.*s has %d of the %d replicas of %s and grows when enough nodes are in service",
+                         "%.*s has %d of the %d replicas required by %s; replicas are "
+                         "added when enough nodes are in service",
                          STRING_ARGS(topic_image_name(strength.topic)), strength.replicas, strength.replicas_wanted,
                          strength.factor_key);
         } else if (strength.minimum < strength.minimum_wanted) {

@@ -99,10 +99,10 @@ static bool role_reaches(enum caller_role role, enum rpc_class needed)
 static const char *refusal_text(enum caller_role role, enum rpc_class needed)
 {
     if (role == CALLER_UNAUTHENTICATED) {
-        return "Controllers serve only callers with a client certificate: present one, or connect to a node.";
+        return "Controllers require a client certificate: present one, or connect to a node.";
     }
     if (needed == RPC_CLASS_NOBODY) {
-        return "The server that forwarded this request did not name its sender: upgrade that server, or connect to "
+        return "The server that forwarded this request did not identify the client: upgrade that server, or connect to "
                "the active controller.";
     }
     return "Only cluster members may do this: the user of sasl.jaas.config and the principals in super.users.";

@@ -99,7 +99,7 @@ void group_coordinator_describe_consumers(struct group_coordinator *groups, stru
 
     if (consumer == NULL) {
         answer->error_code = ERROR_GROUP_ID_NOT_FOUND;
-        answer->error_message = arena_format(arena, "There is no consumer group %.*s.", STRING_ARGS(group_id));
+        answer->error_message = arena_format(arena, "Consumer group %.*s not found.", STRING_ARGS(group_id));
         return;
     }
     answer->group_state = string_of(group_state_name(group));

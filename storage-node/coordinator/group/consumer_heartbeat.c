@@ -121,11 +121,12 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
     response->error_code = heartbeat_error(group, request);
     response->error_message =
         response->error_code != ERROR_NONE
-            ? arena_format(wait->arena, "There is no consumer group %.*s.", STRING_ARGS(request->group_id))
+            ? arena_format(wait->arena, "Consumer group %.*s not found.", STRING_ARGS(request->group_id))
             : STRING_NULL;
     if (!assignor_is_there(groups->service, request->server_assignor)) {
         response->error_code = ERROR_UNSUPPORTED_ASSIGNOR;
-        response->error_message = arena_format(wait->arena, "This node has no assignor %.*s: group.consumer.assignors.",
+        response->error_message = arena_format(wait->arena,
+                                               "Assignor %.*s is not supported: see group.consumer.assignors.",
                                                STRING_ARGS(request->server_assignor));
     }
     group_step_respond(&step, wait);
@@ -142,7 +143,8 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
         group->consumer->epoch_changed = group->membership_ms >= 0;
     } else if (group->consumer == NULL && !group_upgrade(groups, group, &step)) {
         response->error_code = ERROR_GROUP_ID_NOT_FOUND;
-        response->error_message = STRING("The group has members of the classic protocol, and cannot be moved.");
+        response->error_message =
+            STRING("The group has classic members and cannot be migrated to the consumer protocol.");
         group_respond_later(groups->service, &step.answered);
         return;
     }

@@ -129,7 +129,8 @@ static void refuse_pattern(const struct pattern_job *job, int16_t error, const c
 
     response->error_code = error;
     if (problem != NULL) {
-        response->error_message = arena_format(job->wait->arena, "The pattern is no regular expression: %s", problem);
+        response->error_message = arena_format(job->wait->arena, "The pattern is not a valid regular expression: %s",
+                                               problem);
     }
     list_init(&answered);
     list_append(&answered, &job->wait->link);

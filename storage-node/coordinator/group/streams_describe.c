@@ -123,7 +123,7 @@ void group_coordinator_describe_streams(struct group_coordinator *groups, struct
 
     if (streams == NULL) {
         answer->error_code = ERROR_GROUP_ID_NOT_FOUND;
-        answer->error_message = arena_format(arena, "There is no streams group %.*s.", STRING_ARGS(group_id));
+        answer->error_message = arena_format(arena, "Streams group %.*s not found.", STRING_ARGS(group_id));
         return;
     }
     answer->group_state = string_of(group_state_name(group));

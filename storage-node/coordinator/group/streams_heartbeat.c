@@ -77,7 +77,7 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
     response->error_code = heartbeat_error(group, request);
     group_step_respond(&step, wait);
     if (response->error_code != ERROR_NONE) {
-        response->error_message = arena_format(wait->arena, "There is no streams group %.*s.",
+        response->error_message = arena_format(wait->arena, "Streams group %.*s not found.",
                                                STRING_ARGS(request->group_id));
         group_respond_later(groups->service, &step.answered);
         return NULL;

@@ -31,7 +31,8 @@ void handle_describe_cluster(struct rpc_request *request)
         body->include_cluster_authorized_operations ? AUTHORIZED_CLUSTER : AUTHORIZED_UNKNOWN;
     if (body->endpoint_type != ENDPOINT_BROKERS) {
         response->error_code = ERROR_MISMATCHED_ENDPOINT_TYPE;
-        response->error_message = STRING("this is a storage node; controllers are asked at their own listener");
+        response->error_message = STRING("This is a storage node; send requests for controller endpoints to a "
+                                         "controller's listener.");
         rpc_request_complete(request);
         return;
     }

@@ -36,7 +36,7 @@ static void forward_amend(struct rpc_request *request)
 static void forward_failed(struct rpc_request *request, enum status why)
 {
     rpc_answer_failure(request, why == STATUS_TIMEOUT ? ERROR_REQUEST_TIMED_OUT : ERROR_NOT_CONTROLLER,
-                   "the controllers cannot be reached now, try again");
+                   "The controllers cannot be reached; try again.");
     forward_amend(request);
     rpc_request_complete(request);
 }

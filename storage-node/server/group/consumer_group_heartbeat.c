@@ -34,28 +34,28 @@ static struct string heartbeat_problem(const struct consumer_group_heartbeat_req
 {
     if (body->member_id.size == 0 && (version >= OWN_ID_VERSION || body->member_epoch > 0 ||
                                       body->member_epoch == MEMBER_EPOCH_LEAVE)) {
-        return STRING("A member has to tell its id.");
+        return STRING("The member id must not be empty.");
     }
     if (body->group_id.size == 0 || is_empty(body->instance_id) || is_empty(body->rack_id)) {
-        return STRING("The ids of group, instance and rack cannot be empty.");
+        return STRING("The group id, instance id and rack id must not be empty.");
     }
     if (body->member_epoch < MEMBER_EPOCH_AWAY) {
-        return STRING("There is no such epoch.");
+        return STRING("The member epoch is invalid.");
     }
     if (body->member_epoch == MEMBER_EPOCH_AWAY && body->instance_id.data == NULL) {
-        return STRING("Only a static member can leave for a while.");
+        return STRING("Only a static member can leave the group temporarily.");
     }
     if (body->member_epoch != MEMBER_EPOCH_JOIN) {
         return STRING_NULL;
     }
     if (body->rebalance_timeout_ms == -1) {
-        return STRING("Who joins has to tell his rebalance timeout.");
+        return STRING("A joining member must provide its rebalance timeout.");
     }
     if (body->topic_partitions_count != 0) {
-        return STRING("Who joins has to tell that he has no partitions.");
+        return STRING("A joining member must send an empty list of owned partitions.");
     }
     if (body->subscribed_topic_names_count < 0 && body->subscribed_topic_regex.data == NULL) {
-        return STRING("Who joins has to tell what he reads.");
+        return STRING("A joining member must provide its subscribed topic names or regular expression.");
     }
     return STRING_NULL;
 }

@@ -57,7 +57,7 @@ static void find_one(struct rpc_request *request, int8_t key_type, struct string
         break;
     case KEY_SHARE:
         answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
-        answer->error_message = STRING("This version has no share groups.");
+        answer->error_message = STRING("Share groups are not supported.");
         break;
     default:
         answer->error_code = ERROR_INVALID_REQUEST;

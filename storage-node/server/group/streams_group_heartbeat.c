@@ -40,10 +40,10 @@ static bool is_empty(struct string text)
 static struct string heartbeat_unsupported(const struct streams_group_heartbeat_request *body)
 {
     if (body->instance_id.data != NULL) {
-        return STRING("Streams groups have no static members yet.");
+        return STRING("Streams groups do not support static members yet.");
     }
     if (body->warmup_tasks_count > 0 || body->task_offsets_count >= 0 || body->task_end_offsets_count >= 0) {
-        return STRING("Streams groups have no tasks that are being warmed up yet.");
+        return STRING("Streams groups do not support warm-up tasks yet.");
     }
     return STRING_NULL;
 }
@@ -54,23 +54,23 @@ static struct string heartbeat_problem(const struct streams_group_heartbeat_requ
     const bool joins = body->member_epoch == MEMBER_EPOCH_JOIN;
 
     if (body->group_id.size == 0 || body->member_id.size == 0 || is_empty(body->rack_id)) {
-        return STRING("The ids of group, member and rack cannot be empty.");
+        return STRING("The group id, member id and rack id must not be empty.");
     }
     if (body->member_epoch < MEMBER_EPOCH_LEAVE) {
-        return STRING("There is no such epoch.");
+        return STRING("The member epoch is invalid.");
     }
     if (joins != (body->topology != NULL)) {
-        return STRING("Who joins has to tell the topology, and nobody else.");
+        return STRING("The topology must be provided when a member joins, and only then.");
     }
     if (joins && body->rebalance_timeout_ms == -1) {
-        return STRING("Who joins has to tell his rebalance timeout.");
+        return STRING("A joining member must provide its rebalance timeout.");
     }
     if (joins && (body->active_tasks_count > 0 || body->standby_tasks_count > 0)) {
-        return STRING("Who joins has no tasks.");
+        return STRING("A joining member must not own any tasks.");
     }
     if ((body->active_tasks_count < 0) != (body->standby_tasks_count < 0) ||
         (body->active_tasks_count < 0) != (body->warmup_tasks_count < 0)) {
-        return STRING("Tasks have to be told all together.");
+        return STRING("Active, standby and warm-up tasks must be all null or all non-null.");
     }
     return heartbeat_unsupported(body);
 }
@@ -82,7 +82,7 @@ void handle_streams_group_heartbeat(struct rpc_request *request)
 
     if (image_feature(shard_of_request(request)->image, STRING("streams.version")) < 1) {
         heartbeat_refuse(request, ERROR_UNSUPPORTED_VERSION,
-                         STRING("The cluster's streams.version is 0: millrace upgrade raises it."));
+                         STRING("Streams groups are disabled because streams.version is 0: run millrace upgrade."));
         return;
     }
     if (problem.data != NULL) {

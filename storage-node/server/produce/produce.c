@@ -473,11 +473,11 @@ static int16_t produce_judge(struct produce_item *item, const struct topic_confi
         return batch_error_code(*error);
     }
     if (header->compression == COMPRESSION_ZSTD && item->part->produce->request->version < 7) {
-        *text = "zstd needs produce version 7 or newer";
+        *text = "zstd requires Produce version 7 or later";
         return ERROR_UNSUPPORTED_COMPRESSION_TYPE;
     }
     if (header->transactional && body->transactional_id.size == 0) {
-        *text = "records of a transaction need a transactional id";
+        *text = "transactional records require a transactional id";
         return ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     }
     return ERROR_NONE;
@@ -544,7 +544,7 @@ static void produce_item_append(struct produce_item *item, struct partition *par
     }
     if (part->produce->acks == -1 && partition_lacks_replicas(partition)) {
         produce_item_refuse(item, ERROR_NOT_ENOUGH_REPLICAS);
-        answer->error_message = STRING("fewer replicas are in sync than min.insync.replicas asks for");
+        answer->error_message = STRING("the partition has fewer in-sync replicas than min.insync.replicas");
         return;
     }
     list_init(&item->wait.link);
@@ -864,7 +864,7 @@ static void produce_add(struct produce *produce, const struct image *image,
     }
     if (data->records.data == NULL || data->records.size == 0) {
         answer->error_code = ERROR_INVALID_RECORD;
-        answer->error_message = STRING("a produce request needs exactly one batch for each partition");
+        answer->error_message = STRING("a produce request must contain exactly one batch per partition");
         return;
     }
     item = arena_need(&produce->request->arena, 1, sizeof(*item));

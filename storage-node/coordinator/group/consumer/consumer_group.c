@@ -157,8 +157,9 @@ static bool beat_check_epoch(const struct beat *beat)
         return true;
     }
     return beat_refuse(beat, ERROR_FENCED_MEMBER_EPOCH,
-                       arena_format(beat->arena, "The member is at epoch %d, not %d. It has to give up its partitions "
-                                    "and join again.", member->epoch, epoch));
+                       arena_format(beat->arena,
+                                    "The member epoch is %d, not %d. Abandon all partitions and rejoin the group.",
+                                    member->epoch, epoch));
 }
 
 static bool beat_unknown(const struct beat *beat)
@@ -172,7 +173,7 @@ static bool beat_add_member(struct beat *beat, struct string id)
 {
     if (beat->group->member_count >= beat->step->consumer->size_max) {
         return beat_refuse(beat, ERROR_GROUP_MAX_SIZE_REACHED,
-                           arena_format(beat->arena, "The group has %d members, which is all that it may have.",
+                           arena_format(beat->arena, "The group has reached its maximum size of %d members.",
                                         beat->group->member_count));
     }
     beat->member = consumer_member_add(beat->group, id);
@@ -187,7 +188,7 @@ static bool beat_replace_member(struct beat *beat, struct string id)
 {
     if (beat->member->epoch != MEMBER_EPOCH_AWAY && beat->member->classic == NULL) {
         return beat_refuse(beat, ERROR_UNRELEASED_INSTANCE_ID,
-                           arena_format(beat->arena, "Member %.*s, which has the instance id %.*s, is still there.",
+                           arena_format(beat->arena, "Member %.*s has not released the instance id %.*s.",
                                         STRING_ARGS(beat->member->id), STRING_ARGS(beat->request->instance_id)));
     }
     consumer_member_rename(beat->group, beat->member, id);
@@ -227,7 +228,7 @@ static bool beat_find_member(struct beat *beat)
             return beat_replace_member(beat, id);
         }
         return beat_refuse(beat, ERROR_FENCED_INSTANCE_ID,
-                           arena_format(beat->arena, "The instance id %.*s belongs to member %.*s now.",
+                           arena_format(beat->arena, "The instance id %.*s is owned by member %.*s.",
                                         STRING_ARGS(request->instance_id), STRING_ARGS(beat->member->id)));
     }
     return beat_check_epoch(beat);
@@ -341,7 +342,7 @@ static void beat_leave(struct beat *beat)
         return;
     }
     if (beat->member != same) {
-        (void)beat_refuse(beat, ERROR_FENCED_INSTANCE_ID, STRING("Another member has the instance id now."));
+        (void)beat_refuse(beat, ERROR_FENCED_INSTANCE_ID, STRING("The instance id is owned by another member."));
         return;
     }
     if (request->member_epoch == MEMBER_EPOCH_AWAY) {

@@ -110,8 +110,9 @@ static bool beat_check_epoch(const struct beat *beat)
         return true;
     }
     return beat_refuse(beat, ERROR_FENCED_MEMBER_EPOCH,
-                       arena_format(beat->arena, "The member is at epoch %d, not %d. It has to give up its tasks and "
-                                    "join again.", member->epoch, epoch));
+                       arena_format(beat->arena,
+                                    "The member epoch is %d, not %d. Abandon all tasks and rejoin the group.",
+                                    member->epoch, epoch));
 }
 
 static bool beat_find_member(struct beat *beat)
@@ -129,7 +130,7 @@ static bool beat_find_member(struct beat *beat)
     }
     if (beat->group->member_count >= beat->limits->size_max) {
         return beat_refuse(beat, ERROR_GROUP_MAX_SIZE_REACHED,
-                           arena_format(beat->arena, "The group has %d members, which is all that it may have.",
+                           arena_format(beat->arena, "The group has reached its maximum size of %d members.",
                                         beat->group->member_count));
     }
     if (beat->group->member_count == 0 && beat->limits->initial_delay_ms > 0) {
@@ -151,7 +152,7 @@ static bool beat_take_topology(const struct beat *beat)
     struct streams_topology *topology;
 
     if (told == NULL && group->topology == NULL) {
-        return beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("The member has to join again."));
+        return beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("The member must rejoin the group."));
     }
     if (told == NULL || (group->topology != NULL && group->topology->value.epoch > told->epoch)) {
         return true;
@@ -164,7 +165,7 @@ static bool beat_take_topology(const struct beat *beat)
     if (group->topology != NULL && group->member_count > 0) {
         streams_topology_destroy(topology);
         return beat_refuse(beat, ERROR_INVALID_REQUEST,
-                           STRING("The group has members with another topology. They have to end first."));
+                           STRING("The group has members with a different topology. Stop them first."));
     }
     streams_topology_destroy(group->topology);
     streams_plan_destroy(group->plan);
@@ -237,7 +238,8 @@ static void beat_show_status(const struct beat *beat)
     beat->response->status = arena_need(beat->arena, 4, sizeof(*beat->response->status));
     if (beat->member->topology_epoch < epoch) {
         beat_tell_status(beat, STREAMS_STATUS_STALE_TOPOLOGY,
-                         arena_format(beat->arena, "The member has topology %d, the group %d.",
+                         arena_format(beat->arena,
+                                      "The member's topology epoch %d is behind the group's topology epoch %d.",
                                       beat->member->topology_epoch, epoch));
     }
     if (group->plan->status >= 0) {
@@ -246,11 +248,11 @@ static void beat_show_status(const struct beat *beat)
     }
     if (beat->delayed) {
         beat_tell_status(beat, STREAMS_STATUS_ASSIGNMENT_DELAYED,
-                         STRING("Tasks are dealt out in a moment, when others may have come."));
+                         STRING("The assignment is delayed so that more members can join."));
     }
     if (group->stopper.data != NULL) {
         beat_tell_status(beat, STREAMS_STATUS_SHUTDOWN,
-                         arena_format(beat->arena, "Member %.*s has asked for the end of the application.",
+                         arena_format(beat->arena, "Member %.*s requested the shutdown of the application.",
                                       STRING_ARGS(group->stopper)));
     }
 }
@@ -326,7 +328,7 @@ static void beat_leave(struct beat *beat)
 {
     beat->member = streams_member_find(beat->group, beat->request->member_id);
     if (beat->member == NULL) {
-        (void)beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("There is no such member."));
+        (void)beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("The member is not in the group."));
         return;
     }
     group_stop(beat->group, beat->request);

@@ -151,7 +151,7 @@ static bool equal_add(const struct planning *planning, struct equal_topics *equa
     if (equal->partitions != 0 && equal->partitions != partitions) {
         return plan_stop(planning, STREAMS_STATUS_INCORRECTLY_PARTITIONED,
                          arena_format(&planning->plan->arena,
-                                      "%.*s and %.*s are read together and have %d and %d partitions.",
+                                      "Topics %.*s and %.*s must be copartitioned but have %d and %d partitions.",
                                       STRING_ARGS(equal->name), STRING_ARGS(name), equal->partitions, partitions));
     }
     *equal = (struct equal_topics){partitions, name};
@@ -221,7 +221,7 @@ static bool check_sources(const struct planning *planning)
     }
     if (missing > 0) {
         (void)plan_stop(planning, STREAMS_STATUS_MISSING_SOURCE_TOPICS,
-                        arena_format(&planning->plan->arena, "There is no topic %.*s%s.", (int)names.size,
+                        arena_format(&planning->plan->arena, "Missing source topics: %.*s%s.", (int)names.size,
                                      (const char *)names.data, missing > NAMES_SHOWN ? ", and others" : ""));
     }
     buffer_deinit(&names);
@@ -261,7 +261,8 @@ static bool check_internal(const struct planning *planning,
             wish_for(planning->plan, &topics[i], needed);
         } else if (topic_image_partition_count(topic) != needed) {
             return plan_stop(planning, STREAMS_STATUS_INCORRECTLY_PARTITIONED,
-                             arena_format(&planning->plan->arena, "Topic %.*s has %d partitions and needs %d.",
+                             arena_format(&planning->plan->arena,
+                                          "Topic %.*s has %d partitions, but the topology requires %d.",
                                           STRING_ARGS(topics[i].name), topic_image_partition_count(topic), needed));
         }
     }
@@ -290,7 +291,7 @@ static bool check_internals(const struct planning *planning, const int32_t *task
     }
     return plan->missing_count == 0 ||
            plan_stop(planning, STREAMS_STATUS_MISSING_INTERNAL_TOPICS,
-                     arena_format(&plan->arena, "%d internal topics are being made.", plan->missing_count));
+                     arena_format(&plan->arena, "%d internal topics are being created.", plan->missing_count));
 }
 
 static bool plan_work(struct planning *planning)

@@ -28,9 +28,10 @@ struct string streams_id_text(const struct uuid *id)
 static struct string name_problem(struct string name, struct arena *arena)
 {
     if (!topic_name_valid(name)) {
-        return arena_format(arena, "%.*s is no name for a topic.", STRING_ARGS(name));
+        return arena_format(arena, "%.*s is not a valid topic name.", STRING_ARGS(name));
     }
-    return topic_name_internal(name) ? arena_format(arena, "Applications may not use %.*s.", STRING_ARGS(name))
+    return topic_name_internal(name) ? arena_format(arena, "A topology must not use the internal topic %.*s.",
+                                                    STRING_ARGS(name))
                                      : STRING_NULL;
 }
 
@@ -51,7 +52,7 @@ topics_problem(const struct streams_group_topology_value_subtopologies_state_cha
     struct string problem = STRING_NULL;
 
     for (int32_t i = 0; i < count && problem.data == NULL; i++) {
-        problem = topics[i].partitions < 0 ? STRING("A topic cannot have fewer partitions than none.")
+        problem = topics[i].partitions < 0 ? STRING("The number of partitions of a topic must not be negative.")
                                            : name_problem(topics[i].name, arena);
     }
     return problem;
@@ -90,14 +91,15 @@ static struct string part_problem(const struct streams_group_topology_value_subt
     struct string problem = names_problem(part->source_topics, part->source_topics_count, arena);
 
     if (!part_good(part)) {
-        return arena_format(arena, "The id of a subtopology has 1 to %d characters, and topics with equal partitions "
-                            "are among those that it reads.", STREAMS_ID_MAX);
+        return arena_format(arena,
+                            "A subtopology id must have 1 to %d characters, and its copartition groups must refer to "
+                            "its source topics.", STREAMS_ID_MAX);
     }
     if (part->source_topic_regex_count > 0) {
-        return STRING("Source topics by pattern are not supported by the streams protocol yet.");
+        return STRING("Source topic patterns are not yet supported by the streams protocol.");
     }
     if (part->source_topics_count + part->repartition_source_topics_count == 0) {
-        return arena_format(arena, "Subtopology %.*s reads nothing.", STRING_ARGS(part->subtopology_id));
+        return arena_format(arena, "Subtopology %.*s has no source topics.", STRING_ARGS(part->subtopology_id));
     }
     if (problem.data == NULL) {
         problem = names_problem(part->repartition_sink_topics, part->repartition_sink_topics_count, arena);
