@@ -26,10 +26,13 @@ struct log_copy {
     char *directory; /* the log's final path */
     char *making;    /* the path of the copy until it is complete; NULL: no valid name exists */
     char *source;    /* the log's current path */
+    char *retired;   /* the old directory's path after its rename; NULL: none */
+    struct uuid unique;
     struct copied *segments;
     size_t count;
     bool made;
     bool finished;
+    bool name_unsynced; /* the copy is finished, but a power cut may undo its rename */
     bool left;
 };
 
@@ -39,6 +42,7 @@ struct log_copy *log_copy_create(struct disk *disk, const char *directory, struc
     char making[DISK_PATH_MAX];
 
     copy->disk = disk;
+    copy->unique = unique;
     copy->directory = memory_copy_text(directory, strlen(directory));
     if (partition_directory_name(directory, unique, PARTITION_DIRECTORY_FUTURE, making) == STATUS_OK) {
         copy->making = memory_copy_text(making, strlen(making));
@@ -53,6 +57,7 @@ void log_copy_destroy(struct log_copy *copy)
     } else if (copy->made && !copy->finished && !copy->left) {
         (void)!partition_directory_remove(copy->disk, copy->making); /* after a failure the next start tries again */
     }
+    memory_free(copy->retired);
     memory_free(copy->directory);
     memory_free(copy->making);
     memory_free(copy->source);
@@ -416,9 +421,18 @@ static enum status copy_name(struct log_copy *copy)
     if (status == STATUS_OK) {
         status = disk_rename(copy->disk, copy->making, copy->directory);
     }
-    copy->finished = status == STATUS_OK;
-    /* The log uses the new disk from now on even if this sync fails; its own writes will detect a failed disk. */
-    return status == STATUS_OK ? disk_sync_parent(copy->disk, copy->directory) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    status = disk_sync_parent(copy->disk, copy->directory);
+    if (status != STATUS_OK && disk_rename(copy->disk, copy->directory, copy->making) == STATUS_OK) {
+        (void)!disk_sync_parent(copy->disk, copy->making); /* deleting the copy syncs again */
+        return status;
+    }
+    /* A copy that keeps its final name wins at the next start, so the log must not go on in the old directory. */
+    copy->finished = true;
+    copy->name_unsynced = status != STATUS_OK;
+    return status;
 }
 
 /* Points the log to the new directory, and drops its references to open, spare and deleted files in the old one. */
@@ -430,6 +444,7 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
     }
     log_spare_drop(log, 0);
     log->deleted_count = 0;
+    log->identity_dirty = log->identity_dirty || copy->name_unsynced;
     log->saved_offset = OFFSET_NONE; /* the log journal belongs to the old log directory */
     memory_free(log->files.directory);
     log->files.directory = memory_copy_text(copy->directory, strlen(copy->directory));
@@ -468,16 +483,37 @@ enum status log_copy_finish(struct log_copy *copy, struct partition_log *log)
     return copy->finished ? STATUS_OK : status;
 }
 
-bool log_copy_made(const struct log_copy *copy)
+/* Durably frees the old directory's name. A directory that cannot be renamed, as on a full disk, is deleted at once. */
+static enum status copy_retire_source(struct log_copy *copy)
 {
-    return copy->made;
+    char retired[DISK_PATH_MAX];
+    enum status status =
+        partition_directory_retire(copy->disk, copy->source, copy->unique, PARTITION_DIRECTORY_DELETE, retired);
+
+    if (status == STATUS_OK) {
+        copy->retired = memory_copy_text(retired, strlen(retired));
+    } else if (status == STATUS_NO_SPACE || status == STATUS_UNSUPPORTED) {
+        status = partition_directory_remove(copy->disk, copy->source);
+    }
+    return status == STATUS_OK ? disk_sync_parent(copy->disk, copy->source) : status;
 }
 
-void log_copy_settle(const struct log_copy *copy)
+enum status log_copy_settle(struct log_copy *copy)
 {
     char path[DISK_PATH_MAX];
+    enum status status;
 
-    if (copy->finished && copy->made && copy_path(copy->directory, LOG_MOVED_NAME, path) == STATUS_OK) {
+    if (!copy->finished || !copy->made) {
+        return STATUS_OK;
+    }
+    status = copy->name_unsynced ? STATUS_IO : copy_retire_source(copy);
+    if (status == STATUS_OK && copy_path(copy->directory, LOG_MOVED_NAME, path) == STATUS_OK) {
         (void)!disk_remove(copy->disk, path); /* after a failure the next start removes it */
     }
+    return status;
+}
+
+const char *log_copy_retired(const struct log_copy *copy)
+{
+    return copy->retired;
 }

@@ -56,24 +56,28 @@ static enum status replica_set_retire(struct replica_set *set, const char *path,
     return status;
 }
 
-/* Renames the directory now, so that its name is free, and removes it on a worker. */
-void replica_set_remove_directory(struct replica_set *set, const char *path)
+void replica_set_remove_retired(struct replica_set *set, const char *path)
 {
-    char renamed[DISK_PATH_MAX];
-    struct removal *removal;
-    const enum status status = replica_set_retire(set, path, PARTITION_DIRECTORY_DELETE, renamed);
+    struct removal *removal = memory_alloc_zero(1, sizeof(*removal));
 
-    if (replica_removes_in_place(status, PARTITION_DIRECTORY_DELETE)) {
-        memcpy(renamed, path, strlen(path) + 1);
-    } else if (status != STATUS_OK) {
-        return;
-    }
-    removal = memory_alloc_zero(1, sizeof(*removal));
-    removal->path = memory_copy_text(renamed, strlen(renamed));
+    removal->path = memory_copy_text(path, strlen(path));
     removal->disk = set->env->disk;
     removal->job.work = replica_remove_work;
     removal->job.done = replica_remove_done;
     env_submit(set->env, ENV_LANE_BACKGROUND, &removal->job);
+}
+
+/* Renames the directory now, so that its name is free, and removes it on a worker. */
+void replica_set_remove_directory(struct replica_set *set, const char *path)
+{
+    char renamed[DISK_PATH_MAX];
+    const enum status status = replica_set_retire(set, path, PARTITION_DIRECTORY_DELETE, renamed);
+
+    if (status == STATUS_OK) {
+        replica_set_remove_retired(set, renamed);
+    } else if (replica_removes_in_place(status, PARTITION_DIRECTORY_DELETE)) {
+        replica_set_remove_retired(set, path);
+    }
 }
 
 void replica_set_keep_directory(struct replica_set *set, const char *path)

@@ -193,7 +193,7 @@ static void move_go_on(void *context)
     }
 }
 
-void replica_move_finished(struct partition *partition, const char *path, enum status status)
+void replica_move_finished(struct partition *partition, const char *path, enum status status, enum status settled)
 {
     struct replica_move *move = partition->move;
     struct replica_set *set = partition->set;
@@ -213,10 +213,12 @@ void replica_move_finished(struct partition *partition, const char *path, enum s
     partition->directory = move->directory;
     partition->move = NULL;
     move->partition = NULL;
-    if (log_copy_made(move->copy)) {
-        replica_set_remove_directory(set, path);
+    if (settled != STATUS_OK) {
+        trace_warn("partition_retire_failed", T_TEXT("path", path), T_STATUS("why", settled));
     }
-    log_copy_settle(move->copy);
+    if (log_copy_retired(move->copy) != NULL) {
+        replica_set_remove_retired(set, log_copy_retired(move->copy));
+    }
     move_drop(move);
     /* A replica that is being deleted has no directory to report: the partition may have a new replica by now. */
     if (set->options.moved != NULL && !partition->remove) {

@@ -175,6 +175,8 @@ void replica_set_close(struct replica_set *set, struct partition *partition, boo
 /* Retires the directory `path`, in which no partition of this or another loop is open: renamed now, so that its name is
  * free, removed on a worker. */
 void replica_set_remove_directory(struct replica_set *set, const char *path);
+/* Deletes, on a worker, a directory that has been renamed already. */
+void replica_set_remove_retired(struct replica_set *set, const char *path);
 /* The same of one that nobody can say the topic of: it is renamed, and left to the operator. */
 void replica_set_keep_directory(struct replica_set *set, const char *path);
 /* replica_move.c: moves the partition's files to the log directory of this path and index, while it is in use. Another
@@ -183,8 +185,9 @@ bool replica_set_move(struct replica_set *set, struct partition *partition, uint
 /* The same of one that was on its way when the node stopped, and left the name with `unique` there. */
 void replica_set_move_on(struct replica_set *set, struct partition *partition, uint16_t directory, const char *path,
                          struct uuid unique);
-/* A worker had the log for the last part of it, which was at `path`; it still is there if `status` is not OK. */
-void replica_move_finished(struct partition *partition, const char *path, enum status status);
+/* A worker had the log for the last part of it, which was at `path`; it still is there if `status` is not OK.
+ * `settled` is the result of log_copy_settle. */
+void replica_move_finished(struct partition *partition, const char *path, enum status status, enum status settled);
 /* The log is cut: what was copied is worth nothing. */
 void replica_move_again(struct partition *partition);
 /* The partition goes. */

@@ -99,6 +99,76 @@ static void a_trimmed_log_is_not_doubted_after_a_move(void **state)
     partition_log_close(moved);
 }
 
+static bool is_there(struct world *world, const char *path)
+{
+    return memory_disk_contents(&world->memory, path) != NULL;
+}
+
+static bool name_is_durable(const struct world *world, const char *path)
+{
+    for (size_t i = 0; i < world->memory.durable.count; i++) {
+        if (strcmp(world->memory.durable.names[i].path, path) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Fails each disk call of a move's last part in turn, either alone or with all later calls. */
+static void sweep_last_part(bool fail_on)
+{
+    bool failed = true;
+
+    for (uint64_t at = 1; failed; at++) {
+        void *state = NULL;
+        struct world *world;
+        struct log_copy *copy;
+        enum status status;
+        bool named;
+        bool old;
+
+        assert_int_equal(world_setup(&state), 0);
+        world = state;
+        copy = copy_and_seal(world);
+        partition_log_detach(world->log);
+        world->faults.fail_at = world->faults.calls + at;
+        world->faults.fail_on = fail_on;
+        status = log_copy_finish(copy, world->log);
+        named = name_is_durable(world, TARGET "/" FIRST_SEGMENT); /* any later sync covers the whole memory disk */
+        (void)!log_copy_settle(copy);
+        failed = world->faults.failed;
+        world->faults.fail_at = 0;
+        world->faults.fail_on = false;
+        old = is_there(world, world_path(FIRST_SEGMENT));
+        if (!old) {
+            /* The old directory is retired only when the new name is durable, and is durably gone before the marker. */
+            assert_int_equal(status, STATUS_OK);
+            assert_true(named);
+            assert_true(is_there(world, TARGET "/" LOG_MOVED_NAME) ||
+                        !name_is_durable(world, world_path(FIRST_SEGMENT)));
+        } else {
+            /* The next start must choose the directory in which the log goes on. */
+            assert_int_equal(is_there(world, TARGET "/" LOG_MOVED_NAME), status == STATUS_OK);
+        }
+        assert_true(failed || (!old && !is_there(world, TARGET "/" LOG_MOVED_NAME)));
+        log_copy_destroy(copy);
+        world_crash(world, MEMORY_CRASH_LOSES);
+        assert_int_equal(world_teardown(&state), 0);
+    }
+}
+
+static void a_move_survives_one_failed_call(void **state)
+{
+    (void)state;
+    sweep_last_part(false);
+}
+
+static void a_move_survives_a_disk_that_keeps_failing(void **state)
+{
+    (void)state;
+    sweep_last_part(true);
+}
+
 int test_move(void)
 {
 #define MOVE(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
@@ -106,6 +176,8 @@ int test_move(void)
         MOVE(a_segment_that_was_copied_before_it_was_sealed_is_synced),
         MOVE(a_segment_whose_sync_fails_is_copied_again),
         MOVE(a_trimmed_log_is_not_doubted_after_a_move),
+        cmocka_unit_test(a_move_survives_one_failed_call),
+        cmocka_unit_test(a_move_survives_a_disk_that_keeps_failing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
