@@ -28,13 +28,14 @@ struct place_report {
     struct uuid topic_id;
     int32_t partition;
     struct uuid directory;
+    bool refused; /* it is in the list `refused` */
 };
 
 struct directory_assignments {
     struct directory_assignments_options options;
     struct env *env;
     struct list waiting; /* of struct place_report: to be sent */
-    struct map known;    /* the reports in `waiting`, by partition */
+    struct map known;    /* the reports in `waiting` and `refused`, by partition */
     struct list sent;    /* of struct place_report: in the request in flight */
     struct list refused; /* of struct place_report: retried when refused_timer fires */
     struct rpc_call call;
@@ -57,8 +58,9 @@ static bool place_is(const void *value, const void *key)
     return report->partition == wanted->partition && uuid_equal(report->topic_id, wanted->topic_id);
 }
 
-/* Queues the report, or frees it if one for its partition is already queued, because that one is newer. */
-static void places_wait(struct directory_assignments *reports, struct place_report *report)
+/* Appends the report to `waiting` or `refused`, or frees it if one for its partition is already queued, because that
+ * one is newer. */
+static void places_queue(struct directory_assignments *reports, struct place_report *report, struct list *list)
 {
     const uint64_t hash = place_hash(report->topic_id, report->partition);
 
@@ -67,6 +69,14 @@ static void places_wait(struct directory_assignments *reports, struct place_repo
         return;
     }
     map_insert(&reports->known, hash, report);
+    report->refused = list == &reports->refused;
+    list_append(list, &report->link);
+}
+
+static void places_end_refusal(struct directory_assignments *reports, struct place_report *report)
+{
+    report->refused = false;
+    list_remove(&report->link);
     list_append(&reports->waiting, &report->link);
 }
 
@@ -83,7 +93,7 @@ static void places_wait_again(struct directory_assignments *reports, struct list
     struct list *link;
 
     while ((link = list_take_first(list)) != NULL) {
-        places_wait(reports, LIST_ENTRY(link, struct place_report, link));
+        places_queue(reports, LIST_ENTRY(link, struct place_report, link), &reports->waiting);
     }
 }
 
@@ -111,7 +121,7 @@ static void places_end_one(struct directory_assignments *reports, struct place_r
     if (uuid_equal(report->directory, DIRECTORY_LOST)) {
         reports->options.lost(reports->options.context, report->topic_id, report->partition, error == ERROR_NONE);
     } else if (error == ERROR_KAFKA_STORAGE_ERROR && !reports->stopping) {
-        list_append(&reports->refused, &report->link);
+        places_queue(reports, report, &reports->refused);
         if (!env_timer_active(&reports->refused_timer)) {
             env_timer_start(reports->env, &reports->refused_timer, PLACES_REFUSED_NS);
         }
@@ -160,7 +170,9 @@ static void places_try_refused(void *context)
 {
     struct directory_assignments *reports = context;
 
-    places_wait_again(reports, &reports->refused);
+    while (!list_empty(&reports->refused)) {
+        places_end_refusal(reports, LIST_ENTRY(reports->refused.next, struct place_report, link));
+    }
     places_later(reports, 0);
 }
 
@@ -252,7 +264,9 @@ void directory_assignments_add(struct directory_assignments *reports, struct uui
         report->topic_id = topic_id;
         report->partition = partition;
         list_init(&report->link);
-        places_wait(reports, report);
+        places_queue(reports, report, &reports->waiting);
+    } else if (report->refused) {
+        places_end_refusal(reports, report);
     }
     report->directory = directory;
     places_later(reports, PLACES_GATHER_NS);
