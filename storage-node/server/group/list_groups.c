@@ -16,21 +16,6 @@ struct list_walk {
     bool loading;
 };
 
-/* A partition that is still being opened has no coordinator yet, and its groups would be missing without an error. */
-static bool opens_groups(const struct shard *shard)
-{
-    const struct topic_image *topic = image_topic_by_name(shard->image, STRING(GROUP_TOPIC));
-
-    for (int32_t i = 0; topic != NULL && i < topic_image_partition_count(topic); i++) {
-        const struct partition *partition = shard_partition_loading(shard, topic_image_id(topic), i);
-
-        if (partition != NULL && partition->role.leader) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void list_visit(struct shard *shard, struct tour *tour)
 {
     struct list_walk *walk = tour->context;
@@ -55,7 +40,7 @@ static void list_visit(struct shard *shard, struct tour *tour)
         }
         walk->groups = NULL;
     }
-    walk->loading = walk->loading || opens_groups(shard);
+    walk->loading = walk->loading || shard_opens_leader(shard, STRING(GROUP_TOPIC));
     walk->coordinator = 0;
     tour_next(tour);
 }

@@ -69,6 +69,20 @@ struct partition *shard_partition_loading(const struct shard *shard, struct uuid
     return partition != NULL && partition->state == PARTITION_LOADING && !shard->replicas.stopping ? partition : NULL;
 }
 
+bool shard_opens_leader(const struct shard *shard, struct string topic_name)
+{
+    const struct topic_image *topic = image_topic_by_name(shard->image, topic_name);
+
+    for (int32_t i = 0; topic != NULL && i < topic_image_partition_count(topic); i++) {
+        const struct partition *partition = shard_partition_loading(shard, topic_image_id(topic), i);
+
+        if (partition != NULL && partition->role.leader) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int16_t shard_error_of(enum status status)
 {
     switch (status) {

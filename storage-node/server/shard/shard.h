@@ -80,6 +80,9 @@ int16_t shard_check_epoch(const struct partition *partition, int32_t current_lea
 int16_t shard_partition(const struct shard *shard, struct uuid topic_id, int32_t index, struct partition **partition);
 /* The partition that this shard owns if it is loading and worth waiting for, else NULL. */
 struct partition *shard_partition_loading(const struct shard *shard, struct uuid topic_id, int32_t index);
+/* Whether this shard leads a partition of the topic that is still loading. Such a partition of an internal topic has no
+ * coordinator yet, so a listing would omit its groups or transactions. */
+bool shard_opens_leader(const struct shard *shard, struct string topic_name);
 /* The error that a client gets for what happened to its append. */
 int16_t shard_error_of(enum status status);
 

@@ -43,6 +43,7 @@ static void list_visit(struct shard *shard, struct tour *tour)
         }
         walk->transactions = NULL;
     }
+    walk->loading = walk->loading || shard_opens_leader(shard, STRING(TRANSACTION_TOPIC));
     walk->coordinator = 0;
     tour_next(tour);
 }

@@ -13,6 +13,7 @@
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"
 #include "wire/list_offsets.h"
+#include "wire/list_transactions.h"
 #include "wire/produce.h"
 
 #define PARTITIONS 4
@@ -412,6 +413,32 @@ static void no_look_up_of_offsets_waits_for_a_loop_that_stops(void **state)
     assert_int_equal(response.topics[0].partitions[0].error_code, ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
+static int16_t list_transactions(struct fixture *fixture)
+{
+    struct list_transactions_request request;
+    struct list_transactions_response response;
+
+    list_transactions_request_init(&request);
+    box_ask(&fixture->box, fixture->stream, API_LIST_TRANSACTIONS, 0, &request, &fixture->arena, &response);
+    return response.error_code;
+}
+
+static void transactions_are_not_listed_while_their_partition_is_opened(void **state)
+{
+    struct fixture *fixture = *state;
+    int16_t error;
+
+    maker_add_topic(&fixture->box.maker, TRANSACTION_TOPIC, 2, 1, 1);
+    fixture->box.world.hold_jobs = true;
+    box_apply(&fixture->box);
+    assert_int_equal(box_partition(&fixture->box, 2, 0)->state, PARTITION_LOADING);
+    error = list_transactions(fixture);
+    fixture->box.world.hold_jobs = false;
+    world_run(&fixture->box.world);
+    assert_int_equal(error, ERROR_COORDINATOR_LOAD_IN_PROGRESS);
+    assert_int_equal(list_transactions(fixture), ERROR_NONE);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -430,6 +457,7 @@ int main(void)
         TEST(a_look_up_of_offsets_waits_for_its_partition_to_be_opened),
         TEST(a_look_up_of_offsets_does_not_wait_long),
         TEST(no_look_up_of_offsets_waits_for_a_loop_that_stops),
+        cmocka_unit_test_setup_teardown(transactions_are_not_listed_while_their_partition_is_opened, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
