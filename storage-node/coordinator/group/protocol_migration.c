@@ -5,7 +5,6 @@
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/classic/classic_rebalance.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
@@ -85,8 +84,7 @@ void group_maybe_downgrade(struct group_coordinator *groups, struct group *group
     consumer_group_destroy(group->consumer);
     group->consumer = NULL;
     classic_group_restore(&group->classic, &value);
-    classic_group_begin(&group->classic, step->now_ms);
-    classic_group_prepare(&group->classic, step);
+    classic_group_begin(&group->classic, step->now_ms); /* starts the rebalance */
     buffer_deinit(&key);
     buffer_deinit(&body);
     arena_deinit(&arena);

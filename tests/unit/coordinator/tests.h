@@ -13,6 +13,7 @@ int test_classic_group(void);
 int test_consumer_group(void);
 int test_group_id(void);
 int test_group_table(void);
+int test_protocol_migration(void);
 int test_streams_group(void);
 int test_transactions(void);
 

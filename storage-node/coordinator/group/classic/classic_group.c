@@ -329,20 +329,24 @@ void classic_group_restore(struct classic_group *group, const struct group_metad
     for (int32_t i = 0; i < value->members_count; i++) {
         restore_member(group, value, &value->members[i]);
     }
-    group->state = group->member_count > 0 ? CLASSIC_STABLE : CLASSIC_EMPTY;
+    if (group->member_count == 0) {
+        group->state = CLASSIC_EMPTY;
+    } else {
+        group->state = value->leader.data != NULL ? CLASSIC_STABLE : CLASSIC_PREPARING;
+    }
 }
 
 void classic_group_begin(struct classic_group *group, int64_t now_ms)
 {
-    struct group_step step = {.now_ms = now_ms};
+    struct group_step step = {.now_ms = now_ms, .wall_ms = group->state_ms};
 
     LIST_EACH(link, &group->members)
     {
         classic_member_renew_session(group, LIST_ENTRY(link, struct classic_member, link), &step);
     }
-    if (group->member_count > group->limits->size_max) {
-        /* group.max.size was lowered. Rebalance, which rejects the members that rejoin last. No request is waiting yet,
-         * so the step has no effects to carry out. */
+    if (group->state == CLASSIC_PREPARING || group->member_count > group->limits->size_max) {
+        /* The record names no leader, or group.max.size was lowered and the rebalance must reject the members that
+         * rejoin last. No request is waiting yet, so the step has no effects to carry out. */
         classic_group_prepare(group, &step);
     }
 }

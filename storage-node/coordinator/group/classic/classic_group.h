@@ -139,7 +139,8 @@ void classic_group_abandon(struct classic_group *group, int16_t error, struct gr
 void classic_group_record(const struct classic_group *group, struct arena *arena, struct group_metadata_value *value);
 /* Replaces the group's state with a copy of the record's. No request may be waiting. */
 void classic_group_restore(struct classic_group *group, const struct group_metadata_value *value);
-/* Call after restoring the group. Gives every member a full session timeout from `now_ms`. */
+/* Call after restoring the group. Gives every member a full session timeout from `now_ms`. Starts a rebalance if
+ * the group is too large, or if its record has members but no leader, as after a downgrade. */
 void classic_group_begin(struct classic_group *group, int64_t now_ms);
 
 /* Whether a member subscribes to the topic. A consumer whose subscription cannot be decoded is assumed to. */

@@ -280,13 +280,17 @@ void consumer_group_leave_classic(struct consumer_group *group, const struct lea
 static bool take_classic(struct consumer_group *group, const struct classic_group *classic,
                          const struct classic_member *from, const struct group_step *step, struct arena *arena)
 {
-    const struct bytes metadata = classic->protocol.data != NULL ? classic_member_metadata(from, classic->protocol)
-                                                                 : from->protocols[0].metadata;
     struct classic_subscription subscription;
     const struct member_assignment *assigned;
     struct consumer_member *member;
+    struct bytes metadata;
 
-    if (from->protocol_count < 1 || !classic_subscription_read(metadata, step->image, arena, &subscription) ||
+    if (from->protocol_count < 1) {
+        return false; /* restored from a record without a protocol */
+    }
+    metadata = classic->protocol.data != NULL ? classic_member_metadata(from, classic->protocol)
+                                              : from->protocols[0].metadata;
+    if (!classic_subscription_read(metadata, step->image, arena, &subscription) ||
         !classic_assignment_read(from->assignment, classic->protocol, step->image, arena, &assigned)) {
         return false;
     }
@@ -349,7 +353,9 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
     value->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
     value->generation = group->assignment_epoch; /* the epoch of reconciled members, so they can still commit */
     value->protocol = arena_copy_string(arena, first->classic->protocols[0].name);
-    value->leader = arena_copy_string(arena, first->id);
+    /* The group needs a rebalance: the partitions of the member that left have no owner, and no member knows that it
+     * leads and must watch the topics. A record without a leader makes a coordinator that loads it rebalance too. */
+    value->leader = STRING_NULL;
     value->current_state_timestamp = step->wall_ms;
     value->members = arena_need(arena, (size_t)group->member_count, sizeof(*value->members));
     LIST_EACH(link, &group->members)
