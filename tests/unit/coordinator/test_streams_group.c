@@ -28,6 +28,10 @@ struct client {
     bool has[TASK_ROLES][PARTS][TASKS];
     bool granted[TASK_ROLES][PARTS][TASKS]; /* the last tasks that it was told */
     int64_t heard_ms;
+    uint16_t port; /* of its endpoint; 0: it has none */
+    int32_t endpoints_epoch;
+    int32_t endpoint_count; /* in the last list of endpoints that it received */
+    struct streams_group_heartbeat_response_partitions_by_user_endpoint *endpoints;
 };
 
 struct fixture {
@@ -39,6 +43,8 @@ struct fixture {
     struct buffer log; /* records: sizes, bytes */
     int64_t now_ms;
     int ids;
+    uint64_t steps;
+    struct streams_group_topology_value *topology; /* what joining clients send */
 };
 
 static struct string source = {"in", 2};
@@ -72,6 +78,7 @@ static int setup(void **state)
     arena_init(&fixture->arena, SIZE_MAX / 2);
     buffer_init(&fixture->log);
     fixture->now_ms = 1000;
+    fixture->topology = &topology;
     *state = fixture;
     return 0;
 }
@@ -149,6 +156,18 @@ static void topics_that_are_read_together_need_equal_partitions(void **state)
     streams_topology_destroy(kept);
     places[1] = 2;
     assert_non_null(streams_topology_problem(&joined, &fixture->arena).data);
+}
+
+static void duplicate_subtopology_ids_are_rejected(void **state)
+{
+    struct fixture *fixture = *state;
+    struct streams_group_topology_value_subtopologies three[] = {parts[0], parts[1], parts[0]};
+    const struct streams_group_topology_value told = {.subtopologies_count = 3, .subtopologies = three};
+
+    assert_true(string_is(streams_topology_problem(&told, &fixture->arena),
+                          "The topology has more than one subtopology with the id 0."));
+    three[2].subtopology_id = STRING("00");
+    assert_null(streams_topology_problem(&told, &fixture->arena).data);
 }
 
 /* --- the log --- */
@@ -255,11 +274,14 @@ static void forget(struct client *client)
 static void beat(struct fixture *fixture, struct client *client)
 {
     const struct classic_client who = {.id = STRING("c"), .host = STRING("/h")};
+    struct streams_group_heartbeat_request_user_endpoint endpoint = {STRING("host"), client->port};
     struct streams_group_heartbeat_request request;
     struct streams_group_heartbeat_response response;
     struct group_step step = {
         .now_ms = fixture->now_ms, .wall_ms = fixture->now_ms, .image = fixture->maker.image};
 
+    fixture->steps++;
+    memcpy(step.unique.data, &fixture->steps, sizeof(fixture->steps));
     list_init(&step.answered);
     streams_group_heartbeat_request_init(&request);
     streams_group_heartbeat_response_init(&response);
@@ -268,7 +290,9 @@ static void beat(struct fixture *fixture, struct client *client)
     request.process_id = string_of(client->process);
     request.member_epoch = client->epoch;
     request.rebalance_timeout_ms = REBALANCE_MS;
-    request.topology = client->epoch == 0 ? &topology : NULL;
+    request.topology = client->epoch == 0 ? fixture->topology : NULL;
+    request.user_endpoint = client->port != 0 ? &endpoint : NULL;
+    request.endpoint_information_epoch = client->endpoints_epoch;
     request.warmup_tasks_count = 0;
     tell_tasks(client, TASK_ACTIVE, &fixture->arena, &request.active_tasks, &request.active_tasks_count);
     tell_tasks(client, TASK_STANDBY, &fixture->arena, &request.standby_tasks, &request.standby_tasks_count);
@@ -282,6 +306,11 @@ static void beat(struct fixture *fixture, struct client *client)
     assert_true(response.member_epoch > 0);
     client->epoch = response.member_epoch;
     client->heard_ms = fixture->now_ms;
+    client->endpoints_epoch = response.endpoint_information_epoch;
+    if (response.partitions_by_user_endpoint_count >= 0) {
+        client->endpoint_count = response.partitions_by_user_endpoint_count;
+        client->endpoints = response.partitions_by_user_endpoint;
+    }
     if (response.active_tasks_count >= 0) {
         hear_tasks(client, TASK_ACTIVE, response.active_tasks, response.active_tasks_count);
         hear_tasks(client, TASK_STANDBY, response.standby_tasks, response.standby_tasks_count);
@@ -475,13 +504,94 @@ static void tasks_are_sent_again_after_a_lost_response(void **state)
     check_settled(fixture);
 }
 
+/* --- endpoints --- */
+
+/* Forms a stable group of two members, with the ports 1 and 2. */
+static void start_with_endpoints(struct fixture *fixture)
+{
+    maker_add_topic(&fixture->maker, "in", 1, TASKS, 1);
+    maker_add_topic(&fixture->maker, "between", 2, TASKS, 1);
+    maker_add_topic(&fixture->maker, "counts", 3, TASKS, 1);
+    maker_apply(&fixture->maker);
+    for (int i = 0; i < 2; i++) {
+        fixture->clients[i].port = (uint16_t)(i + 1);
+        start(fixture, &fixture->clients[i], i);
+    }
+    settle(fixture);
+    assert_int_equal(fixture->clients[0].endpoint_count, 2);
+}
+
+static void a_changed_endpoint_is_sent_once_although_no_task_moves(void **state)
+{
+    struct fixture *fixture = *state;
+    struct client *first = &fixture->clients[0];
+
+    start_with_endpoints(fixture);
+    fixture->clients[1].port = 3;
+    beat(fixture, &fixture->clients[1]);
+    beat(fixture, first);
+    assert_int_equal(first->endpoints[1].user_endpoint.port, 3);
+    first->endpoints = NULL;
+    settle(fixture);
+    assert_null(first->endpoints);
+}
+
+/* The first member sends no heartbeat while the new coordinator counts any number of changes, which includes the number
+ * that the previous coordinator had reached. */
+static void an_endpoint_epoch_from_before_a_failover_is_outdated(void **state)
+{
+    struct fixture *fixture = *state;
+    struct client *first = &fixture->clients[0];
+    struct client *second = &fixture->clients[1];
+    int32_t old_epoch;
+
+    start_with_endpoints(fixture);
+    old_epoch = first->endpoints_epoch;
+    fail_over(fixture);
+    for (int i = 0; i < 50; i++) {
+        second->port++;
+        beat(fixture, second);
+        first->endpoints_epoch = old_epoch;
+        beat(fixture, first);
+        assert_int_equal(first->endpoints[1].user_endpoint.port, second->port);
+    }
+}
+
+/* The subtopology has as many tasks as "in" has partitions, so a new partition of "other" adds none. */
+static void endpoints_are_sent_when_a_task_gains_a_partition(void **state)
+{
+    struct fixture *fixture = *state;
+    struct client *client = &fixture->clients[0];
+    struct string sources[] = {STRING("in"), STRING("other")};
+    struct streams_group_topology_value_subtopologies part = {
+        .subtopology_id = STRING("0"), .source_topics_count = 2, .source_topics = sources};
+    struct streams_group_topology_value merged = {.subtopologies_count = 1, .subtopologies = &part};
+
+    maker_add_topic(&fixture->maker, "in", 1, TASKS, 1);
+    maker_add_topic(&fixture->maker, "other", 2, 1, 1);
+    maker_apply(&fixture->maker);
+    fixture->topology = &merged;
+    client->port = 1;
+    start(fixture, client, 0);
+    settle(fixture);
+    assert_int_equal(client->endpoints[0].active_partitions[1].partitions_count, 1);
+    maker_add_partition(&fixture->maker, 2, 1, 1);
+    maker_apply(&fixture->maker);
+    settle(fixture);
+    assert_int_equal(client->endpoints[0].active_partitions[1].partitions_count, 2);
+}
+
 int test_streams_group(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(internal_topics_get_the_partitions_that_they_need, setup, teardown),
         cmocka_unit_test_setup_teardown(topics_that_are_read_together_need_equal_partitions, setup, teardown),
+        cmocka_unit_test_setup_teardown(duplicate_subtopology_ids_are_rejected, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_go_from_member_to_member, setup, teardown),
         cmocka_unit_test_setup_teardown(tasks_are_sent_again_after_a_lost_response, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_changed_endpoint_is_sent_once_although_no_task_moves, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_endpoint_epoch_from_before_a_failover_is_outdated, setup, teardown),
+        cmocka_unit_test_setup_teardown(endpoints_are_sent_when_a_task_gains_a_partition, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,11 +1,15 @@
 /* The rules of a streams group: heartbeats, the group epoch, commit validation and timeouts. */
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
+#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
+
+/* The highest start of the endpoint information epoch; it leaves as many values for increments. */
+#define ENDPOINTS_EPOCH_START_MAX (INT32_MAX / 2)
 
 /* The context of one heartbeat. */
 struct beat {
@@ -57,6 +61,7 @@ static void group_look(struct streams_group *group, const struct group_step *ste
     if (hash != group->topics_hash || validated != group->validated_epoch) {
         group->topics_hash = hash;
         group->validated_epoch = validated;
+        group->endpoints_epoch++; /* a task that stays in place may have gained a partition */
         group_bump(group);
     }
 }
@@ -190,6 +195,22 @@ static bool update_tags(const struct beat *beat)
     return streams_member_set_tags(beat->member, tags, request->client_tags_count);
 }
 
+static bool update_endpoint(const struct beat *beat)
+{
+    const struct streams_group_heartbeat_request_user_endpoint *endpoint = beat->request->user_endpoint;
+    struct streams_member *member = beat->member;
+    bool changed;
+
+    if (endpoint == NULL) {
+        return false;
+    }
+    changed = set_string(&member->endpoint_host, endpoint->host);
+    changed |= member->endpoint_port != endpoint->port;
+    member->endpoint_port = endpoint->port;
+    beat->group->endpoints_epoch += changed ? 1 : 0;
+    return changed;
+}
+
 static bool beat_update_member(const struct beat *beat)
 {
     const struct streams_group_heartbeat_request *request = beat->request;
@@ -202,11 +223,7 @@ static bool beat_update_member(const struct beat *beat)
     if (request->process_id.data != NULL) {
         changed |= set_string(&member->process_id, request->process_id);
     }
-    if (request->user_endpoint != NULL) {
-        changed |= set_string(&member->endpoint_host, request->user_endpoint->host);
-        changed |= member->endpoint_port != request->user_endpoint->port;
-        member->endpoint_port = request->user_endpoint->port;
-    }
+    changed |= update_endpoint(beat);
     if (request->rebalance_timeout_ms != -1 && request->rebalance_timeout_ms != member->rebalance_timeout_ms) {
         member->rebalance_timeout_ms = request->rebalance_timeout_ms;
         changed = true;
@@ -283,6 +300,25 @@ static void beat_show_tasks(const struct beat *beat)
     response->active_tasks = show_tasks(assigned->by_role[TASK_ACTIVE], beat->arena, &response->active_tasks_count);
     response->standby_tasks = show_tasks(assigned->by_role[TASK_STANDBY], beat->arena, &response->standby_tasks_count);
     response->warmup_tasks_count = 0;
+}
+
+/* Sends the endpoints unless the member echoes their current epoch. That epoch is not persisted, and a member may bring
+ * one from the previous coordinator or from a deleted group of the same name. If every count began at 0, such an epoch
+ * could equal the current one and the member would keep outdated endpoints, so each count has a random start. */
+static void beat_show_endpoints(const struct beat *beat)
+{
+    struct streams_group *group = beat->group;
+
+    if (!group->endpoints_epoch_drawn) {
+        const uint64_t random = hash_bytes(beat->step->unique.data, sizeof(beat->step->unique.data));
+
+        group->endpoints_epoch = 1 + (int32_t)(random % ENDPOINTS_EPOCH_START_MAX);
+        group->endpoints_epoch_drawn = true;
+    }
+    beat->response->endpoint_information_epoch = group->endpoints_epoch;
+    if (beat->request->endpoint_information_epoch != group->endpoints_epoch) {
+        streams_group_show_endpoints(group, beat->response, beat->step->image, beat->arena);
+    }
 }
 
 /* A response may have been lost if the member reports an epoch or tasks other than its current ones. The epoch alone is
@@ -415,10 +451,7 @@ void streams_group_heartbeat(struct streams_group *group, const struct streams_g
     response->heartbeat_interval_ms =
         group_heartbeat_ms(limits->heartbeat_interval_ms,
                            beat.member->state == STREAMS_STABLE && beat.member->epoch == group->epoch);
-    response->endpoint_information_epoch = group->endpoints_epoch;
-    if (request->endpoint_information_epoch != group->endpoints_epoch) {
-        streams_group_show_endpoints(group, response, step->image, arena);
-    }
+    beat_show_endpoints(&beat);
 }
 
 /* --- commits --- */

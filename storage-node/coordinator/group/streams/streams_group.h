@@ -89,7 +89,8 @@ struct streams_group {
     struct map by_id;
     struct streams_topology *topology; /* owned; NULL: no member has sent one yet */
     struct streams_plan *plan;         /* owned; NULL: not computed yet */
-    int32_t endpoints_epoch;           /* rises when tasks move between endpoints; not persisted */
+    int32_t endpoints_epoch;           /* rises when an endpoint or its partitions change; not persisted */
+    bool endpoints_epoch_drawn;        /* `endpoints_epoch` has its random start */
     struct string stopper; /* owned; the member that requested the application's shutdown; null: none */
     int64_t delay_ms; /* monotonic: the end of the initial rebalance delay; 0: none */
     int64_t next_ms;  /* monotonic: when to tick next; never later than the earliest deadline */

@@ -112,6 +112,20 @@ static struct string part_problem(const struct streams_group_topology_value_subt
                : topics_problem(part->state_changelog_topics, part->state_changelog_topics_count, arena);
 }
 
+/* Tasks are identified by subtopology id and partition, so the id at `index` must differ from those before it. */
+static struct string duplicate_problem(const struct streams_group_topology_value *told, int32_t index,
+                                       struct arena *arena)
+{
+    const struct string id = told->subtopologies[index].subtopology_id;
+
+    for (int32_t i = 0; i < index; i++) {
+        if (string_equal(told->subtopologies[i].subtopology_id, id)) {
+            return arena_format(arena, "The topology has more than one subtopology with the id %.*s.", STRING_ARGS(id));
+        }
+    }
+    return STRING_NULL;
+}
+
 struct string streams_topology_problem(const struct streams_group_topology_value *told, struct arena *arena)
 {
     struct string problem = told->subtopologies_count == 0 ? STRING("The topology is empty.") : STRING_NULL;
@@ -128,6 +142,9 @@ struct string streams_topology_problem(const struct streams_group_topology_value
     }
     for (int32_t i = 0; i < told->subtopologies_count && problem.data == NULL; i++) {
         problem = part_problem(&told->subtopologies[i], arena);
+        if (problem.data == NULL) {
+            problem = duplicate_problem(told, i, arena);
+        }
     }
     return problem;
 }
