@@ -75,7 +75,7 @@ def settings(path: str) -> list[str]:
             cells = [cell.strip().replace("`", "") for cell in re.split(r"(?<!\\)\|", line)[1:-1]]
             if line.startswith("## "):
                 heading = line[3:].strip()
-            elif len(cells) == 4 and cells[0] == "key":
+            elif len(cells) == 4 and cells[0] == "Key":
                 lines += [".El"] if lines else []
                 lines += [f".Sh {argument(heading.upper())}", ".Bl -tag -width Ds"]
             elif len(cells) == 4 and not cells[0].startswith("---"):
