@@ -193,16 +193,25 @@ static void what_was_dropped_from_the_cache_is_cold_until_it_is_read(void **stat
     const struct bytes part = bytes_of(bytes, sizeof(bytes));
     struct file *file;
     size_t got;
-    bool cold;
+    bool cold = false;
+    bool read_was_cold = false;
 
     assert_int_equal(disk_open(place->disk, place_path(place, "cold"), FILE_WRITE | FILE_CREATE, &file), STATUS_OK);
     assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
     assert_true(file_is_cached(file, 0, sizeof(bytes)));
     assert_true(file_is_cached(file, sizeof(bytes), 0));
     assert_int_equal(file_sync(file), STATUS_OK);
-    place_drop_cache(place);
-    cold = !file_is_cached(file, 0, sizeof(bytes)); /* a file system in memory drops nothing */
-    assert_int_equal(file_read_cached(file, 0, bytes, sizeof(bytes), &got), cold ? STATUS_COLD : STATUS_OK);
+    /* A probe starts read-ahead, which may finish before the probe does if this thread is preempted. So each probe gets
+     * its own drop and several attempts. A file system in memory drops nothing, and is cold for neither. */
+    for (int attempt = 0; attempt < 100 && !(cold && read_was_cold); attempt++) {
+        place_drop_cache(place);
+        cold = cold || !file_is_cached(file, 0, sizeof(bytes));
+        assert_int_equal(file_read(file, 0, bytes, sizeof(bytes), &got), STATUS_OK);
+        place_drop_cache(place);
+        read_was_cold = read_was_cold || file_read_cached(file, 0, bytes, sizeof(bytes), &got) == STATUS_COLD;
+        assert_int_equal(file_read(file, 0, bytes, sizeof(bytes), &got), STATUS_OK);
+    }
+    assert_int_equal(read_was_cold, cold);
     assert_int_equal(file_read(file, 0, bytes, sizeof(bytes), &got), STATUS_OK);
     assert_true(file_is_cached(file, 0, sizeof(bytes)));
     assert_int_equal(file_read_cached(file, 0, bytes, sizeof(bytes), &got), STATUS_OK);
