@@ -358,6 +358,8 @@ static void news_end(struct session_news *base)
     if (news->request != NULL) {
         news_answer(news, true);
     }
+    /* The session's partitions outlive this list's head, which is freed at once if no loop has a subscription. */
+    list_move_all(&news->session->named, &news->unserved);
     fetch_subscriber_end(&news->reader);
 }
 
