@@ -589,15 +589,15 @@ static enum status segment_find_max_time(struct log_files *files, struct segment
     return segment_search_time(files, segment, position, &search, place, next_offset);
 }
 
-/* The largest timestamp that is known to count, without a look into any file. */
-static int64_t log_known_max_time(const struct partition_log *log, int64_t end)
+/* The largest timestamp that is known to lie between the offsets, without a look into any file. */
+static int64_t log_known_max_time(const struct partition_log *log, int64_t from, int64_t end)
 {
     int64_t known = TIMESTAMP_NONE;
 
-    for (size_t i = log_segment_at(log, log->log_start); i < log->segment_count; i++) {
+    for (size_t i = log_segment_at(log, from); i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
 
-        if (segment->size > 0 && segment->max_timestamp > known && segment->max_timestamp_offset >= log->log_start &&
+        if (segment->size > 0 && segment->max_timestamp > known && segment->max_timestamp_offset >= from &&
             segment->max_timestamp_offset < end) {
             known = segment->max_timestamp;
         }
@@ -634,10 +634,10 @@ enum status partition_log_find_max_time(struct partition_log *log, int64_t offse
                                         struct log_slice *slice)
 {
     const int64_t end = offset_max < log->written_end ? offset_max : log->written_end;
-    const int64_t known = log_known_max_time(log, end);
     struct batch_place best = {.max_timestamp = TIMESTAMP_NONE};
     struct segment *best_segment = NULL;
     int64_t from;
+    int64_t known;
     enum status status;
 
     *slice = (struct log_slice){0};
@@ -649,6 +649,7 @@ enum status partition_log_find_max_time(struct partition_log *log, int64_t offse
         return status;
     }
     from = search->next_offset > log->log_start ? search->next_offset : log->log_start;
+    known = log_known_max_time(log, from, end);
     for (size_t i = log_segment_at(log, from); i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         struct batch_place place = {.max_timestamp = TIMESTAMP_NONE};

@@ -181,7 +181,7 @@ uint64_t partition_log_bytes_between(const struct partition_log *log, int64_t fr
 MUST_USE enum status partition_log_find_time(struct partition_log *log, int64_t timestamp_ms, int64_t offset_min,
                                              int64_t offset_max, struct log_slice *slice);
 
-/* The progress of a search for the largest timestamp. A search begins with all fields 0. */
+/* The progress of a search for the largest timestamp. It begins with all fields 0, or with next_offset alone set. */
 struct max_time_search {
     int64_t next_offset;    /* the batches below it have been examined */
     int64_t best_end;       /* the offset after the best of them; 0: none has a timestamp */

@@ -27,6 +27,13 @@
 #define TIME_LATEST_TIERED (-5)
 #define TIME_EARLIEST_PENDING_UPLOAD (-6)
 
+/* The record that a look-up by time has found. */
+struct offsets_record {
+    int64_t offset; /* -1: none */
+    int64_t timestamp;
+    int32_t leader_epoch;
+};
+
 struct offsets_item {
     struct offsets_item *next;
     struct uuid topic_id;
@@ -39,6 +46,10 @@ struct offsets_item {
     int32_t read_from_count;
     int64_t after; /* by time: no batch below this offset has what is looked for */
     struct max_time_search largest; /* for TIME_MAX */
+    /* For TIME_MAX, if the first batch's largest timestamp was deleted: the best of its remaining records, and the log
+     * start offset for which that holds (0: there is no such batch). */
+    struct offsets_record remainder;
+    int64_t remainder_start;
     uint32_t warmings; /* how often the look-up needed something that was not in memory */
     int32_t current_leader_epoch;
     struct list_offsets_response_topics_partitions *answer;
@@ -53,9 +64,8 @@ struct offsets_job {
     int64_t time; /* TIME_MAX: the record with the largest timestamp */
     int64_t start; /* records below were deleted, though their batch is still there */
     size_t decompressed_max;
-    int64_t found_offset;
-    int64_t found_time;
-    int32_t leader_epoch;
+    int64_t header_time; /* the largest timestamp according to the batch's header */
+    struct offsets_record found;
     enum status status;
 };
 
@@ -69,8 +79,8 @@ static void offsets_guess(struct offsets_job *job, const struct batch_header *he
     if (job->time == TIME_MAX || header->max_timestamp >= job->time) {
         const int64_t first = header->base_offset > job->start ? header->base_offset : job->start;
 
-        job->found_offset = job->time == TIME_MAX ? batch_last_offset(header) : first;
-        job->found_time = header->max_timestamp;
+        job->found.offset = job->time == TIME_MAX ? batch_last_offset(header) : first;
+        job->found.timestamp = header->max_timestamp;
     }
     job->status = STATUS_OK;
 }
@@ -86,6 +96,7 @@ static void offsets_scan(struct offsets_job *job, struct bytes batch)
     buffer_init(&scratch);
     job->status = batch_header_read(batch, &header);
     if (job->status == STATUS_OK) {
+        job->header_time = header.max_timestamp;
         job->status = batch_records(batch, &header, NULL, job->decompressed_max, &scratch, &records);
     }
     if (job->status == STATUS_TOO_LARGE) {
@@ -96,10 +107,10 @@ static void offsets_scan(struct offsets_job *job, struct bytes batch)
             if (record.offset < job->start) {
                 continue;
             }
-            if (job->time == TIME_MAX ? record.timestamp > job->found_time || job->found_offset < 0
+            if (job->time == TIME_MAX ? record.timestamp > job->found.timestamp || job->found.offset < 0
                                       : record.timestamp >= job->time) {
-                job->found_offset = record.offset;
-                job->found_time = record.timestamp;
+                job->found.offset = record.offset;
+                job->found.timestamp = record.timestamp;
                 if (job->time != TIME_MAX) {
                     break;
                 }
@@ -128,6 +139,35 @@ static void offsets_work(struct env_job *base)
     memory_free(batch);
 }
 
+static void offsets_answer_with(struct offsets_item *item, const struct offsets_record *record)
+{
+    if (record->offset >= 0) {
+        item->answer->offset = record->offset;
+        item->answer->timestamp = record->timestamp;
+        item->answer->leader_epoch = record->leader_epoch;
+    }
+}
+
+/* False if the batch was chosen for the timestamp of a deleted record, so that the later batches have to be searched.
+ * Of records with equal timestamps the first is the answer. */
+static bool offsets_take_largest(const struct offsets_job *job)
+{
+    struct offsets_item *item = job->item;
+
+    if (job->slice.first_offset < job->start && job->found.timestamp < job->header_time) {
+        item->remainder = job->found;
+        item->remainder_start = job->start;
+        item->largest = (struct max_time_search){.next_offset = job->slice.next_offset};
+        return false;
+    }
+    if (item->remainder_start > 0 && item->remainder.offset >= 0 && item->remainder.timestamp >= job->found.timestamp) {
+        offsets_answer_with(item, &item->remainder);
+    } else {
+        offsets_answer_with(item, &job->found);
+    }
+    return true;
+}
+
 static void offsets_done(struct env_job *base)
 {
     struct offsets_job *job = CONTAINER_OF(base, struct offsets_job, job);
@@ -138,11 +178,11 @@ static void offsets_done(struct env_job *base)
     file_unref(job->slice.file);
     if (job->status != STATUS_OK) {
         answer->error_code = shard_error_of(job->status);
-    } else if (job->found_offset >= 0) {
-        answer->offset = job->found_offset;
-        answer->timestamp = job->found_time;
-        answer->leader_epoch = job->leader_epoch;
-    } else if (job->slice.first_offset < job->start && job->time != TIME_MAX) {
+    } else if (job->time == TIME_MAX) {
+        next = offsets_take_largest(job) ? next : job->item;
+    } else if (job->found.offset >= 0) {
+        offsets_answer_with(job->item, &job->found);
+    } else if (job->slice.first_offset < job->start) {
         /* What the batch's header promised was deleted: a later one may have it. Once only: headers that lie would have
          * the whole log read. */
         job->item->after = job->slice.next_offset;
@@ -217,6 +257,11 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
     struct log_slice cold;
     enum status status;
 
+    if (item->remainder_start > 0 && item->remainder_start != partition_log_start_offset(partition->log)) {
+        /* The remainder's best record may have been deleted meanwhile. */
+        item->remainder_start = 0;
+        item->largest = (struct max_time_search){0};
+    }
     partition_log_avoid_disk(partition->log, item->warmings < OFFSETS_WARMINGS_MAX ? &cold : NULL);
     status = item->time == TIME_MAX
                  ? partition_log_find_max_time(partition->log, end, &item->largest, &slice)
@@ -232,7 +277,9 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
         return true;
     }
     if (status == STATUS_NOT_FOUND) {
-        (void)offsets_end_is_known(tour, item, partition);
+        if (offsets_end_is_known(tour, item, partition) && item->remainder_start > 0) {
+            offsets_answer_with(item, &item->remainder);
+        }
         return false;
     }
     if (status != STATUS_OK) {
@@ -246,9 +293,9 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
     job->time = item->time;
     job->start = partition_log_start_offset(partition->log);
     job->decompressed_max = (size_t)partition->topic->config.max_decompressed_message_bytes;
-    job->found_offset = -1;
-    job->found_time = -1;
-    job->leader_epoch = partition_log_epoch_of(partition->log, slice.first_offset);
+    job->found.offset = -1;
+    job->found.timestamp = -1;
+    job->found.leader_epoch = partition_log_epoch_of(partition->log, slice.first_offset);
     job->job.work = offsets_work;
     job->job.done = offsets_done;
     env_submit_to(shard->env, ENV_LANE_READ, slice.file->drive, &job->job);

@@ -140,6 +140,39 @@ static void what_a_deleted_record_promised_is_looked_for_behind_it(void **state)
     check_offset(fixture, 2001, -1, -1);
 }
 
+/* The header of the first batch still has the timestamp of a deleted record. */
+static void the_largest_timestamp_is_that_of_the_remaining_records(void **state)
+{
+    struct fixture *fixture = *state;
+
+    produce(fixture, &(struct batch_recipe){.records = 10, .timestamp = 2000, .step = -10});
+    delete_before(fixture, 1);
+    check_offset(fixture, TIME_MAX, 1, 1990);
+    produce(fixture, &(struct batch_recipe){.records = 2, .timestamp = 1800});
+    produce(fixture, &(struct batch_recipe){.records = 2, .timestamp = 1940, .step = 10});
+    produce(fixture, &(struct batch_recipe){.records = 2, .timestamp = 1900});
+    check_offset(fixture, TIME_MAX, 1, 1990);
+    delete_before(fixture, 5);
+    check_offset(fixture, TIME_MAX, 5, 1950); /* the first of two */
+    delete_before(fixture, 6);
+    check_offset(fixture, TIME_MAX, 13, 1950);
+}
+
+static void the_largest_remaining_timestamp_may_be_in_a_later_segment(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_log *log = box_partition(&fixture->box, 1, 0)->log;
+    struct log_config config = *partition_log_config(log);
+
+    config.segment_bytes = 15000;
+    partition_log_configure(log, &config);
+    produce(fixture, &(struct batch_recipe){.records = 10, .value_size = 1000, .timestamp = 2000, .step = -10});
+    produce(fixture, &(struct batch_recipe){.records = 10, .value_size = 1000, .timestamp = 1960});
+    assert_int_equal(partition_log_segment_count(log), 2);
+    delete_before(fixture, 5);
+    check_offset(fixture, TIME_MAX, 10, 1960);
+}
+
 static void a_batch_too_large_to_look_into_begins_where_the_partition_does(void **state)
 {
     struct fixture *fixture = *state;
@@ -196,6 +229,8 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(records_that_were_deleted_are_not_found),
         TEST(what_a_deleted_record_promised_is_looked_for_behind_it),
+        TEST(the_largest_timestamp_is_that_of_the_remaining_records),
+        TEST(the_largest_remaining_timestamp_may_be_in_a_later_segment),
         TEST(times_are_not_found_in_deleted_records),
         TEST(readers_learn_when_the_next_record_was_written),
         TEST(a_batch_too_large_to_look_into_begins_where_the_partition_does),
