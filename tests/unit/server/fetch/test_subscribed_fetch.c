@@ -8,6 +8,7 @@
 
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch_session.h"
 #include "tests/unit/fixtures/batches.h"
 #include "tests/unit/server/box.h"
 #include "wire/fetch.h"
@@ -107,8 +108,8 @@ static void send_fetch(struct fixture *fixture)
     world_run(&fixture->box.world);
 }
 
-/* A session of all partitions from their beginnings, which the first incremental fetch waits in. */
-static void open_session(struct fixture *fixture, int16_t version)
+/* A session of all partitions from their beginnings. */
+static void create_session(struct fixture *fixture, int16_t version)
 {
     fixture->version = version;
     fetch_request_init(&fixture->request);
@@ -131,6 +132,12 @@ static void open_session(struct fixture *fixture, int16_t version)
     world_sleep(&fixture->box.world, 500 * NS_PER_MS);
     assert_true(answered(fixture));
     fixture->request.session_id = fixture->answer.session_id;
+}
+
+/* Such a session, which the first incremental fetch waits in. */
+static void open_session(struct fixture *fixture, int16_t version)
+{
+    create_session(fixture, version);
     send_fetch(fixture);
     assert_false(answered(fixture));
 }
@@ -377,6 +384,67 @@ static void a_session_may_ask_in_both_ways(void **state)
     (void)only(fixture, 4);
 }
 
+/* Looks at a session at the moment when its news are freed. */
+struct news_watch {
+    struct memory_watch watch;
+    const struct fetch_session *session;
+    const void *news; /* NULL once they are freed */
+    int32_t dangling; /* partitions that were then in a list other than the session's */
+};
+
+static void news_watch_allocated(struct memory_watch *base, void *memory, size_t size)
+{
+    (void)base;
+    (void)memory;
+    (void)size;
+}
+
+static void news_watch_freed(struct memory_watch *base, void *memory)
+{
+    struct news_watch *watch = CONTAINER_OF(base, struct news_watch, watch);
+
+    if (memory != watch->news) {
+        return;
+    }
+    watch->news = NULL;
+    LIST_EACH(link, &watch->session->partitions)
+    {
+        watch->dangling += list_empty(&LIST_ENTRY(link, struct session_partition, link)->named_link) ? 0 : 1;
+    }
+    LIST_EACH(link, &watch->session->named)
+    {
+        watch->dangling--;
+    }
+}
+
+/* No loop has a subscription then, so the news are freed at once, and before the session's partitions. */
+static void a_session_ends_on_a_node_that_leads_none_of_its_partitions(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct fetch_session_cache *cache = fixture->box.shards[0].sessions;
+    struct news_watch watch = {.watch = {.allocated = news_watch_allocated, .freed = news_watch_freed}};
+
+    for (int32_t i = 0; i < PARTITIONS; i++) {
+        maker_lead(&fixture->box.maker, 1, i, -1);
+    }
+    box_apply(&fixture->box);
+    create_session(fixture, 13);
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+    watch.session = LIST_ENTRY(cache->recency.next, struct fetch_session, link);
+    watch.news = watch.session->news;
+    assert_non_null(watch.news);
+
+    fixture->request.session_epoch = -1;
+    memory_set_watch(&watch.watch);
+    send_fetch(fixture);
+    memory_set_watch(NULL);
+    assert_null(watch.news);
+    assert_int_equal(watch.dangling, 0);
+    assert_int_equal(cache->partition_count, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -391,6 +459,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_added_partition_without_records_is_reported_once, setup, teardown),
         cmocka_unit_test_setup_teardown(an_offset_that_is_not_there_is_told, setup, teardown),
         cmocka_unit_test_setup_teardown(a_session_may_ask_in_both_ways, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_session_ends_on_a_node_that_leads_none_of_its_partitions, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
