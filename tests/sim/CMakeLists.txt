@@ -15,6 +15,12 @@ target_sources(sim_cluster PRIVATE caller.c claims.c offset_batch.c subscriber.c
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)
 target_sources(sim_cluster PRIVATE scene.c ${parts})
 target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c transactor_offsets.c)
+target_sources(sim_cluster PRIVATE library_objects.c)
+# --undefined takes the wrappers from this archive, which the linker reads before those of their callers.
+foreach(name ZSTD_createDCtx ZSTD_freeDCtx ZSTD_createCCtx ZSTD_freeCCtx LZ4F_createDecompressionContext
+        LZ4F_freeDecompressionContext topic_pattern_create topic_pattern_destroy)
+    target_link_options(sim_cluster INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
+endforeach()
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)
 target_sources(sim_cluster PRIVATE admin.c admin_plans.c admin_queries.c)
 millrace_test(test_sim_settings SOURCES test_sim_settings.c LINK sim_cluster sim LABEL sim)

@@ -1,6 +1,7 @@
 /* See batch.h. Worker w of n runs the seeds first + w, first + w + n, ... and adds to its totals in memory that it
  * shares with its parent. One that dies of a failed assertion or a bad pointer tells its seed and the end of its
- * narration first; the parent counts that seed as failed and starts another worker behind it. */
+ * narration first; the parent counts that seed as failed and starts another worker behind it. One that
+ * fails after its last seed, as LeakSanitizer makes it do, counts as one failure too. */
 #include "tests/sim/batch.h"
 
 #include "tests/sim/narration.h"
@@ -182,11 +183,16 @@ static bool worker_ended(const struct batch_options *options, struct worker *wor
 {
     char text[SEED_TEXT_MAX];
 
-    if (worker->done) {
+    if (worker->done && WIFEXITED(status) && WEXITSTATUS(status) == EXIT_SUCCESS) {
         return false;
     }
     snprintf(text, sizeof(text), "the program ended by %s %d",
              WIFSIGNALED(status) ? "signal" : "code", WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
+    if (worker->done) {
+        printf("a worker failed after its last seed: %s\n", text);
+        worker->totals.failures++;
+        return false;
+    }
     tell_failure(options, worker->seed, text, false);
     worker->totals.runs++;
     worker->totals.failures++;

@@ -9,6 +9,9 @@
 
 #define CAPACITY_LEAST 1024
 
+/* Between ownership_begin and ownership_end. */
+static _Thread_local struct ownership *watching;
+
 static size_t ownership_home(const struct ownership *ownership, const void *memory)
 {
     return (size_t)hash_u64((uint64_t)(uintptr_t)memory) & (ownership->capacity - 1);
@@ -41,9 +44,8 @@ static void ownership_resize(struct ownership *ownership, size_t capacity)
     free(old);
 }
 
-static void ownership_allocated(struct memory_watch *watch, void *memory, size_t size)
+static void ownership_add(struct ownership *ownership, void *memory, size_t size, void (*release)(void *memory))
 {
-    struct ownership *ownership = CONTAINER_OF(watch, struct ownership, watch);
     struct owned_block *block;
 
     if (ownership->current == NULL) {
@@ -54,10 +56,15 @@ static void ownership_allocated(struct memory_watch *watch, void *memory, size_t
     }
     block = &ownership->table[ownership_place(ownership, memory)];
     ASSERT(block->memory == NULL);
-    *block = (struct owned_block){.memory = memory, .owner = ownership->current, .size = size};
+    *block = (struct owned_block){.memory = memory, .owner = ownership->current, .size = size, .release = release};
     ownership->count++;
     block->owner->blocks++;
     block->owner->bytes += size;
+}
+
+static void ownership_allocated(struct memory_watch *watch, void *memory, size_t size)
+{
+    ownership_add(CONTAINER_OF(watch, struct ownership, watch), memory, size, free);
 }
 
 static void ownership_remove(struct ownership *ownership, size_t place)
@@ -97,11 +104,13 @@ void ownership_begin(struct ownership *ownership)
     *ownership = (struct ownership){.watch = {.allocated = ownership_allocated, .freed = ownership_freed}};
     ownership_resize(ownership, CAPACITY_LEAST);
     memory_set_watch(&ownership->watch);
+    watching = ownership;
 }
 
 void ownership_end(struct ownership *ownership)
 {
     memory_set_watch(NULL);
+    watching = NULL;
     free(ownership->table);
     *ownership = (struct ownership){.table = NULL};
 }
@@ -110,7 +119,7 @@ void ownership_release(struct ownership *ownership, struct owner *owner)
 {
     for (size_t i = 0; i < ownership->capacity; i++) {
         if (ownership->table[i].memory != NULL && ownership->table[i].owner == owner) {
-            free(ownership->table[i].memory);
+            ownership->table[i].release(ownership->table[i].memory);
             ownership->table[i].memory = NULL;
             ownership->count--;
         }
@@ -118,4 +127,19 @@ void ownership_release(struct ownership *ownership, struct owner *owner)
     *owner = (struct owner){.blocks = 0};
     /* The gaps broke the chains: what is left finds its place anew. */
     ownership_resize(ownership, ownership->capacity);
+}
+
+void *ownership_adopt(void *object, void (*release)(void *object))
+{
+    if (watching != NULL && object != NULL) {
+        ownership_add(watching, object, 0, release);
+    }
+    return object;
+}
+
+void ownership_forget(void *object)
+{
+    if (watching != NULL && object != NULL) {
+        ownership_freed(&watching->watch, object);
+    }
 }

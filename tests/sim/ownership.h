@@ -15,6 +15,7 @@ struct owned_block {
     void *memory; /* NULL: free place */
     struct owner *owner;
     size_t size;
+    void (*release)(void *memory);
 };
 
 struct ownership {
@@ -30,5 +31,12 @@ void ownership_begin(struct ownership *ownership);
 void ownership_end(struct ownership *ownership);
 /* Frees all blocks of `owner`. */
 void ownership_release(struct ownership *ownership, struct owner *owner);
+
+/* Counts a library's object as a block of the current owner, if there is one; ownership_release then calls `release`,
+ * which must not use memory.h. Its size counts as 0, because it differs between versions of the library. Returns
+ * `object`, which may be NULL. */
+void *ownership_adopt(void *object, void (*release)(void *object));
+/* Call before such an object is destroyed in the ordinary way. NULL is allowed. */
+void ownership_forget(void *object);
 
 #endif

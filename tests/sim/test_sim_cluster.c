@@ -1,8 +1,11 @@
 /* Whole clusters: they come up, keep what they promised, stop in good order, and do the same for the same seed. */
+#include "common/batch/compression.h"
+#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/client.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/test_world.h"
+#include "tests/sim/world.h"
 
 #include <stdlib.h>
 
@@ -256,6 +259,42 @@ static void the_same_seed_gives_the_same_cluster(void **state)
     assert_int_not_equal(town_hash(5), town_hash(6));
 }
 
+/* Keeps a context of each codec and a pattern, as a program does that crashes in the middle of its work. */
+static void keep_library_objects(void *context)
+{
+    struct compression_context *codecs = compression_context_create();
+    struct buffer packed;
+    struct buffer plain;
+    char problem[64];
+
+    (void)context;
+    for (enum compression codec = COMPRESSION_LZ4; codec <= COMPRESSION_ZSTD; codec++) {
+        buffer_init(&packed);
+        buffer_init(&plain);
+        compression_encode(codecs, codec, compression_level_default(codec), bytes_of("text", 4), &packed);
+        assert_int_equal(compression_decode(codecs, codec, bytes_of(packed.data, packed.size), 4, &plain), STATUS_OK);
+        buffer_deinit(&packed);
+        buffer_deinit(&plain);
+    }
+    assert_non_null(topic_pattern_create("a.*", 3, problem, sizeof(problem)));
+    topic_pattern_destroy(topic_pattern_create("b.*", 3, problem, sizeof(problem)));
+}
+
+static void a_crash_releases_the_objects_of_libraries(void **state)
+{
+    struct sim_world *world = sim_world_create(&(struct sim_options){.seed = 1});
+    struct sim_process *process = test_process(world, "a", 1, NULL);
+    const size_t before = world->ownership.count;
+
+    (void)state;
+    sim_process_run(process, 0, keep_library_objects, NULL);
+    /* The context, its LZ4 reader, zstd reader and zstd writer, and one pattern. */
+    assert_int_equal(world->ownership.count, before + 5);
+    sim_process_crash(process, SIM_KILL);
+    assert_int_equal(world->ownership.count, 0);
+    sim_world_destroy(world);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,6 +307,7 @@ int main(void)
         cmocka_unit_test(what_a_failed_sync_has_left_in_the_cache_is_not_taken_for_kept),
         cmocka_unit_test(a_client_notices_a_disk_that_was_exchanged),
         cmocka_unit_test(the_same_seed_gives_the_same_cluster),
+        cmocka_unit_test(a_crash_releases_the_objects_of_libraries),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
