@@ -88,15 +88,15 @@ static bool id_taken(const struct broker_image *before, const struct heartbeat_t
            !(heartbeat_table_find(heartbeats, before->id)->assumed && shares_dir(before, request));
 }
 
-/* Whether the request may be a delayed one of a process that has been replaced since. Accepted, its older epoch would
- * count as lost records and remove an intact replica from the ELR. Such a request cannot have seen the current
- * registration. A live node whose disks have an older epoch fetches the metadata after the refusal and is accepted at a
+/* Whether the request may be a delayed one of a process that has been replaced since. Accepted, its older or missing
+ * epoch would count as lost records and remove an intact replica from the ELR. Such a request cannot have seen the
+ * current registration. A live node that has lost records fetches the metadata after the refusal and is accepted at a
  * retry; a node that does not report its settings is of a release that does not report its offset either. */
 static bool may_be_superseded(const struct broker_image *before, const struct broker_registration_request *request)
 {
     return before != NULL && !uuid_equal(before->incarnation_id, request->incarnation_id) &&
-           request->previous_broker_epoch >= 0 && request->previous_broker_epoch < before->epoch &&
-           request->settings_count >= 0 && request->metadata_offset < before->epoch;
+           request->previous_broker_epoch < before->epoch && request->settings_count >= 0 &&
+           request->metadata_offset < before->epoch;
 }
 
 /* Of request->listeners_count and features_count, which are checked. */

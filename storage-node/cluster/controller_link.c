@@ -401,6 +401,10 @@ static void link_registered(struct rpc_call *call)
     case ERROR_NOT_CONTROLLER:
         link_leave(link, link->history_differs ? STATUS_OUT_OF_RANGE : STATUS_NOT_LEADER);
         return;
+    case ERROR_STALE_BROKER_EPOCH:
+        /* Ordinary after a power cut: the controllers wait until the feed has reached the last registration. */
+        link_later(link, link_retry_min_ns(link));
+        return;
     default:
         trace_warn("registration_refused", T_TEXT("error", kafka_error_name(error)), T_INT("node",
                                                                                            link->options.node_id));

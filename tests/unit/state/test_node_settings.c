@@ -30,6 +30,7 @@ static int16_t register_with(struct fixture *fixture, int32_t id, enum restart r
     request.settings_count = key != NULL;
     request.settings = &setting;
     request.previous_broker_epoch = restart == AFTER_KILL ? before->epoch : -1;
+    request.metadata_offset = image_offset(fixture->image);
     heartbeat_table_remove(&fixture->heartbeats, id);
     broker_table_register(decision, CLUSTER, &fixture->heartbeats, fixture->now_ns, &request, &response);
     commit(fixture);
@@ -152,6 +153,25 @@ static void a_delayed_registration_is_not_a_power_cut(void **state)
     assert_true(is_eligible(fixture, 1));
     /* A live node with that epoch, restored from a backup for example, has indeed lost records. */
     assert_int_equal(register_after(fixture, old_epoch, image_offset(fixture->image)), ERROR_NONE);
+    assert_false(is_eligible(fixture, 1));
+}
+
+/* The first process after a power cut has neither an epoch nor metadata. Its successors have caught up since. */
+static void a_delayed_registration_without_an_epoch_is_not_a_second_power_cut(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t epoch;
+
+    start_with(fixture, 1, 2, REPORTED_DURABILITY, "memory");
+    create_pair(fixture);
+    heartbeat(fixture, 1, true, false);
+    epoch = image_broker(fixture->image, 1)->epoch;
+    assert_int_equal(register_after(fixture, -1, -1), ERROR_STALE_BROKER_EPOCH);
+    assert_true(is_eligible(fixture, 1));
+    assert_int_equal(register_after(fixture, -1, epoch - 1), ERROR_STALE_BROKER_EPOCH);
+    assert_int_equal(image_broker(fixture->image, 1)->epoch, epoch);
+    /* A live process fetches the metadata and asks again. */
+    assert_int_equal(register_after(fixture, -1, epoch), ERROR_NONE);
     assert_false(is_eligible(fixture, 1));
 }
 
@@ -396,6 +416,8 @@ int run_node_setting_tests(void)
         cmocka_unit_test_setup_teardown(the_class_in_the_file_that_a_node_ran_with_decides, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_delayed_registration_is_not_a_power_cut, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_delayed_registration_without_an_epoch_is_not_a_second_power_cut,
+                                        fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_class_in_the_controllers_file_does_not_decide, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(a_dynamic_class_counts_for_its_node_only, fixture_setup, fixture_teardown),
