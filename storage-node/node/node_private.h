@@ -109,7 +109,8 @@ void node_report_strays(struct node *node, struct problems *problems);
 void node_drop_strays(struct node *node);
 /* A partition waits for the name of this directory, which is not its own. If the node has caught up with the metadata
  * and the directory is not that of a topic of today, it goes; only if it is `late` one that was opened by this
- * process, or that does not say whose it is, since somebody may still be busy there. */
+ * process, or that does not say whose it is, since somebody may still be busy there; never while a loop still uses
+ * the name. */
 void node_free_name(struct node *node, const char *path, bool late);
 /* The partition that waited for this directory's name was closed. A directory that names no topic is removed or set
  * aside as at a start, once the node is ready. */

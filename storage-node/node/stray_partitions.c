@@ -5,8 +5,9 @@
  * or if it has records and does not say whose they are (docs/decisions/0008-whose-directory.md).
  *
  * A topic of the same name may have come since. Its partition waits for the name (see replica_set.c) and asks for it;
- * what lies there was never opened, since the places of deletions that this process has seen are forgotten by then
- * (directories_caught_up). Directories that were opened at the start are not looked at here: there may be thousands. */
+ * what counts as found at the start was never opened, since the places of deletions that this process has seen are
+ * forgotten by then (directories_caught_up). Directories that were opened at the start are not looked at here: there
+ * may be thousands. */
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/removals.h"
@@ -197,20 +198,72 @@ static void stray_settle(struct node *node, const struct stray *stray, enum stra
     stray_free_name(node, stray, fate);
 }
 
+/* Asks every loop whether it still uses the name of a directory. A closing partition, its jobs and a removal in place
+ * all work by name, for as long as the disk takes, and would hit the files of the name's next owner. Rounds keep their
+ * order, so each loop has begun to close what the metadata removed before it answers. */
+struct name_inquiry {
+    struct stray *stray;
+    bool used; /* atomic */
+};
+
+static void shard_inquire_name(struct shard *shard, struct round *round)
+{
+    struct name_inquiry *inquiry = round->context;
+    const struct stray *stray = inquiry->stray;
+    const struct uuid topic_id = stray_names_topic(stray) ? stray->identity.topic_id : UUID_ZERO;
+
+    if (replica_set_closes(&shard->replicas, topic_id, stray->entry.topic, stray->entry.partition) ||
+        replica_set_removes(&shard->replicas, stray->path)) {
+        __atomic_store_n(&inquiry->used, true, __ATOMIC_RELAXED);
+    }
+    round_done(shard, round);
+}
+
+static void name_inquiry_finish(struct round *round)
+{
+    struct node *node = CONTAINER_OF(round->service, struct node, service);
+    struct name_inquiry *inquiry = round->context;
+    const struct partition_identity *asked = &inquiry->stray->identity;
+
+    if (node->state == NODE_RUNNING && !__atomic_load_n(&inquiry->used, __ATOMIC_RELAXED)) {
+        /* The directory may have been replaced before the loops answered. */
+        struct stray *stray = stray_read(node, inquiry->stray->path);
+
+        if (stray != NULL && stray->identity.owner == asked->owner &&
+            uuid_equal(stray->identity.topic_id, asked->topic_id)) {
+            stray_free_name(node, stray, stray_judge(node, stray));
+        }
+        memory_free(stray);
+    }
+    memory_free(inquiry->stray);
+    memory_free(inquiry);
+    round_destroy(round);
+}
+
 void node_free_name(struct node *node, const char *path, bool late)
 {
     struct stray *stray = node->ready ? stray_read(node, path) : NULL;
     enum partition_owner owner;
+    bool found;
 
     if (stray == NULL) {
         return;
     }
     owner = stray->identity.owner;
-    /* Unless it is `late`, a directory that was not found at the start was opened here and may not be closed yet. What
-     * is nobody's may have been of the topic that waits. That begins again with nothing, and the checkpoints must not
-     * speak of its old log any more: the partition had forgotten those offsets before it was `late`. */
-    if ((late || directories_found(node->service.directories, stray->entry.topic, stray->entry.partition)) &&
+    /* A directory that was not found at the start was opened here and may not be closed yet: as a rule its partition
+     * frees the name before it is `late`. What is nobody's may have been of the topic that waits. That begins again
+     * with nothing, and the checkpoints must not speak of its old log any more: the partition had forgotten those
+     * offsets before it was `late`. */
+    found = directories_found(node->service.directories, stray->entry.topic, stray->entry.partition);
+    if ((late || found) &&
         (owner == OWNER_CLAIMED || owner == OWNER_PROVEN || (late && node_checkpointed(node, REPLICA_NAME_LATE_NS)))) {
+        if (!found) {
+            struct name_inquiry *inquiry = memory_alloc_zero(1, sizeof(*inquiry));
+
+            inquiry->stray = stray;
+            round_start(&node->service, shard_inquire_name, name_inquiry_finish, inquiry);
+            return;
+        }
         stray_free_name(node, stray, stray_judge(node, stray));
     }
     memory_free(stray);

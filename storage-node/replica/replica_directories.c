@@ -6,13 +6,59 @@
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/partition_directory.h"
+#include "storage-node/replica/partition_key.h"
 
 struct removal {
     struct env_job job;
     struct disk *disk;
+    struct replica_set *set; /* has it in `removals`; NULL: no partition can want the name, or the set is gone */
     char *path;
     enum status status;
 };
+
+/* The hash is keyed because clients choose topic names. */
+static uint64_t removal_hash(const char *path)
+{
+    return hash_keyed(path, strlen(path));
+}
+
+static bool removal_is(const void *value, const void *key)
+{
+    return strcmp(((const struct removal *)value)->path, key) == 0;
+}
+
+bool replica_set_removes(const struct replica_set *set, const char *path)
+{
+    return map_find(&set->removals, removal_hash(path), removal_is, path) != NULL;
+}
+
+bool replica_set_closes(const struct replica_set *set, struct uuid topic_id, struct string topic, int32_t partition)
+{
+    const struct partition_key key = {topic_id, partition};
+    const struct partition *closing;
+    size_t at = 0;
+
+    if (!uuid_is_zero(topic_id)) {
+        return map_find(&set->closing, partition_hash(topic_id, partition), partition_is, &key) != NULL;
+    }
+    while ((closing = map_next(&set->closing, &at)) != NULL) {
+        if (closing->index == partition && string_is(topic, closing->topic->name)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void replica_set_end_removals(struct replica_set *set)
+{
+    struct removal *removal;
+    size_t at = 0;
+
+    while ((removal = map_next(&set->removals, &at)) != NULL) {
+        removal->set = NULL;
+    }
+    map_deinit(&set->removals);
+}
 
 static void replica_remove_work(struct env_job *job)
 {
@@ -27,6 +73,9 @@ static void replica_remove_done(struct env_job *job)
 
     if (removal->status != STATUS_OK && removal->status != STATUS_NOT_FOUND) {
         trace_warn("partition_remove_failed", T_TEXT("path", removal->path), T_STATUS("why", removal->status));
+    }
+    if (removal->set != NULL) {
+        (void)map_remove(&removal->set->removals, removal_hash(removal->path), removal);
     }
     memory_free(removal->path);
     memory_free(removal);
@@ -45,9 +94,15 @@ static enum status replica_set_retire(struct replica_set *set, const char *path,
                                       char renamed[DISK_PATH_MAX])
 {
     struct uuid unique;
-    uint64_t bits[2] = {env_random(set->env), env_random(set->env)};
+    uint64_t bits[2];
     enum status status;
 
+    /* The worker deletes by name: it would delete the files of the next partition that gets the name. */
+    if (replica_set_removes(set, path)) {
+        return STATUS_BUSY;
+    }
+    bits[0] = env_random(set->env);
+    bits[1] = env_random(set->env);
     memcpy(unique.data, bits, sizeof(unique.data));
     status = partition_directory_retire(set->env->disk, path, unique, ending, renamed);
     if (status != STATUS_OK && !replica_removes_in_place(status, ending)) {
@@ -56,7 +111,7 @@ static enum status replica_set_retire(struct replica_set *set, const char *path,
     return status;
 }
 
-void replica_set_remove_retired(struct replica_set *set, const char *path)
+static void replica_set_start_removal(struct replica_set *set, const char *path, bool in_place)
 {
     struct removal *removal = memory_alloc_zero(1, sizeof(*removal));
 
@@ -64,7 +119,16 @@ void replica_set_remove_retired(struct replica_set *set, const char *path)
     removal->disk = set->env->disk;
     removal->job.work = replica_remove_work;
     removal->job.done = replica_remove_done;
+    if (in_place) {
+        removal->set = set;
+        map_insert(&set->removals, removal_hash(path), removal);
+    }
     env_submit(set->env, ENV_LANE_BACKGROUND, &removal->job);
+}
+
+void replica_set_remove_retired(struct replica_set *set, const char *path)
+{
+    replica_set_start_removal(set, path, false);
 }
 
 /* Renames the directory now, so that its name is free, and removes it on a worker. */
@@ -76,7 +140,7 @@ void replica_set_remove_directory(struct replica_set *set, const char *path)
     if (status == STATUS_OK) {
         replica_set_remove_retired(set, renamed);
     } else if (replica_removes_in_place(status, PARTITION_DIRECTORY_DELETE)) {
-        replica_set_remove_retired(set, path);
+        replica_set_start_removal(set, path, true);
     }
 }
 

@@ -95,6 +95,7 @@ struct replica_set {
     struct replica_walk sweep; /* for idle producers */
     size_t loading;               /* partitions whose open job is under way */
     struct map closing;           /* partitions that have left `partitions` and may still use their directories */
+    struct map removals;          /* by path: directories that workers delete under their own names */
     size_t moving;                                             /* jobs of moves to other directories */
     size_t journaling;                                         /* jobs that write log journals */
     struct replica_journal *journals[REPLICA_DIRECTORIES_MAX]; /* NULL: nothing was written there */
@@ -175,6 +176,13 @@ void replica_set_close(struct replica_set *set, struct partition *partition, boo
 /* Retires the directory `path`, in which no partition of this or another loop is open: renamed now, so that its name is
  * free, removed on a worker. */
 void replica_set_remove_directory(struct replica_set *set, const char *path);
+/* Whether a worker of this loop is deleting the directory `path` under that name, since it could not be renamed. */
+bool replica_set_removes(const struct replica_set *set, const char *path);
+/* Whether a replica of this partition is still closing: it, or its job, goes on using the name of its directory.
+ * `topic_id` is zero if it is not known; then any topic called `topic` counts. */
+bool replica_set_closes(const struct replica_set *set, struct uuid topic_id, struct string topic, int32_t partition);
+/* For replica_set_deinit: removals under way end without the set. */
+void replica_set_end_removals(struct replica_set *set);
 /* Deletes, on a worker, a directory that has been renamed already. */
 void replica_set_remove_retired(struct replica_set *set, const char *path);
 /* The same of one that nobody can say the topic of: it is renamed, and left to the operator. */

@@ -50,6 +50,7 @@ struct sim_lane {
     unsigned threads;
     uint64_t start_most_ns; /* until a free thread runs */
     uint64_t delay_ns;      /* more of that; see sim_lane_delay */
+    uint64_t stall_ns;      /* more of that for the next job alone */
 };
 
 struct sim_process {

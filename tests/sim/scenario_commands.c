@@ -2,6 +2,7 @@
 #include "tests/sim/scenario.h"
 
 #include "common/base/assert.h"
+#include "tests/sim/process.h"
 #include "tests/sim/stage.h"
 
 #include <inttypes.h>
@@ -449,6 +450,21 @@ static bool command_break(struct scenario *scenario, struct words *words)
     return set_disk(scenario, words, faults);
 }
 
+/* stall next sync of MEMBER for TIME: one worker hangs, and the others go on. */
+static bool command_stall(struct scenario *scenario, struct words *words)
+{
+    struct sim_process *process;
+    int64_t ms;
+
+    if (!need(scenario, words, "next") || !need(scenario, words, "sync") || !need(scenario, words, "of") ||
+        !need_member(scenario, words, &process) || !need(scenario, words, "for") ||
+        !need_duration(scenario, words, &ms)) {
+        return false;
+    }
+    process->lanes[ENV_LANE_SYNC].stall_ns = (uint64_t)ms * NS_PER_MS;
+    return true;
+}
+
 /* tear T P on MEMBER: one bit near the end of the log is not what it was. The member is down. */
 static bool command_tear(struct scenario *scenario, struct words *words)
 {
@@ -812,6 +828,7 @@ static const struct {
     {"block", command_block},   {"partition", command_partition}, {"heal", command_heal}, {"fill", command_fill},
     {"free", command_free},     {"break", command_break},     {"jump", command_jump},   {"wait", command_wait},
     {"expect", command_expect}, {"tear", command_tear}, {"unname", command_unname}, {"lay", command_lay},
+    {"stall", command_stall},
 };
 
 /* These send the client; with `try` in front it takes the first answer. */

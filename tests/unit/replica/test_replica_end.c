@@ -344,6 +344,33 @@ static void a_directory_goes_although_an_overlay_does_not_rename_it(void **state
     remove_what_cannot_be_renamed(*state, STATUS_UNSUPPORTED);
 }
 
+/* A second removal by name could run after another topic has taken the name. */
+static void a_directory_that_is_being_removed_in_place_is_left_to_that_removal(void **state)
+{
+    struct fixture *fixture = *state;
+    struct wait wait;
+
+    append(fixture, open_leader(fixture), &wait, 0, true, NULL);
+    world_run(&fixture->world);
+    fixture->world.hold_jobs = true;
+    fixture->disk.fail_at = 1;
+    fixture->disk.fail_status = STATUS_NO_SPACE;
+    replica_set_close(&fixture->set, partition_of(fixture, 1), true);
+    fixture->disk.fail_at = 0;
+    replica_set_remove_directory(&fixture->set, "/data/events-3");
+    begin_partition(fixture, 2);
+    /* Its first write would create the directory, if the name were free. */
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, "/data/events-3"), STATUS_EXISTS);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    append(fixture, partition_of(fixture, 2), &wait, 1, true, NULL);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->waits_status[1], STATUS_OK);
+    replica_set_close(&fixture->set, partition_of(fixture, 2), true);
+    world_run(&fixture->world);
+    assert_false(directory_is_there(fixture));
+}
+
 struct news {
     struct partition_reader reader;
     unsigned count;
@@ -738,6 +765,7 @@ int main(void)
         TEST(records_that_do_not_say_whose_they_are_are_set_aside_and_kept),
         TEST(a_directory_goes_although_a_full_disk_has_no_room_for_its_longer_name),
         TEST(a_directory_goes_although_an_overlay_does_not_rename_it),
+        TEST(a_directory_that_is_being_removed_in_place_is_left_to_that_removal),
         TEST(who_reads_is_told_that_the_partition_is_there),
         TEST(a_full_disk_is_waited_for_at_the_opening),
         TEST(a_log_that_workers_could_not_write_is_opened_anew),
