@@ -792,6 +792,8 @@ bool directories_place(struct directories *directories, struct arena *arena, str
         place->obsolete = place->found = false;
     } else if (directories->items[place->directory].failed) {
         return false;
+    } else if (directory_is_absent(assigned, directories->ids, directories->count)) {
+        moved_copy_note(directories->disk, directories->items[place->directory].path, assigned, place->name);
     }
     place->asked = true;
     place->abandoned = false;

@@ -86,6 +86,27 @@ static bool directory_was_moved_to(struct disk *disk, const char *path)
            disk_file_size(disk, marker, &size) == STATUS_OK;
 }
 
+void moved_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name)
+{
+    char path[DISK_PATH_MAX];
+
+    snprintf(path, sizeof(path), "%s/%s", log_directory, name);
+    if (directory_was_moved_to(disk, path)) {
+        obsolete_copy_note(disk, log_directory, other_id, name);
+    }
+}
+
+bool directory_is_absent(struct uuid id, const struct uuid *ids, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (uuid_equal(ids[i], id)) {
+            return false;
+        }
+    }
+    id.data[sizeof(id.data) - 1] = 0; /* the reserved ids differ from zero in this byte alone */
+    return !uuid_is_zero(id);
+}
+
 /* Durably, because the note is deleted next. Strays of earlier failures may have the first names that are tried. */
 static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, struct uuid unique)
 {
@@ -100,7 +121,7 @@ static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, 
         return status;
     }
     trace_warn("partition_set_aside", T_TEXT("path", path), T_TEXT("now", stray),
-               T_TEXT("why", "the partition was created again in another log directory before this copy was deleted"));
+               T_TEXT("why", "the partition went on in another log directory before this copy was deleted"));
     return disk_sync_parent(disk, stray);
 }
 
@@ -108,26 +129,41 @@ int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], c
 {
     char paths[2][DISK_PATH_MAX];
     char notes[2][DISK_PATH_MAX];
+    bool moved[2];
     bool noted[2];
+    enum status status;
     uint64_t size;
     int kept;
 
     for (int i = 0; i < 2; i++) {
         snprintf(paths[i], sizeof(paths[i]), "%s/%s", copies[i].path, name);
-    }
-    for (int i = 0; i < 2; i++) {
-        if (directory_was_moved_to(disk, paths[i])) {
-            return partition_directory_remove(disk, paths[1 - i]) == STATUS_OK ? i : -1;
-        }
+        moved[i] = directory_was_moved_to(disk, paths[i]);
     }
     for (int i = 0; i < 2; i++) {
         obsolete_note_path(notes[i], copies[i].path, copies[1 - i].id, name);
         noted[i] = disk_file_size(disk, notes[i], &size) == STATUS_OK;
     }
-    kept = noted[0] ? 0 : 1;
-    if (noted[0] == noted[1] || obsolete_copy_set_aside(disk, paths[1 - kept], copies[kept].id) != STATUS_OK) {
+    /* A note comes first: it names the copy that it is about, whereas a marker may be left from an earlier move. Two
+     * markers without a note are of a move that was interrupted before the log went on, so either copy will do. */
+    if (noted[0] != noted[1]) {
+        kept = noted[0] ? 0 : 1;
+    } else if (moved[0] != moved[1] || (moved[0] && !noted[0])) {
+        kept = moved[0] ? 0 : 1;
+    } else {
         return -1;
     }
-    (void)!disk_remove(disk, notes[kept]); /* it has no effect without a second copy */
-    return kept;
+    if (!moved[kept] || (moved[1 - kept] && noted[kept]) || noted[1 - kept]) {
+        status = obsolete_copy_set_aside(disk, paths[1 - kept], copies[kept].id);
+    } else {
+        status = partition_directory_remove(disk, paths[1 - kept]);
+        if (status == STATUS_OK && noted[kept]) {
+            status = disk_sync_parent(disk, paths[1 - kept]); /* the note is deleted next */
+        }
+    }
+    for (int i = 0; i < 2 && status == STATUS_OK; i++) {
+        if (noted[i]) {
+            (void)!disk_remove(disk, notes[i]); /* it has no effect without a second copy */
+        }
+    }
+    return status == STATUS_OK ? kept : -1;
 }

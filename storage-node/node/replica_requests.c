@@ -3,6 +3,7 @@
 #include "common/base/memory.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
+#include "storage-node/log_dirs/partition_paths.h"
 #include "storage-node/node/node_private.h"
 
 static void shard_isr_answered(struct env_message *message)
@@ -131,10 +132,23 @@ struct replica_report {
     struct uuid topic_id;
     int32_t partition;
     uint16_t directory;
+    uint16_t source; /* of a move */
     bool lost;  /* the replica has lost records */
     bool moved; /* the replica has just moved to `directory` */
+    bool twice; /* ... and its old copy may still be in `source` */
     bool noted; /* in the outcome of a loss: the controllers have recorded it */
 };
+
+/* The move's marker lasts only until the log is recovered, which may be before the old log directory is back. */
+static void node_note_old_copy(const struct replica_report *report, struct string topic)
+{
+    const struct directories *directories = report->node->service.directories;
+    char name[DISK_PATH_MAX];
+
+    name[partition_path_name(name, topic, report->partition).size] = '\0';
+    obsolete_copy_note(report->node->env->disk, directories_path(directories, report->directory),
+                       directories_id(directories, report->source), name);
+}
 
 static void node_tell_replica(struct replica_report *report)
 {
@@ -143,6 +157,9 @@ static void node_tell_replica(struct replica_report *report)
 
     if (report->moved && topic != NULL) {
         directories_move(node->service.directories, topic_image_name(topic), report->partition, report->directory);
+    }
+    if (report->twice && topic != NULL) {
+        node_note_old_copy(report, topic_image_name(topic));
     }
     if (node->place_reports != NULL) {
         directory_assignments_add(node->place_reports, report->topic_id, report->partition,
@@ -198,9 +215,9 @@ void shard_tell_place(struct shard *shard, const struct partition *partition)
     shard_report(shard, partition, (struct replica_report){0});
 }
 
-void shard_replica_moved(void *context, struct partition *partition)
+void shard_replica_moved(void *context, struct partition *partition, uint16_t source, bool retired)
 {
-    shard_report(context, partition, (struct replica_report){.moved = true});
+    shard_report(context, partition, (struct replica_report){.moved = true, .source = source, .twice = !retired});
 }
 
 /* --- log end offsets of leaderless partitions --- */

@@ -197,6 +197,7 @@ void replica_move_finished(struct partition *partition, const char *path, enum s
 {
     struct replica_move *move = partition->move;
     struct replica_set *set = partition->set;
+    const uint16_t source = partition->directory;
 
     ASSERT(move != NULL && move->finishing);
     move->working = false;
@@ -222,7 +223,7 @@ void replica_move_finished(struct partition *partition, const char *path, enum s
     move_drop(move);
     /* A replica that is being deleted has no directory to report: the partition may have a new replica by now. */
     if (set->options.moved != NULL && !partition->remove) {
-        set->options.moved(set->options.context, partition);
+        set->options.moved(set->options.context, partition, source, settled == STATUS_OK);
     }
 }
 

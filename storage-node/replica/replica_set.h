@@ -51,8 +51,9 @@ struct replica_set_options {
     /* The log of `partition` lacks records that it had (D13 of the design): the controllers have to know before it is
      * online, which it is after replica_set_loss_told. NULL: nobody can be told. */
     void (*records_lost)(void *context, struct partition *partition);
-    /* The partition lies in this log directory now. May be NULL. */
-    void (*moved)(void *context, struct partition *partition);
+    /* The partition lies in another log directory now. Unless `retired`, its old copy may still be in log directory
+     * `source`. May be NULL. */
+    void (*moved)(void *context, struct partition *partition, uint16_t source, bool retired);
     /* `partition` asks for another ISR: itself and these. Tells what came of it by partition_set_role or
      * partition_isr_answered. NULL: nobody can be asked. */
     void (*isr_wished)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);

@@ -1,1 +1,2 @@
 millrace_test(test_directories SOURCES ../../support/memory_disk.c test_directories.c LINK cluster)
+millrace_test(test_two_copies SOURCES ../../support/memory_disk.c test_two_copies.c LINK cluster)

@@ -69,6 +69,7 @@ static void a_partition_moves_with_all_it_has(void **state)
     assert_int_equal(partition->state, PARTITION_ONLINE);
     assert_int_equal(partition->directory, 1);
     assert_int_equal(fixture->moved, 1);
+    assert_int_equal(fixture->sources_left, 0);
     assert_true(is_there(fixture, NEW "/00000000000000000000.log"));
     assert_false(is_there(fixture, OLD "/00000000000000000000.log"));
     assert_false(is_there(fixture, NEW "/" LOG_MOVED_NAME));
@@ -240,6 +241,31 @@ static void a_stop_does_not_forget_a_move(void **state)
     }
 }
 
+static const struct disk_ops *working;
+
+static enum status rename_all_but_source(struct disk *disk, const char *from, const char *to)
+{
+    return strcmp(from, OLD) == 0 ? STATUS_IO : working->rename(disk, from, to);
+}
+
+static void a_move_that_cannot_retire_its_source_says_so(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    static struct disk_ops failing; /* the teardown of a failed test uses it too */
+
+    write_some(fixture, partition, 3);
+    working = fixture->disk.disk.ops;
+    failing = *working;
+    failing.rename = rename_all_but_source;
+    fixture->disk.disk.ops = &failing;
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    run_for(fixture, NS_PER_SECOND);
+    assert_int_equal(partition->directory, 1);
+    assert_true(is_there(fixture, OLD "/00000000000000000000.log"));
+    assert_int_equal(fixture->sources_left, 1);
+}
+
 /* At any call of either disk: the records are in one of the places, and the partition goes on there. */
 static void a_disk_that_fails_leaves_the_partition_where_it_can_be(void **state)
 {
@@ -348,6 +374,7 @@ int main(void)
         TEST(what_nobody_wrote_to_moves_too),
         TEST(whoever_changes_his_mind_leaves_nothing),
         TEST(a_stop_does_not_forget_a_move),
+        TEST(a_move_that_cannot_retire_its_source_says_so),
         TEST(a_disk_that_fails_leaves_the_partition_where_it_can_be),
         TEST(a_move_that_resumes_after_a_full_disk_copies_every_byte),
         TEST(a_partition_that_is_deleted_takes_its_copy_along),

@@ -1,0 +1,194 @@
+/* A move has left a partition in two log directories: which copy a start takes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/memory.h"
+#include "common/base/prng.h"
+#include "storage-node/log/log_copy.h"
+#include "storage-node/log/partition_log.h"
+#include "storage-node/log_dirs/directories.h"
+#include "storage-node/log_dirs/partition_paths.h"
+#include "tests/support/memory_disk.h"
+
+struct fixture {
+    struct memory_disk disk;
+    struct prng prng;
+    struct arena arena;
+    struct directories *directories;
+    struct string paths[2];
+    struct directories_options options;
+    char problem[512];
+};
+
+static uint64_t next_random(void *context)
+{
+    return prng_next(context);
+}
+
+static int setup(void **state)
+{
+    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+
+    memory_disk_init(&fixture->disk, 1);
+    prng_init(&fixture->prng, 4);
+    arena_init(&fixture->arena, 1 << 20);
+    fixture->paths[0] = STRING("/a");
+    fixture->paths[1] = STRING("/b/data");
+    fixture->options = (struct directories_options){.disk = &fixture->disk.disk,
+                                                    .paths = fixture->paths,
+                                                    .count = 2,
+                                                    .node_id = 7,
+                                                    .cluster_id = STRING("cluster-one"),
+                                                    .random = next_random,
+                                                    .random_context = &fixture->prng};
+    *state = fixture;
+    return 0;
+}
+
+static void close_all(struct fixture *fixture)
+{
+    if (fixture->directories != NULL) {
+        directories_close(fixture->directories);
+        fixture->directories = NULL;
+    }
+}
+
+static int teardown(void **state)
+{
+    struct fixture *fixture = *state;
+
+    close_all(fixture);
+    arena_deinit(&fixture->arena);
+    memory_disk_deinit(&fixture->disk);
+    memory_free(fixture);
+    return 0;
+}
+
+static void must_open(struct fixture *fixture)
+{
+    const enum status status = directories_open(&fixture->options, &fixture->directories, fixture->problem);
+
+    if (status != STATUS_OK) {
+        fail_msg("%s", fixture->problem);
+    }
+}
+
+static void make_partition(struct fixture *fixture, const char *path)
+{
+    assert_int_equal(disk_make_directories(&fixture->disk.disk, path), STATUS_OK);
+}
+
+static void write_file(struct fixture *fixture, const char *path, const char *text)
+{
+    assert_int_equal(disk_replace_file(&fixture->disk.disk, path, bytes_of(text, strlen(text))), STATUS_OK);
+}
+
+static uint16_t place_partition(struct fixture *fixture, struct uuid assigned)
+{
+    struct directory_place place;
+
+    assert_true(
+        directories_place(fixture->directories, &fixture->arena, (struct uuid){{1}}, STRING("t"), 0, assigned, &place));
+    return place.directory;
+}
+
+static bool is_there(struct fixture *fixture, const char *path)
+{
+    uint64_t size;
+
+    return disk_file_size(&fixture->disk.disk, path, &size) == STATUS_OK;
+}
+
+/* Leaves a copy of t-0 in both log directories, and returns the id of the first, from which it has moved. */
+static struct uuid move_without_retiring(struct fixture *fixture)
+{
+    struct uuid source;
+
+    must_open(fixture);
+    source = directories_id(fixture->directories, 0);
+    close_all(fixture);
+    make_partition(fixture, "/a/t-0");
+    make_partition(fixture, "/b/data/t-0");
+    write_file(fixture, "/b/data/t-0/" LOG_MOVED_NAME, "\n");
+    return source;
+}
+
+/* Starts without the first log directory, and recovers t-0, which removes its marker. */
+static void run_without_source(struct fixture *fixture, struct uuid assigned)
+{
+    const struct partition_log_options options = {
+        .directory = "/b/data/t-0",
+        .topic = STRING("t"),
+        .config = {.segment_bytes = 1 << 20, .segment_index_bytes = 1 << 16, .index_interval_bytes = 4096}};
+    struct partition_log *log;
+
+    fixture->paths[0] = STRING("/unmounted");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, assigned), 1);
+    assert_int_equal(partition_log_open(&fixture->disk.disk, &options, &log), STATUS_OK);
+    partition_log_close(log);
+    assert_false(is_there(fixture, "/b/data/t-0/" LOG_MOVED_NAME));
+    close_all(fixture);
+    fixture->paths[0] = STRING("/a");
+}
+
+static void a_move_outlasts_a_start_without_its_source(void **state)
+{
+    struct fixture *fixture = *state;
+
+    run_without_source(fixture, move_without_retiring(fixture));
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+}
+
+/* The source has the marker of an earlier move, whose removal failed or was never synced. */
+static void an_old_marker_does_not_outweigh_a_later_move(void **state)
+{
+    struct fixture *fixture = *state;
+
+    obsolete_copy_note(&fixture->disk.disk, "/b/data", move_without_retiring(fixture), "t-0");
+    write_file(fixture, "/a/t-0/" LOG_MOVED_NAME, "\n");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+}
+
+static void an_old_marker_does_not_outweigh_a_recovered_move(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct uuid source = move_without_retiring(fixture);
+
+    write_file(fixture, "/a/t-0/" LOG_MOVED_NAME, "\n");
+    run_without_source(fixture, source);
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+}
+
+static void a_note_ends_with_the_copy_that_it_is_about(void **state)
+{
+    struct fixture *fixture = *state;
+
+    obsolete_copy_note(&fixture->disk.disk, "/b/data", move_without_retiring(fixture), "t-0");
+    must_open(fixture);
+    close_all(fixture);
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/b/data/t-0/" LOG_MOVED_NAME), STATUS_OK);
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, "/a/t-0"), STATUS_OK);
+    assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), STATUS_INVALID);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(a_move_outlasts_a_start_without_its_source),
+        TEST(an_old_marker_does_not_outweigh_a_later_move),
+        TEST(an_old_marker_does_not_outweigh_a_recovered_move),
+        TEST(a_note_ends_with_the_copy_that_it_is_about),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
