@@ -3,11 +3,13 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/log/segment/segment_name.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -125,6 +127,58 @@ static enum status obsolete_copy_set_aside(struct disk *disk, const char *path, 
     return disk_sync_parent(disk, stray);
 }
 
+static void last_segment_note(void *context, const char *name, enum disk_kind kind)
+{
+    int64_t *last = context;
+    int64_t offset;
+    enum segment_part part;
+
+    (void)kind;
+    if (segment_name_parse(name, &offset, &part) && part == SEGMENT_LOG && offset > *last) {
+        *last = offset;
+    }
+}
+
+/* The base offset of the last segment in the partition directory `path`, and its file; -1 if there is none. */
+static int64_t last_segment_find(struct disk *disk, char *path, char file[DISK_PATH_MAX])
+{
+    int64_t last = -1;
+
+    if (disk_list(disk, path, last_segment_note, &last) != STATUS_OK || last < 0) {
+        return -1;
+    }
+    segment_path(&(struct log_files){.directory = path}, last, SEGMENT_LOG, "", file);
+    return last;
+}
+
+/* Whether the source of a move has records after the end of its copy. The copy was complete when it got its marker, so
+ * the node has since run without the copy's log directory and appended to the source. Sizes do not tell: the source may
+ * end with zero padding. */
+static bool source_has_grown(struct disk *disk, char *source, char *copy)
+{
+    static const uint8_t padding[RECORD_BATCH_HEADER_SIZE];
+    uint8_t next[RECORD_BATCH_HEADER_SIZE];
+    char source_file[DISK_PATH_MAX];
+    char copy_file[DISK_PATH_MAX];
+    const int64_t source_last = last_segment_find(disk, source, source_file);
+    const int64_t copy_last = last_segment_find(disk, copy, copy_file);
+    struct file *file;
+    uint64_t end;
+    size_t got;
+    bool grown;
+
+    if (source_last != copy_last || source_last < 0) {
+        return source_last > copy_last;
+    }
+    if (disk_file_size(disk, copy_file, &end) != STATUS_OK ||
+        disk_open(disk, source_file, FILE_READ, &file) != STATUS_OK) {
+        return false;
+    }
+    grown = file_read(file, end, next, sizeof(next), &got) == STATUS_OK && memcmp(next, padding, got) != 0;
+    file_unref(file);
+    return grown;
+}
+
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name)
 {
     char paths[2][DISK_PATH_MAX];
@@ -143,12 +197,13 @@ int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], c
         obsolete_note_path(notes[i], copies[i].path, copies[1 - i].id, name);
         noted[i] = disk_file_size(disk, notes[i], &size) == STATUS_OK;
     }
-    /* A note comes first: it names the copy that it is about, whereas a marker may be left from an earlier move. Two
-     * markers without a note are of a move that was interrupted before the log went on, so either copy will do. */
+    /* A note comes first: it names the copy that it is about, whereas a marker may be left from an earlier move.
+     * Markers without a note are of a move that was interrupted before the log went on in the target. */
     if (noted[0] != noted[1]) {
         kept = noted[0] ? 0 : 1;
     } else if (moved[0] != moved[1] || (moved[0] && !noted[0])) {
         kept = moved[0] ? 0 : 1;
+        kept = source_has_grown(disk, paths[1 - kept], paths[kept]) ? 1 - kept : kept;
     } else {
         return -1;
     }

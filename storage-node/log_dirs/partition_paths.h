@@ -33,8 +33,8 @@ void moved_copy_note(struct disk *disk, const char *log_directory, struct uuid o
 /* Whether `id` is that of a log directory, not a reserved one, and is not among the node's `ids`. */
 bool directory_is_absent(struct uuid id, const struct uuid *ids, size_t count);
 /* Decides which of two copies of the partition `name` is current, and returns its index. The source of a completed move
- * is deleted; an obsolete copy, or one that also claims to be current, is set aside as a stray. -1: nothing tells them
- * apart, or the disk fails. */
+ * is deleted, unless it has grown since; an obsolete copy, or one that also claims to be current, is set aside as a
+ * stray. -1: nothing tells them apart, or the disk fails. */
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name);
 
 #endif

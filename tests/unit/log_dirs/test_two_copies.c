@@ -179,6 +179,47 @@ static void a_note_ends_with_the_copy_that_it_is_about(void **state)
     assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), STATUS_INVALID);
 }
 
+#define FIRST_SEGMENT "/t-0/00000000000000000000.log"
+
+/* The move was interrupted, and the node then ran without the target's disk. */
+static void a_source_that_has_grown_outweighs_the_marker(void **state)
+{
+    struct fixture *fixture = *state;
+
+    (void)move_without_retiring(fixture);
+    write_file(fixture, "/b/data" FIRST_SEGMENT, "copied");
+    write_file(fixture, "/a" FIRST_SEGMENT, "copied, then appended");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 0);
+    assert_true(is_there(fixture, "/a" FIRST_SEGMENT));
+    assert_false(is_there(fixture, "/b/data" FIRST_SEGMENT));
+}
+
+static void a_source_that_has_rolled_outweighs_the_marker(void **state)
+{
+    struct fixture *fixture = *state;
+
+    (void)move_without_retiring(fixture);
+    write_file(fixture, "/b/data" FIRST_SEGMENT, "copied");
+    write_file(fixture, "/a/t-0/00000000000000000007.log", "new");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 0);
+}
+
+static void zero_padding_in_the_source_is_no_growth(void **state)
+{
+    static const char padded[200] = "copied";
+    struct fixture *fixture = *state;
+
+    (void)move_without_retiring(fixture);
+    write_file(fixture, "/b/data" FIRST_SEGMENT, "copied");
+    assert_int_equal(disk_replace_file(&fixture->disk.disk, "/a" FIRST_SEGMENT, bytes_of(padded, sizeof(padded))),
+                     STATUS_OK);
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+    assert_false(is_there(fixture, "/a" FIRST_SEGMENT));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -188,6 +229,9 @@ int main(void)
         TEST(an_old_marker_does_not_outweigh_a_later_move),
         TEST(an_old_marker_does_not_outweigh_a_recovered_move),
         TEST(a_note_ends_with_the_copy_that_it_is_about),
+        TEST(a_source_that_has_grown_outweighs_the_marker),
+        TEST(a_source_that_has_rolled_outweighs_the_marker),
+        TEST(zero_padding_in_the_source_is_no_growth),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
