@@ -16,11 +16,13 @@
 #include "wire/produce.h"
 
 #include <fcntl.h>
+#include <poll.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #define SERVER_ID 5
@@ -29,6 +31,8 @@
 #define VALUE_SIZE 200000
 /* What ListOffsets calls the beginning. */
 #define TIMESTAMP_BEGINNING (-2)
+/* Longer than the --timeout of the command whose output is read. */
+#define READER_DELAY_SECONDS 180
 
 struct strange {
     struct runtime_workers *workers;
@@ -467,49 +471,70 @@ static void input_that_cannot_be_read_is_a_failure(void **state)
     assert_int_equal(strange->stored, 0);
 }
 
-/* The end of a pipe whose reader begins after `seconds`; its exit code is the number of records. */
-static int slow_reader(unsigned seconds, pid_t *pid)
+/* The linker wraps clock_gettime, so that a test can outlast a timeout that no stall of the machine reaches. */
+static atomic_int skipped_seconds;
+
+int __real_clock_gettime(clockid_t clock, struct timespec *now);
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now);
+
+int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
 {
-    int ends[2];
+    const int result = __real_clock_gettime(clock, now);
 
-    assert_int_equal(pipe(ends), 0);
-    *pid = fork();
-    if (*pid == 0) {
-        char byte;
-        int lines = 0;
-
-        close(ends[1]);
-        sleep(seconds);
-        FILE *file = fdopen(ends[0], "r");
-
-        while (file != NULL && fread(&byte, 1, 1, file) == 1) {
-            lines += byte == '\n';
-        }
-        _exit(lines);
+    if (result == 0 && clock == CLOCK_MONOTONIC) {
+        now->tv_sec += atomic_load(&skipped_seconds);
     }
-    assert_int_equal(close(ends[0]), 0);
-    return ends[1];
+    return result;
+}
+
+struct slow_reader {
+    int input;
+    int lines;
+};
+
+/* A record does not fit in the pipe, so from its first byte on the command is blocked in a write. */
+static void *read_slowly(void *context)
+{
+    struct slow_reader *reader = context;
+    struct pollfd readable = {.fd = reader->input, .events = POLLIN};
+    char text[4096];
+
+    if (poll(&readable, 1, -1) == 1) {
+        atomic_fetch_add(&skipped_seconds, READER_DELAY_SECONDS);
+    }
+    for (ssize_t size; (size = read(reader->input, text, sizeof(text))) > 0;) {
+        for (ssize_t i = 0; i < size; i++) {
+            reader->lines += text[i] == '\n';
+        }
+    }
+    return NULL;
 }
 
 static void a_slow_reader_is_not_the_servers_fault(void **state)
 {
-    static const char *const words[] = {"consume", "t", "--from", "0", "--exit", "--timeout", "2", NULL};
-    pid_t reader;
-    int ended;
+    static const char *const words[] = {"consume", "t", "--from", "0", "--exit", "--timeout", "120", NULL};
+    pthread_t thread;
+    int ends[2];
 
+    assert_int_equal(pipe(ends), 0);
+    assert_in_range(fcntl(ends[1], F_SETPIPE_SZ, 4096), 1, VALUE_SIZE - 1);
+    struct slow_reader reader = {.input = ends[0]};
+
+    assert_int_equal(pthread_create(&thread, NULL, read_slowly, &reader), 0);
     (void)fflush(stdout);
-    const int output = slow_reader(3, &reader);
     const int before = dup(STDOUT_FILENO);
 
-    assert_int_equal(dup2(output, STDOUT_FILENO), STDOUT_FILENO);
-    assert_int_equal(close(output), 0);
+    assert_int_equal(dup2(ends[1], STDOUT_FILENO), STDOUT_FILENO);
+    assert_int_equal(close(ends[1]), 0);
     const int code = run(*state, words);
 
     assert_int_equal(dup2(before, STDOUT_FILENO), STDOUT_FILENO);
     assert_int_equal(close(before), 0);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    assert_int_equal(close(ends[0]), 0);
     assert_int_equal(code, EXIT_DONE);
-    assert_int_equal(waitpid(reader, &ended, 0), reader);
-    assert_int_equal(WEXITSTATUS(ended), LOG_END);
+    assert_int_equal(skipped_seconds, READER_DELAY_SECONDS);
+    assert_int_equal(reader.lines, LOG_END);
 }
 
 static void a_leader_without_produce_is_told(void **state)
