@@ -42,7 +42,7 @@ class Group:
         expect(what, set(expected), errors(self.ask(name, version, **values)))
 
     def join(self, version=9, **values):
-        return {'name': 'JoinGroup', 'version': version, 'session_timeout_ms': 10000, 'rebalance_timeout_ms': 6000,
+        return {'name': 'JoinGroup', 'version': version, 'session_timeout_ms': 60000, 'rebalance_timeout_ms': 60000,
                 'member_id': '', 'protocol_type': 'consumer', 'protocols': [{'name': 'range', 'metadata': b''}],
                 **values}
 

@@ -8,7 +8,7 @@ import signal
 
 import topics
 from cluster import MILLRACE, wait_until
-from groups import PARTITIONS, Member, coordinator, ended, produce
+from groups import PARTITIONS, SHORT_SESSION_MS, Member, coordinator, ended, produce
 from suite import Failure, command, expect
 
 ROUNDS_SMALL, ROUNDS_FULL = 4, 50
@@ -52,7 +52,7 @@ def members_and_coordinators(suite, assignor, rounds):
     chance = random.Random(suite.tag)
 
     def member():
-        return Member(suite, 'librdkafka', name, name, assignor)
+        return Member(suite, 'librdkafka', name, name, assignor, session_ms=SHORT_SESSION_MS)
 
     def read():
         return collections.Counter(value for one in suite.members for value in one.values())

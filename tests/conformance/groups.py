@@ -2,8 +2,8 @@
 killed. Then every client as a member: it joins, leaves, crashes, comes back.
 
 The members (clients/member_*, java/Member.java, go/member.go, sarama/) commit each record that they have read. With the
-classic protocol their sessions last 6 seconds, those of static members 30; with the consumer protocol (KIP-848) as long
-as NODE_SETTINGS in cluster.py say. They print
+classic protocol their session timeout is SESSION_MS in the environment; with the consumer protocol (KIP-848) it is the
+group's config, or else that of NODE_SETTINGS in cluster.py. They print
 
     A TOPIC/PARTITION...   what they have after a change
     L TOPIC/PARTITION...   what was taken from them; not all clients tell
@@ -29,7 +29,11 @@ from trap_support import Topic
 PARTITIONS = 4
 RECORDS = 100
 ANSWER_SECONDS = HANG_SECONDS
-LEAVE_SECONDS = 5  # less than the members' session timeout: who leaves says so
+# A short session is for a member that will crash. No stall of the machine ends a long one, which is Kafka's default
+# maximum for the consumer protocol.
+SHORT_SESSION_MS, LONG_SESSION_MS = 6000, 60000
+LEAVE_SECONDS = 45  # less than a long session, so that its expiry does not pass for a leave
+SET, DELETE = 0, 1  # operations of IncrementalAlterConfigs
 CLIENTS = ('kcat', 'librdkafka', 'java', 'go', 'sarama', 'kafka_python', 'aiokafka', 'kafkajs')
 ASSIGNORS = {'kcat': ('range',), 'sarama': ('range', 'sticky'), 'kafka_python': ('range',), 'aiokafka': ('roundrobin',),
              'kafkajs': ('own',),
@@ -121,11 +125,12 @@ def librdkafka_compresses(suite):
 class Member:
     """A process that reads as a member of a group."""
 
-    def __init__(self, suite, client, group, topic, *more):
+    def __init__(self, suite, client, group, topic, *more, session_ms=LONG_SESSION_MS):
         self.path = os.path.join(BUILD, f'{group}-{client}-{next(NUMBERS)}.txt')
         with open(self.path, 'w', encoding='utf-8') as file:
             self.process = subprocess.Popen([*clients.member(client), suite.cluster.bootstrap, group, topic, *more],
-                                            stdout=file, stderr=subprocess.DEVNULL)
+                                            stdout=file, stderr=subprocess.DEVNULL,
+                                            env={**os.environ, 'SESSION_MS': str(session_ms)})
         suite.members.append(self)
 
     def said(self, kind):
@@ -174,13 +179,27 @@ def member_count(suite, group, assignor):
     names = {'group_ids' if assignor == 'consumer' else 'groups': [group]}
     with wire.Connection(topics.first(suite.cluster.bootstrap)) as connection:
         found = connection.ask('FindCoordinator', 3, key=group, key_type=0)
+    if found['error_code'] != 0:
+        return None
     with wire.Connection(f"{found['host']}:{found['port']}") as connection:
         return len(connection.ask(request, **names)['groups'][0]['members'])
+
+
+def set_session(cluster, group, session_ms):
+    """Sets the session timeout of the consumer protocol; None restores the nodes' default. It applies at the latest
+    when the nodes know a topic that is created afterwards."""
+    config = {'name': 'consumer.session.timeout.ms', 'config_operation': SET if session_ms else DELETE,
+              'value': str(session_ms) if session_ms else None}
+    with wire.Connection(topics.first(cluster.bootstrap)) as connection:
+        answer = connection.ask('IncrementalAlterConfigs', resources=[
+            {'resource_type': group_answers.GROUP, 'resource_name': group, 'configs': [config]}])
+    expect('error of setting the session timeout', 0, answer['responses'][0]['error_code'])
 
 
 def come_and_go(suite, client, assignor):
     """A second member comes and leaves, comes and crashes; everything is read."""
     cluster, name = suite.cluster, f'groups-{suite.tag}-{client}-{assignor}'
+    set_session(cluster, name, LONG_SESSION_MS)
     topics.create(cluster, name, PARTITIONS)
     all_parts = parts(name, PARTITIONS)
     first = Member(suite, client, name, name, assignor)
@@ -194,10 +213,12 @@ def come_and_go(suite, client, assignor):
     second.end()
     wait_until('the coordinator to have one member', LEAVE_SECONDS, lambda: member_count(suite, name, assignor) == 1)
     wait_shared('one has all again', [first], all_parts)
-    third = Member(suite, client, name, name, assignor)
+    set_session(cluster, name, None)
+    third = Member(suite, client, name, name, assignor, session_ms=SHORT_SESSION_MS)
     wait_shared('two share again', [first, third], all_parts)
     third.end(signal.SIGKILL)
     wait_shared('one has all after a crash', [first], all_parts)
+    set_session(cluster, name, LONG_SESSION_MS)
     produce(cluster, name, range(RECORDS, 2 * RECORDS))
     wait_until('all is read after a crash', ANSWER_SECONDS,
                lambda: len(first.values() + second.values() + third.values()) >= 2 * RECORDS)
@@ -209,6 +230,7 @@ def static_restart(suite, client, assignor):
     """A static member that dies and comes back within its session disturbs nobody. With the consumer protocol it has to
     say that it goes for a while: of one that is silent nobody may take the place."""
     cluster, name = suite.cluster, f'groups-{suite.tag}-{client}-{assignor}-static'
+    set_session(cluster, name, LONG_SESSION_MS)
     topics.create(cluster, name, PARTITIONS)
     first = Member(suite, client, name, name, assignor, 'one')
     second = Member(suite, client, name, name, assignor, 'two')
@@ -243,6 +265,7 @@ def mixed(suite):
 def mixed_protocols(suite):
     """Members of both protocols share a topic and read all of it."""
     cluster, name = suite.cluster, f'groups-{suite.tag}-both'
+    set_session(cluster, name, LONG_SESSION_MS)
     topics.create(cluster, name, len(BOTH))
     members = [Member(suite, client, name, name, assignor) for client, assignor in BOTH]
     wait_shared('all share', members, parts(name, len(BOTH)))

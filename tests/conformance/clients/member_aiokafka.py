@@ -4,6 +4,7 @@
     member_aiokafka.py BOOTSTRAP GROUP TOPIC ASSIGNOR [INSTANCE]      TOPIC may be a pattern, ^...
 """
 import asyncio
+import os
 import signal
 import sys
 
@@ -27,7 +28,7 @@ async def run(bootstrap, group, topic, assignor, instance=''):
     ended = asyncio.Event()
     asyncio.get_running_loop().add_signal_handler(signal.SIGTERM, ended.set)
     consumer = AIOKafkaConsumer(bootstrap_servers=bootstrap, group_id=group, auto_offset_reset='earliest',
-                                enable_auto_commit=False, session_timeout_ms=30000 if instance else 6000,
+                                enable_auto_commit=False, session_timeout_ms=int(os.environ['SESSION_MS']),
                                 heartbeat_interval_ms=500,
                                 metadata_max_age_ms=1000, group_instance_id=instance or None,
                                 partition_assignment_strategy=[ASSIGNORS[assignor]])

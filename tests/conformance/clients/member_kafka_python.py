@@ -3,6 +3,7 @@
 
     member_kafka_python.py BOOTSTRAP GROUP TOPIC ASSIGNOR [INSTANCE]      TOPIC may be a pattern, ^...
 """
+import os
 import signal
 import sys
 
@@ -32,7 +33,7 @@ def main(bootstrap, group, topic, assignor, instance=''):
     signal.signal(signal.SIGTERM, stop)
     more = {'group_instance_id': instance} if instance else {}
     consumer = KafkaConsumer(bootstrap_servers=bootstrap.split(','), group_id=group, auto_offset_reset='earliest',
-                             enable_auto_commit=False, session_timeout_ms=30000 if instance else 6000,
+                             enable_auto_commit=False, session_timeout_ms=int(os.environ['SESSION_MS']),
                              heartbeat_interval_ms=500,
                              metadata_max_age_ms=1000, partition_assignment_strategy=[ASSIGNORS[assignor]], **more)
     if topic.startswith('^'):

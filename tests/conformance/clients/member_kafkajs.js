@@ -12,7 +12,8 @@ async function main() {
   const kafka = new Kafka({ clientId: 'kafkajs', brokers: bootstrap.split(','), logLevel: logLevel.NOTHING })
   // It sends heartbeats only between its fetches, which by default wait for five seconds.
   const consumer = kafka.consumer({
-    groupId, sessionTimeout: 6000, heartbeatInterval: 500, metadataMaxAge: 1000, maxWaitTimeInMs: 500,
+    groupId, sessionTimeout: Number(process.env.SESSION_MS), heartbeatInterval: 500, metadataMaxAge: 1000,
+    maxWaitTimeInMs: 500,
   })
   consumer.on(consumer.events.GROUP_JOIN, ({ payload }) => {
     const parts = Object.entries(payload.memberAssignment)

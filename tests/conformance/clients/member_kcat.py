@@ -36,7 +36,7 @@ def main(bootstrap, group, topic, assignor, instance=''):
     os.dup2(into, 2)
     os.close(out)
     settings = ['auto.offset.reset=earliest', 'auto.commit.interval.ms=100', 'heartbeat.interval.ms=500',
-                f'session.timeout.ms={30000 if instance else 6000}', 'topic.metadata.refresh.interval.ms=1000',
+                f'session.timeout.ms={os.environ["SESSION_MS"]}', 'topic.metadata.refresh.interval.ms=1000',
                 f'partition.assignment.strategy={assignor}']
     if instance:
         settings.append(f'group.instance.id={instance}')

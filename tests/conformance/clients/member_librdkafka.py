@@ -3,6 +3,7 @@
 
     member_librdkafka.py BOOTSTRAP GROUP TOPIC ASSIGNOR [INSTANCE]      TOPIC may be a pattern, ^...
 """
+import os
 import signal
 import sys
 
@@ -41,7 +42,7 @@ def main(bootstrap, group, topic, assignor, instance=''):
     if assignor == 'consumer':
         config['group.protocol'] = 'consumer'
     else:
-        config.update({'session.timeout.ms': 30000 if instance else 6000, 'heartbeat.interval.ms': 500,
+        config.update({'session.timeout.ms': int(os.environ['SESSION_MS']), 'heartbeat.interval.ms': 500,
                        'partition.assignment.strategy': 'cooperative-sticky' if cooperative else assignor})
     if instance:
         config['group.instance.id'] = instance

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/signal"
 	"sort"
 	"strings"
@@ -50,6 +51,10 @@ func lose(owned map[string]bool, parts map[string][]int32) {
 func member(words []string) error {
 	stopped, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
+	session, err := time.ParseDuration(os.Getenv("SESSION_MS") + "ms")
+	if err != nil {
+		return err
+	}
 	owned := map[string]bool{}
 	options := []kgo.Opt{
 		kgo.SeedBrokers(strings.Split(words[0], ",")...),
@@ -58,6 +63,7 @@ func member(words []string) error {
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.DisableAutoCommit(),
 		kgo.BlockRebalanceOnPoll(),
+		kgo.SessionTimeout(session),
 		kgo.HeartbeatInterval(500 * time.Millisecond),
 		kgo.MetadataMaxAge(time.Second),
 		kgo.MetadataMinAge(250 * time.Millisecond),
@@ -77,9 +83,7 @@ func member(words []string) error {
 		options = append(options, kgo.ConsumeRegex())
 	}
 	if len(words) > 4 {
-		options = append(options, kgo.InstanceID(words[4]), kgo.SessionTimeout(30*time.Second))
-	} else {
-		options = append(options, kgo.SessionTimeout(6*time.Second))
+		options = append(options, kgo.InstanceID(words[4]))
 	}
 	client, err := kgo.NewClient(options...)
 	if err != nil {

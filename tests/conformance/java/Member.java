@@ -38,12 +38,12 @@ public final class Member {
     }
 
     /** What only one of the two protocols knows: of the other one the group's configs say this. */
-    private static void choose(Properties properties, String assignor, boolean instance) {
+    private static void choose(Properties properties, String assignor) {
         if (assignor.equals("consumer")) {
             properties.put("group.protocol", "consumer");
             return;
         }
-        properties.put("session.timeout.ms", instance ? "30000" : "6000");
+        properties.put("session.timeout.ms", System.getenv("SESSION_MS"));
         properties.put("heartbeat.interval.ms", "500");
         properties.put("partition.assignment.strategy", assignor(assignor));
     }
@@ -72,7 +72,7 @@ public final class Member {
         properties.put("auto.offset.reset", "earliest");
         properties.put("enable.auto.commit", "false");
         properties.put("metadata.max.age.ms", "1000");
-        choose(properties, arguments[3], arguments.length > 4);
+        choose(properties, arguments[3]);
         if (arguments.length > 4) {
             properties.put("group.instance.id", arguments[4]);
         }

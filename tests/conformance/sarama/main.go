@@ -59,19 +59,18 @@ func (reader) ConsumeClaim(session sarama.ConsumerGroupSession, claim sarama.Con
 	}
 }
 
-func options(words []string) *sarama.Config {
+func options(words []string, session time.Duration) *sarama.Config {
 	config := sarama.NewConfig()
 	config.Version = sarama.MaxVersion
 	config.Consumer.Offsets.Initial = sarama.OffsetOldest
 	config.Consumer.Offsets.AutoCommit.Enable = false
 	config.Consumer.Return.Errors = true
 	config.Consumer.Group.Rebalance.GroupStrategies = []sarama.BalanceStrategy{balancers[words[3]]}
-	config.Consumer.Group.Session.Timeout = 6 * time.Second
+	config.Consumer.Group.Session.Timeout = session
 	config.Consumer.Group.Heartbeat.Interval = 500 * time.Millisecond
 	config.Metadata.RefreshFrequency = time.Second
 	if len(words) > 4 {
 		config.Consumer.Group.InstanceId = words[4]
-		config.Consumer.Group.Session.Timeout = 30 * time.Second
 	}
 	return config
 }
@@ -79,7 +78,11 @@ func options(words []string) *sarama.Config {
 func member(words []string) error {
 	stopped, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer cancel()
-	group, err := sarama.NewConsumerGroup(strings.Split(words[0], ","), words[1], options(words))
+	timeout, err := time.ParseDuration(os.Getenv("SESSION_MS") + "ms")
+	if err != nil {
+		return err
+	}
+	group, err := sarama.NewConsumerGroup(strings.Split(words[0], ","), words[1], options(words, timeout))
 	if err != nil {
 		return err
 	}
