@@ -3,17 +3,16 @@ certificate is exchanged while the cluster runs."""
 import os
 import random
 import shutil
+import ssl
 import tempfile
 import time
 
 import clients
-from cluster import MILLRACE, PORTS, UP_SECONDS
+from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
 from logins import programs, side_by_side
-from suite import BUILD, command, expect, expect_in
+from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
-SECONDS = 90
-# Nodes look at their files so often, and a little more.
-RENEWAL_SECONDS = 13
+SECONDS = HANG_SECONDS
 
 
 class Secure:
@@ -22,6 +21,7 @@ class Secure:
     def __init__(self, directory):
         self.directory = os.path.join(directory, 'cluster')
         port = random.randrange(*PORTS)
+        self.port = port
         self.bootstrap = f'127.0.0.1:{port}'
         command([MILLRACE, 'dev', 'up', '--secure', '--port', str(port), '--nodes', '1', '--controllers', '1', '--dir',
                  self.directory], UP_SECONDS)
@@ -50,11 +50,25 @@ class Secure:
                  '-out', signed], SECONDS)
         key = command([openssl, 'pkey', '-in', self.path('server.pem')], SECONDS)
         with open(signed, encoding='utf-8') as file:
-            text = key + file.read()
+            certificate = file.read()
         with open(self.path('new.pem'), 'w', encoding='utf-8') as file:
-            file.write(text)
+            file.write(key + certificate)
         os.replace(self.path('new.pem'), self.path('server.pem'))
-        time.sleep(RENEWAL_SECONDS)
+        wait_until('the node to present the new certificate', SECONDS, lambda: self.presents(certificate))
+
+    def presents(self, certificate):
+        try:
+            presented = ssl.get_server_certificate(('127.0.0.1', self.port), timeout=SECONDS)
+        except OSError:  # the node closes a connection whose handshake takes too long
+            return False
+        return ssl.PEM_cert_to_DER_cert(presented) == ssl.PEM_cert_to_DER_cert(certificate)
+
+    def wait_for_expiry(self):
+        """The certificate that was given last is valid through the second of its notAfter."""
+        line = command([clients.needs('openssl', 'openssl'), 'x509', '-in', self.path('new.crt'), '-noout', '-enddate'],
+                       SECONDS)
+        end = ssl.cert_time_to_seconds(line.strip().removeprefix('notAfter='))
+        wait_until('the certificate to expire', SECONDS, lambda: time.time() > end + 1)
 
     def stop(self):
         command([MILLRACE, 'dev', 'down', '--dir', self.directory], UP_SECONDS)
@@ -83,6 +97,7 @@ def run(suite):
         cluster.give_certificate(100, 'DNS:other.example')
         all_at_once(suite, ' and the certificate of another host', is_refused, cluster, 'authority.pem')
         cluster.give_certificate(0, 'IP:127.0.0.1')
+        cluster.wait_for_expiry()
         all_at_once(suite, ' and a certificate that has ended', is_refused, cluster, 'authority.pem')
     finally:
         cluster.stop()
