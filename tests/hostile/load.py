@@ -12,10 +12,21 @@ from cluster import wait_until
 from suite import HANG_SECONDS, Failure, expect
 from trap_support import NONE
 
+NOT_LEADER_OR_FOLLOWER = 6
 DUPLICATE_SEQUENCE_NUMBER = 46
 ANSWER_SECONDS = 3
 GAP_SECONDS = 0.02
 MARK = re.compile(rb'<(\d+)/(\d+)>')
+
+
+class NoLeader(Failure):
+    """No node that leads the partition was reached."""
+
+
+def expect_leader(what, error):
+    if error == NOT_LEADER_OR_FOLLOWER:
+        raise NoLeader(f'{what}: NOT_LEADER_OR_FOLLOWER')
+    expect(what, NONE, error)
 
 
 class Line(threading.Thread):
@@ -104,7 +115,7 @@ class Load:
                             return nodes[found['leader_id']]
             except (OSError, wire.Closed, Failure):
                 continue
-        raise Failure(f'{partition} has no leader now')
+        raise NoLeader(f'{partition} has no leader now')
 
     def count(self):
         return sum(len(line.offsets) for line in self.lines)
@@ -161,12 +172,24 @@ class Load:
 
     def read(self, partition):
         """[(offset, sequence)] of all that is there."""
+        deadline = time.monotonic() + HANG_SECONDS
+        while True:
+            try:
+                return self.read_from(self.leader(partition), partition)
+            except NoLeader:  # after a stall of the machine, the nodes respond late or were fenced
+                if time.monotonic() > deadline:
+                    raise
+            time.sleep(0.1)
+
+    def read_from(self, address, partition):
         found = []
         at = 0
-        with wire.Connection(self.leader(partition)) as connection:
+        with wire.Connection(address) as connection:
             answer = connection.ask('ListOffsets', replica_id=-1, topics=[{'name': self.topic, 'partitions': [
                 {'partition_index': partition, 'timestamp': -1}]}])
-            end = answer['topics'][0]['partitions'][0]['offset']
+            got = answer['topics'][0]['partitions'][0]
+            expect_leader(f'error of listing the end of {self.topic} {partition}', got['error_code'])
+            end = got['offset']
             deadline = time.monotonic() + HANG_SECONDS
             while at < end:
                 if time.monotonic() > deadline:
@@ -175,7 +198,7 @@ class Load:
                     'topic_id': self.topic_id, 'partitions': [{'partition': partition, 'fetch_offset': at,
                                                                'partition_max_bytes': 8 << 20}]}])
                 got = answer['responses'][0]['partitions'][0]
-                expect(f'error of reading {self.topic} {partition} at {at}', NONE, got['error_code'])
+                expect_leader(f'error of reading {self.topic} {partition} at {at}', got['error_code'])
                 for base, count, _, _, _, data in batch.split(got['records'] or b''):
                     mark = MARK.search(data)
                     if base >= at and mark:

@@ -1,5 +1,6 @@
 """Processes that are frozen (SIGSTOP) and go on as if nothing had been: a node, the active controller, another one.
 An idempotent producer writes all the time."""
+import contextlib
 import signal
 import time
 
@@ -7,12 +8,18 @@ import drills
 from cluster import wait_until
 from load import Load
 from processes import Cluster
-from suite import HANG_SECONDS, Failure, expect
+from stalls import Stalls
+from suite import HANG_SECONDS, Failure
 import wire
 
 PAUSES_SMALL, PAUSES_FULL = (1, 12), (1, 5, 15, 30)
 SESSION_SECONDS = 9  # broker.session.timeout.ms
 PARTITIONS = 4
+ATTEMPTS = 5
+
+
+class TimedOut(Failure):
+    """A timeout expired, such as a node's session. That is correct if the machine stalled, and a fault otherwise."""
 
 
 class Frozen:
@@ -33,10 +40,45 @@ class Frozen:
 
 class Pauses:
     def __init__(self, suite):
-        self.cluster = Cluster(suite, 'pauses', controllers=3, nodes=2).start()
+        self.cluster = Cluster(suite, 'pauses', controllers=3, nodes=2, below=suite.memory).start()
         self.load = Load(self.cluster, 'paused', PARTITIONS).start()
         self.made = ['paused']
         self.load.progress()
+        self.stalls = Stalls(self.cluster.servers)
+
+    @contextlib.contextmanager
+    def frozen(self, *servers):
+        with Frozen(*servers):
+            begin = time.monotonic()
+            try:
+                yield
+            finally:
+                for server in servers:
+                    self.stalls.excuse(server, time.monotonic() - begin)
+
+    def attempt(self, test, seconds):
+        """Runs the test, and repeats it if it timed out after a stall. Any other failure is final."""
+        for left in reversed(range(ATTEMPTS)):
+            self.wait_for_nodes()
+            begin = time.monotonic()
+            try:
+                test(seconds)
+                return
+            except TimedOut as failure:
+                # An earlier stall may have used up a part of a session.
+                if not left or not self.stalls.since(begin - SESSION_SECONDS):
+                    raise
+                print(f'    repeated, because the machine stalled: {failure}')
+            self.recover()
+
+    def wait_for_nodes(self):
+        for node in self.cluster.nodes:
+            wait_until('both nodes to be alive', HANG_SECONDS, lambda: live_nodes(node.address) == 2)
+
+    def expect_nobody_fenced(self, when):
+        alive = live_nodes(self.cluster.nodes[-1].address)
+        if alive != 2:
+            raise TimedOut(f'{alive} of 2 nodes are alive {when}')
 
     def active(self):
         number = wait_until('an active controller', HANG_SECONDS, lambda: drills.quorum_leader(self.cluster))
@@ -64,43 +106,40 @@ class Pauses:
 
     def freeze_node_and(self, seconds, *others):
         node = self.cluster.nodes[0]
-        begin = time.monotonic()
-        with Frozen(node, *others):
+        with self.frozen(node, *others):
             time.sleep(seconds)
             if seconds > SESSION_SECONDS:
                 wait_until('the frozen node to be fenced', HANG_SECONDS,
                            lambda: live_nodes(self.cluster.nodes[-1].address) == 1)
             else:
-                alive = live_nodes(self.cluster.nodes[-1].address)
-                # The last heartbeat came up to two seconds before the pause.
-                if time.monotonic() - begin < SESSION_SECONDS - 3:
-                    expect('nodes that are alive at its end', 2, alive)
+                self.expect_nobody_fenced('at the end of the pause')
         self.recover()
-        wait_until('both nodes to be alive', HANG_SECONDS, lambda: live_nodes(node.address) == 2)
+        self.wait_for_nodes()
 
     def active_controller(self, seconds):
         victim = self.active()
-        with Frozen(victim):
+        with self.frozen(victim):
             begin = time.monotonic()
             took = self.create()
             time.sleep(max(0.0, seconds - (time.monotonic() - begin)))
             if seconds > 3:
                 # Whoever is frozen leads no more, and nobody was fenced because of it.
                 wait_until('another active controller', HANG_SECONDS, lambda: self.active() is not victim)
-                expect('nodes that are alive', 2, live_nodes(self.cluster.nodes[-1].address))
+                self.expect_nobody_fenced('at the end of the pause')
         print(f'    a topic could be made after {took:.1f} s')
         self.recover()
-        expect('nodes that are alive', 2, live_nodes(self.cluster.nodes[-1].address))
+        self.expect_nobody_fenced('after the pause')
 
     def other_controller(self, seconds):
         active = self.active()
         victim = next(server for server in self.cluster.controller_servers if server is not active)
-        with Frozen(victim):
+        with self.frozen(victim):
             took = self.create()
             time.sleep(seconds)
-            expect('the active controller', active.name, self.active().name)
+            if self.active() is not active:
+                raise TimedOut(f'{active.name} is no longer the active controller')
         if took > 5:
-            raise Failure(f'a topic took {took:.1f} s although two of three controllers run')
+            raise TimedOut(f'a topic took {took:.1f} s although two of three controllers run')
         self.recover()
 
     def node_and_other_controller(self, seconds):
@@ -115,6 +154,7 @@ class Pauses:
         print(f'    {self.load.check()} records are there, once and in order; {told}')
 
     def stop(self):
+        self.stalls.stop()
         self.load.ending = self.load.hopeless = True
         self.cluster.stop()
 
@@ -137,12 +177,14 @@ def run(suite):
     try:
         for seconds in PAUSES_FULL if suite.full else PAUSES_SMALL:
             if suite.full:
-                suite.test(f'a node frozen for {seconds} s', pauses.node, seconds)
-                suite.test(f'a following controller frozen for {seconds} s', pauses.other_controller, seconds)
+                suite.test(f'a node frozen for {seconds} s', pauses.attempt, pauses.node, seconds)
+                suite.test(f'a following controller frozen for {seconds} s',
+                           pauses.attempt, pauses.other_controller, seconds)
             else:
                 suite.test(f'a node and a following controller frozen for {seconds} s',
-                           pauses.node_and_other_controller, seconds)
-            suite.test(f'the active controller frozen for {seconds} s', pauses.active_controller, seconds)
+                           pauses.attempt, pauses.node_and_other_controller, seconds)
+            suite.test(f'the active controller frozen for {seconds} s',
+                       pauses.attempt, pauses.active_controller, seconds)
         suite.test('nothing was lost, nothing is there twice', pauses.end)
     finally:
         pauses.stop()
