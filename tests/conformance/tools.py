@@ -122,7 +122,7 @@ class Tools:
             with wire.Connection(topics.leader(self.cluster, self.name, partition)) as connection:
                 for i in range(10):
                     data = batch.build([b'%d' % i], timestamp=BASE_TIME_MS + 1000 * i)
-                    answer = connection.ask('Produce', 9, acks=-1, timeout_ms=10000, topic_data=[{
+                    answer = connection.ask('Produce', 9, acks=-1, timeout_ms=HANG_SECONDS * 1000, topic_data=[{
                         'name': self.name, 'partition_data': [{'index': partition, 'records': data}]}])
                     expect('error', 0, answer['responses'][0]['partition_responses'][0]['error_code'])
 

@@ -15,7 +15,8 @@ def create(cluster, name, partitions=1, replicas=1, configs=None, version=None):
     with wire.Connection(first(cluster.bootstrap)) as connection:
         answer = connection.ask('CreateTopics', version, topics=[{
             'name': name, 'num_partitions': partitions, 'replication_factor': replicas,
-            'configs': [{'name': key, 'value': value} for key, value in (configs or {}).items()]}], timeout_ms=20000)
+            'configs': [{'name': key, 'value': value} for key, value in (configs or {}).items()]}],
+            timeout_ms=HANG_SECONDS * 1000)
     got = answer['topics'][0]
     expect(f'error of creating {name} ({got.get("error_message")})', 0, got['error_code'])
     for address in cluster.bootstrap.split(','):
@@ -50,7 +51,8 @@ def describe(cluster, name):
 
 def delete(cluster, *names):
     with wire.Connection(first(cluster.bootstrap)) as connection:
-        answer = connection.ask('DeleteTopics', topics=[{'name': name} for name in names], timeout_ms=20000)
+        answer = connection.ask('DeleteTopics', topics=[{'name': name} for name in names],
+                                timeout_ms=HANG_SECONDS * 1000)
     for got in answer['responses']:
         expect(f'error of deleting {got["name"]} ({got["error_message"]})', 0, got['error_code'])
 

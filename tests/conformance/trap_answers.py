@@ -1,7 +1,7 @@
 """Answers that are easily a little different from Kafka's: error codes, null or empty, which version knows what."""
 import batch
 import topics
-from suite import expect
+from suite import HANG_SECONDS, expect
 from trap_support import INVALID_REQUEST, INVALID_TOPIC, NONE, UNSUPPORTED_VERSION, Topic, versions
 
 TOPIC, BROKER, GROUP = 2, 4, 32
@@ -74,7 +74,7 @@ def compacted_records_are_not_deleted(suite):
     """User interfaces offer to empty any topic."""
     for policy, error in (('compact', POLICY_VIOLATION), ('compact,delete', NONE), ('delete', NONE)):
         with Topic(suite, configs={'cleanup.policy': policy}) as topic:
-            answer = topic.connection.ask('DeleteRecords', timeout_ms=20000, topics=[{
+            answer = topic.connection.ask('DeleteRecords', timeout_ms=HANG_SECONDS * 1000, topics=[{
                 'name': topic.name, 'partitions': [{'partition_index': 0, 'offset': -1}]}])
             expect(f'error with {policy}', error, answer['topics'][0]['partitions'][0]['error_code'])
 

@@ -268,10 +268,10 @@ def kcat_ends_at_the_end(suite):
     clients.needs('kcat', 'kcat')
     with Topic(suite) as topic:
         words = ['kcat', '-q', '-b', suite.cluster.bootstrap, '-C', '-t', topic.name, '-p', '0', '-e', '-f', '%o %s\n']
-        expect('empty partition', '', command(words, 20))
+        expect('empty partition', '', command(words, HANG_SECONDS))
         topic.append(batch.build([b'one', b'two']))
-        expect('two records', '0 one\n1 two\n', command(words, 20))
-        expect('from the end', '', command([*words, '-o', 'end'], 20))
+        expect('two records', '0 one\n1 two\n', command(words, HANG_SECONDS))
+        expect('from the end', '', command([*words, '-o', 'end'], HANG_SECONDS))
 
 
 def kcat_follows_a_log(suite):

@@ -71,7 +71,7 @@ class Topic:
 
     def produce_request(self, batches, acks=-1):
         """Fields of a Produce request; `batches`: {partition: bytes}."""
-        return {'acks': acks, 'timeout_ms': 20000, 'topic_data': [{
+        return {'acks': acks, 'timeout_ms': wire.ANSWER_SECONDS * 1000, 'topic_data': [{
             'name': self.name, 'topic_id': self.id,
             'partition_data': [{'index': index, 'records': data} for index, data in batches.items()]}]}
 

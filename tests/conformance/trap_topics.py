@@ -26,7 +26,7 @@ def connect(suite):
 def create_error(connection, name, partitions=1, replicas=1, configs=(), validate_only=False):
     answer = connection.ask('CreateTopics', topics=[{
         'name': name, 'num_partitions': partitions, 'replication_factor': replicas,
-        'configs': [{'name': key, 'value': value} for key, value in configs]}], timeout_ms=20000,
+        'configs': [{'name': key, 'value': value} for key, value in configs]}], timeout_ms=HANG_SECONDS * 1000,
         validate_only=validate_only)
     got = answer['topics'][0]
     return got['error_code'], got['error_message']
@@ -138,7 +138,7 @@ def delete_records_moves_the_start(suite):
             topic.append(batch.build([b'%d' % i, b'x']))
 
         def delete(offset):
-            answer = topic.connection.ask('DeleteRecords', timeout_ms=20000, topics=[{
+            answer = topic.connection.ask('DeleteRecords', timeout_ms=HANG_SECONDS * 1000, topics=[{
                 'name': topic.name, 'partitions': [{'partition_index': 0, 'offset': offset}]}])
             got = answer['topics'][0]['partitions'][0]
             return got['error_code'], got['low_watermark']

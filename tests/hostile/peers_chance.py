@@ -98,7 +98,7 @@ def offered(connection):
 def topics_there(lab, connection):
     """Makes those that are not there (any more); their ids."""
     connection.ask('CreateTopics', topics=[{'name': name, 'num_partitions': 3, 'replication_factor': 1}
-                                           for name in TOPICS], timeout_ms=10000)
+                                           for name in TOPICS], timeout_ms=wire.ANSWER_SECONDS * 1000)
     answer = connection.ask('DescribeTopicPartitions', topics=[{'name': name} for name in sorted(TOPICS)],
                             response_partition_limit=2000, cursor=None)
     return [topic['topic_id'] for topic in answer['topics'] if topic['error_code'] == 0]

@@ -29,7 +29,7 @@ def topic_names_that_look_like_paths_are_refused(lab):
     with wire.Connection(lab.address) as connection:
         for name in NAMES:
             answer = connection.ask('CreateTopics', topics=[{'name': name, 'num_partitions': 1,
-                                                             'replication_factor': 1}], timeout_ms=5000)
+                                                             'replication_factor': 1}], timeout_ms=120000)
             expect(f'error of creating {name!r}', INVALID_TOPIC, answer['topics'][0]['error_code'])
         if lab.kind == 'node':
             for name in NAMES:
