@@ -61,6 +61,7 @@ struct lossy_part {
     uint32_t trusted;        /* a bit for each node that is in sync or eligible */
     int32_t unclean_epoch;   /* the last leader epoch that began, or may have begun, uncleanly; -1: none */
     uint64_t digest;         /* of the log that is being read */
+    int64_t log_start;       /* of the log that is being read */
 };
 
 static uint32_t node_bits(const int32_t *ids, int16_t count)
@@ -319,7 +320,9 @@ static void lossy_visit(void *context, const struct batch_header *header, struct
     const int64_t number = header->max_timestamp;
 
     (void)records;
-    if (header->record_count == 0) {
+    /* A follower adopts the log start offset of an unclean leader that has lost its first segments, but may keep the
+     * deleted records in a segment that also has later ones. */
+    if (header->record_count == 0 || header->base_offset < part->log_start) {
         return;
     }
     if (number < 0 || number >= part->record_count) {
@@ -342,9 +345,11 @@ static bool lossy_audit(struct scene *scene, void *state)
     }
     lossy_follow(part);
     for (int16_t i = 0; i < row.isr_count; i++) {
+        const struct partition *replica = peek_replica(scene->cluster, row.isr[i], part->id, 0);
+
         part->digest = 0;
-        stored_log_walk(scene->cluster, row.isr[i], peek_replica(scene->cluster, row.isr[i], part->id, 0), false,
-                        lossy_visit, part);
+        part->log_start = partition_log_start_offset(replica->log);
+        stored_log_walk(scene->cluster, row.isr[i], replica, false, lossy_visit, part);
         first = i == 0 ? part->digest : first;
         if (part->digest != first) {
             sim_fail(scene->world, TOPIC ": replicas %d and %d are in sync and differ", row.isr[0], row.isr[i]);
