@@ -2,6 +2,7 @@
 #include "controller/quorum/link.h"
 
 #include "common/base/assert.h"
+#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/client/client_authenticator.h"
@@ -260,7 +261,7 @@ static void link_received(void *context, size_t size)
 static void link_wait(struct link *link)
 {
     env_timer_start(link->env, &link->timer, link->backoff_ns);
-    link->backoff_ns = link->backoff_ns * 2 < LINK_BACKOFF_MAX_NS ? link->backoff_ns * 2 : LINK_BACKOFF_MAX_NS;
+    link->backoff_ns = backoff_next(link->backoff_ns, LINK_BACKOFF_MIN_NS, LINK_BACKOFF_MAX_NS);
 }
 
 static void link_note_failure(struct link *link, enum status why)

@@ -1,5 +1,6 @@
 /* The follower's state machine for one partition: chooses the fetch offset, appends the fetched batches, truncates the
  * log where it diverges from the leader's, and backs off after errors. replica_fetcher.h has the diagram. */
+#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
@@ -35,8 +36,7 @@ static void fetch_state_pause(struct fetch_state *follow)
 {
     const uint32_t longest = follow->fetchers->options.backoff_ms;
 
-    follow->pause_ms = follow->pause_ms > 0 ? follow->pause_ms * 2 : FETCH_STATE_PAUSE_MIN_MS;
-    follow->pause_ms = follow->pause_ms < longest ? follow->pause_ms : longest;
+    follow->pause_ms = (uint32_t)backoff_next(follow->pause_ms, FETCH_STATE_PAUSE_MIN_MS, longest);
     follow->state = FETCH_STATE_PAUSED;
     env_timer_start(follow->fetchers->options.env, &follow->timer, follow->pause_ms * NS_PER_MS);
 }
