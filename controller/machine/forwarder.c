@@ -17,12 +17,6 @@ struct forwarded {
     void (*failed)(struct rpc_request *request, enum status why);
 };
 
-void forwarder_init(struct forwarder *forwarder, struct env *env, const struct forwarder_options *options)
-{
-    *forwarder = (struct forwarder){.env = env, .options = *options, .target = QUORUM_ID_UNKNOWN};
-    list_init(&forwarder->waiting);
-}
-
 bool forwarder_has_passed(const struct rpc_request *request)
 {
     const size_t size = sizeof(FORWARDER_CLIENT_ID) - 1;
@@ -46,23 +40,18 @@ static void pass(struct forwarder *forwarder, struct rpc_request *request,
                  void (*failed)(struct rpc_request *request, enum status why))
 {
     /* Another version could not say all that the request says. */
-    if (rpc_client_version(forwarder->client, request->api->key, request->version) != request->version) {
+    if (rpc_client_version(forwarder->channel.client, request->api->key, request->version) != request->version) {
         failed(request, STATUS_NOT_LEADER);
         return;
     }
-    rpc_forward(request, forwarder->client, forwarder->options.timeout_ms, failed, NULL);
+    rpc_forward(request, forwarder->channel.client, forwarder->options.timeout_ms, failed, NULL);
 }
 
-static void on_opened(void *context, struct rpc_client *client)
+static void on_opened(void *context)
 {
     struct forwarder *forwarder = context;
     struct list *link;
 
-    (void)client;
-    if (forwarder->leaving) {
-        return;
-    }
-    forwarder->open = true;
     while ((link = list_take_first(&forwarder->waiting)) != NULL) {
         const struct forwarded *forwarded = LIST_ENTRY(link, struct forwarded, link);
 
@@ -71,37 +60,22 @@ static void on_opened(void *context, struct rpc_client *client)
     }
 }
 
-static void connect_to_target(struct forwarder *forwarder);
-
-static void on_closed(void *context, struct rpc_client *client, enum status why)
+static void on_closed(void *context, enum rpc_channel_state was, enum status why)
 {
     struct forwarder *forwarder = context;
-    const bool by_us = forwarder->leaving;
 
-    (void)client;
-    if (!by_us) {
-        trace_info("forwarding_lost", T_INT("controller", forwarder->client_target), T_STATUS("why", why));
-    }
-    forwarder->client = NULL;
-    forwarder->open = false;
-    forwarder->leaving = false;
-    if (forwarder->closed) {
-        forwarder->done(forwarder->context);
-        return;
-    }
-    if (by_us && !list_empty(&forwarder->waiting)) {
-        connect_to_target(forwarder);
-    } else {
+    if (was != RPC_CHANNEL_CLOSING) {
+        trace_info("forwarding_lost", T_INT("controller", forwarder->channel_target), T_STATUS("why", why));
         fail_waiting(forwarder);
+    } else if (!list_empty(&forwarder->waiting)) {
+        rpc_channel_connect(&forwarder->channel); /* they arrived for the new target while the old one was closing */
     }
 }
 
-static const struct rpc_client_handler CLIENT_HANDLER = {.opened = on_opened, .closed = on_closed};
-
-static void connect_to_target(struct forwarder *forwarder)
+static bool target_address(void *context, struct rpc_client_options *client)
 {
+    struct forwarder *forwarder = context;
     const struct quorum_voter *voter = NULL;
-    char client_id[sizeof(FORWARDER_CLIENT_ID) + 12];
 
     for (int i = 0; i < forwarder->options.voter_count; i++) {
         if (forwarder->options.voters[i].id == forwarder->target) {
@@ -109,17 +83,25 @@ static void connect_to_target(struct forwarder *forwarder)
         }
     }
     ASSERT(voter != NULL);
-    snprintf(client_id, sizeof(client_id), FORWARDER_CLIENT_ID "%d", (int)forwarder->options.id);
-    forwarder->client_target = forwarder->target;
-    forwarder->client = rpc_client_open(forwarder->env,
-                                        &(struct rpc_client_options){.host = voter->host,
-                                                                     .port = voter->port,
-                                                                     .tls = voter->tls,
-                                                                     .identity = voter->identity,
-                                                                     .client_id = client_id,
-                                                                     .connect_timeout_ms = FORWARDER_CONNECT_TIMEOUT_MS,
-                                                                     .response_size_max = FORWARDER_RESPONSE_MAX},
-                                        &CLIENT_HANDLER, forwarder);
+    forwarder->channel_target = forwarder->target;
+    client->host = voter->host;
+    client->port = voter->port;
+    client->tls = voter->tls;
+    client->identity = voter->identity;
+    return true;
+}
+
+void forwarder_init(struct forwarder *forwarder, struct env *env, const struct forwarder_options *options)
+{
+    const struct rpc_channel_options channel = {.client_id = forwarder->client_id,
+                                                .connect_timeout_ms = FORWARDER_CONNECT_TIMEOUT_MS,
+                                                .response_size_max = FORWARDER_RESPONSE_MAX,
+                                                .address = target_address, .opened = on_opened, .closed = on_closed};
+
+    *forwarder = (struct forwarder){.options = *options, .target = QUORUM_ID_UNKNOWN};
+    snprintf(forwarder->client_id, sizeof(forwarder->client_id), FORWARDER_CLIENT_ID "%d", (int)options->id);
+    list_init(&forwarder->waiting);
+    rpc_channel_init(&forwarder->channel, env, &channel, forwarder);
 }
 
 void forwarder_aim(struct forwarder *forwarder, int32_t target)
@@ -129,11 +111,7 @@ void forwarder_aim(struct forwarder *forwarder, int32_t target)
     }
     forwarder->target = target;
     fail_waiting(forwarder);
-    if (forwarder->client != NULL && !forwarder->leaving) {
-        forwarder->leaving = true;
-        forwarder->open = false;
-        rpc_client_close(forwarder->client);
-    }
+    rpc_channel_close(&forwarder->channel);
 }
 
 void forwarder_pass(struct forwarder *forwarder, struct rpc_request *request,
@@ -141,12 +119,12 @@ void forwarder_pass(struct forwarder *forwarder, struct rpc_request *request,
 {
     struct forwarded *forwarded;
 
-    if (forwarder->closed || forwarder->target == QUORUM_ID_UNKNOWN || forwarder_has_passed(request) ||
+    if (forwarder->channel.stopped || forwarder->target == QUORUM_ID_UNKNOWN || forwarder_has_passed(request) ||
         forwarder->waiting_count >= forwarder->options.waiting_max) {
         failed(request, STATUS_NOT_LEADER);
         return;
     }
-    if (forwarder->open) {
+    if (rpc_channel_is_open(&forwarder->channel)) {
         pass(forwarder, request, failed);
         return;
     }
@@ -155,24 +133,11 @@ void forwarder_pass(struct forwarder *forwarder, struct rpc_request *request,
     forwarded->failed = failed;
     list_append(&forwarder->waiting, &forwarded->link);
     forwarder->waiting_count++;
-    if (forwarder->client == NULL) {
-        connect_to_target(forwarder);
-    }
+    rpc_channel_connect(&forwarder->channel);
 }
 
 void forwarder_close(struct forwarder *forwarder, void (*done)(void *context), void *context)
 {
-    forwarder->closed = true;
-    forwarder->done = done;
-    forwarder->context = context;
-    fail_waiting(forwarder);
-    if (forwarder->client == NULL) {
-        done(context);
-        return;
-    }
-    forwarder->open = false;
-    if (!forwarder->leaving) {
-        forwarder->leaving = true;
-        rpc_client_close(forwarder->client);
-    }
+    forwarder_aim(forwarder, QUORUM_ID_UNKNOWN);
+    rpc_channel_stop(&forwarder->channel, done, context);
 }

@@ -4,7 +4,7 @@
 #ifndef MACHINE_FORWARDER_H
 #define MACHINE_FORWARDER_H
 
-#include "common/rpc/client/client.h"
+#include "common/rpc/client/channel.h"
 #include "common/rpc/client/forward.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/server.h"
@@ -21,18 +21,13 @@ struct forwarder_options {
 };
 
 struct forwarder {
-    struct env *env;
     struct forwarder_options options;
     int32_t target;            /* who is active; QUORUM_ID_UNKNOWN: nobody, or we */
-    struct rpc_client *client; /* to whom it was active when it was opened; NULL: none */
-    int32_t client_target;
-    bool open;
-    bool leaving;              /* the client is being closed */
+    struct rpc_channel channel;
+    int32_t channel_target;    /* `target` at the last attempt to connect */
+    char client_id[sizeof(FORWARDER_CLIENT_ID) + 12];
     struct list waiting;       /* of struct forwarded */
     size_t waiting_count;
-    bool closed;
-    void (*done)(void *context);
-    void *context;
 };
 
 void forwarder_init(struct forwarder *forwarder, struct env *env, const struct forwarder_options *options);

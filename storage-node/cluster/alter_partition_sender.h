@@ -19,7 +19,7 @@ struct isr_proposal {
     struct env_message message;
     struct list link;
     void *owner;
-    void (*done)(struct isr_proposal *report); /* called once, on the first loop */
+    void (*done)(struct isr_proposal *proposal); /* called once, on the first loop */
     struct uuid topic_id;
     int32_t partition;
     int32_t leader_epoch;
@@ -34,15 +34,15 @@ struct isr_proposal {
 struct alter_partition_sender *alter_partition_sender_create(struct env *env, int32_t node_id,
                                                              struct controller_link *link, uint32_t timeout_ms);
 /* Queues the proposal and borrows it until its `done` is called. A stopping sender calls that at once. */
-void alter_partition_sender_add(struct alter_partition_sender *reports, struct isr_proposal *report);
+void alter_partition_sender_add(struct alter_partition_sender *sender, struct isr_proposal *proposal);
 /* The connection to the active controller, for other requests that must go there directly. Valid for the current loop
  * iteration. NULL: it is still being established, or the sender is stopping. */
-struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *reports);
+struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *sender);
 /* Closes the connection. Call when the controller has rejected a whole request, which means that another controller is
  * active or that this node's registration is lost. */
-void alter_partition_sender_reconnect(struct alter_partition_sender *reports);
+void alter_partition_sender_reconnect(struct alter_partition_sender *sender);
 /* Fails all proposals and closes the connection. Calls `done`, possibly at once, when nothing is in flight any more. */
-void alter_partition_sender_stop(struct alter_partition_sender *reports, void (*done)(void *context), void *context);
-void alter_partition_sender_destroy(struct alter_partition_sender *reports); /* after the stop's `done` */
+void alter_partition_sender_stop(struct alter_partition_sender *sender, void (*done)(void *context), void *context);
+void alter_partition_sender_destroy(struct alter_partition_sender *sender); /* after the stop's `done` */
 
 #endif

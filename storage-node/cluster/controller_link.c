@@ -6,7 +6,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/reported_settings.h"
-#include "common/rpc/client/client.h"
+#include "common/rpc/client/channel.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/api_versions.h"
 #include "common/trace/trace.h"
@@ -29,8 +29,8 @@
 #define LINK_EAGER_HEARTBEAT_NS (50 * NS_PER_MS)
 #define LINK_ENDPOINT_CONTROLLERS 2
 #define LINK_GATHER_NS (2 * NS_PER_MS)
-/* For a sign of life, which may have to wait behind errands that take long. */
-#define ERRANDS_PATIENCE_MS 60000
+/* A keep-alive may have to wait for forwarded requests that take long. */
+#define LINK_KEEPALIVE_TIMEOUT_MS 60000
 
 enum link_state { LINK_CONNECTING, LINK_ASKING_CLUSTER, LINK_REGISTERING, LINK_REGISTERED };
 
@@ -39,21 +39,19 @@ struct controller_link {
     const struct controller_link_handler *handler;
     void *context;
     struct env *env;
-    struct rpc_client *control;
-    bool control_open;
+    struct rpc_channel control;
+    bool control_open; /* stays set while the connection is closing, except for controller_link_stop */
     bool heard; /* the controller took the last heartbeat: if the connection breaks it most probably is still there */
     bool again; /* so it is tried once more before the next one */
-    struct rpc_client *errands;
-    bool peer_queue_open;
-    struct rpc_call peer_queue_call;   /* a sign of life: silent connections are closed, and errands may be rare */
-    struct env_timer peer_queue_timer; /* next attempt to connect, or next sign of life */
+    struct rpc_channel forwarding; /* connected only while `control` is open, so both go to the same controller */
+    struct rpc_call keepalive;     /* servers close idle connections, and forwarded requests may be rare */
+    struct env_timer keepalive_timer;
     size_t current; /* index of the controller in use */
     enum link_state state;
     struct rpc_call call; /* registration or heartbeat, one at a time */
     bool calling;
-    struct env_timer timer; /* next heartbeat, or next attempt to connect */
+    struct env_timer timer; /* next heartbeat or registration */
     size_t tried; /* controllers in this round, since the last pause */
-    uint64_t retry_ns;
     uint64_t alone_ns;    /* since when no controller takes us; 0: one does */
     uint64_t complain_ns; /* when the log says so next */
     size_t complaints;    /* made so far in this round: one for each controller, as their causes may differ */
@@ -72,19 +70,19 @@ struct controller_link {
     bool fenced;
     bool want_stop;
     bool may_stop;
-    bool stopping;
     void (*stopped)(void *context);
     void *stopped_context;
 };
 
-static void link_connect(struct controller_link *link);
 static void link_register(struct controller_link *link);
 static void link_heartbeat(struct controller_link *link);
 
-static void link_check_stopped(struct controller_link *link)
+static void link_check_stopped(void *context)
 {
-    if (link->stopping && link->control == NULL && link->errands == NULL && metadata_feed_idle(link->feed) &&
-        link->stopped != NULL) {
+    struct controller_link *link = context;
+
+    if (link->stopped != NULL && link->control.client == NULL && link->forwarding.client == NULL &&
+        metadata_feed_idle(link->feed)) {
         void (*stopped)(void *context) = link->stopped;
 
         link->stopped = NULL;
@@ -133,123 +131,71 @@ static void link_complain(struct controller_link *link, enum status why)
     }
 }
 
-static void link_retry(struct controller_link *link)
+static bool link_address(void *context, struct rpc_client_options *client)
 {
-    link_later(link, link->retry_ns);
-    link->retry_ns = link->retry_ns * 2 < link_retry_max_ns(link) ? link->retry_ns * 2 : link_retry_max_ns(link);
+    const struct controller_link *link = context;
+
+    client->connect_timeout_ms = link->again ? LINK_AGAIN_TIMEOUT_MS : LINK_CONNECT_TIMEOUT_MS;
+    return controller_address(&link->options.controllers[link->current], client);
 }
 
-static struct rpc_client *link_open_client(struct controller_link *link, const struct rpc_client_handler *handler)
-{
-    const struct controller_link_listener *controller = &link->options.controllers[link->current];
-    const struct rpc_client_options options = {
-        .host = controller->host.data,
-        .port = controller->port,
-        .tls = controller->tls,
-        .identity = controller->identity,
-        .client_id = RPC_FORWARD_NODE_CLIENT_ID,
-        .connect_timeout_ms = link->again ? LINK_AGAIN_TIMEOUT_MS : LINK_CONNECT_TIMEOUT_MS,
-        .response_size_max = LINK_RESPONSE_MAX,
-    };
-
-    return rpc_client_open(link->env, &options, handler, link);
-}
-
-static void peer_queue_rest(struct controller_link *link)
-{
-    env_timer_start(link->env, &link->peer_queue_timer, link->options.heartbeat_ms * NS_PER_MS);
-}
-
-static void peer_queue_opened(void *context, struct rpc_client *client)
+static void keepalive_schedule(void *context)
 {
     struct controller_link *link = context;
 
-    (void)client;
-    link->peer_queue_open = true;
-    peer_queue_rest(link);
+    env_timer_start(link->env, &link->keepalive_timer, link->options.heartbeat_ms * NS_PER_MS);
 }
 
-static void peer_queue_heard(struct rpc_call *call)
+static void keepalive_done(struct rpc_call *call)
 {
     struct controller_link *link = call->context;
-    const bool answered = call->status == STATUS_OK;
 
+    if (call->status == STATUS_OK && rpc_channel_is_open(&link->forwarding)) {
+        keepalive_schedule(link);
+    }
     rpc_call_deinit(call);
-    if (answered && link->peer_queue_open) {
-        peer_queue_rest(link);
-    }
 }
 
-static void peer_queue_closed(void *context, struct rpc_client *client, enum status why)
+static void keepalive_send(void *context)
 {
     struct controller_link *link = context;
 
-    (void)client;
+    rpc_call_init(&link->keepalive, keepalive_done, link);
+    rpc_client_ping(link->forwarding.client, &link->keepalive, LINK_KEEPALIVE_TIMEOUT_MS);
+}
+
+/* Without a control connection there is no retry: link_opened connects this channel again. */
+static void forwarding_closed(void *context, enum rpc_channel_state was, enum status why)
+{
+    struct controller_link *link = context;
+
+    (void)was;
     (void)why;
-    link->errands = NULL;
-    link->peer_queue_open = false;
-    if (link->stopping) {
-        link_check_stopped(link);
-    } else if (link->control_open) {
-        env_timer_start(link->env, &link->peer_queue_timer, link_retry_min_ns(link));
+    env_timer_stop(link->env, &link->keepalive_timer);
+    if (link->control_open) {
+        rpc_channel_retry_in(&link->forwarding, link_retry_min_ns(link));
     }
 }
 
-static const struct rpc_client_handler ERRANDS_HANDLER = {.opened = peer_queue_opened, .closed = peer_queue_closed};
-
-/* To the controller that hears our heartbeats; while there is none, the next one to open asks for it. */
-static void peer_queue_connect(struct controller_link *link)
-{
-    if (link->errands == NULL && link->control_open && !link->stopping) {
-        link->errands = link_open_client(link, &ERRANDS_HANDLER);
-    }
-}
-
-static void peer_queue_timer(void *context)
+static void link_opened(void *context)
 {
     struct controller_link *link = context;
 
-    if (!link->peer_queue_open) {
-        peer_queue_connect(link);
-    } else {
-        rpc_call_init(&link->peer_queue_call, peer_queue_heard, link);
-        rpc_client_ping(link->errands, &link->peer_queue_call, ERRANDS_PATIENCE_MS);
-    }
-}
-
-static void peer_queue_leave(struct controller_link *link)
-{
-    env_timer_stop(link->env, &link->peer_queue_timer);
-    link->peer_queue_open = false;
-    if (link->errands != NULL) {
-        rpc_client_close(link->errands);
-    }
-}
-
-static void link_opened(void *context, struct rpc_client *client)
-{
-    struct controller_link *link = context;
-
-    (void)client;
     link->control_open = true;
     link->again = false;
-    peer_queue_connect(link);
+    rpc_channel_connect(&link->forwarding);
     link_register(link);
 }
 
 /* Tries the next controller, soon, or the same one. */
-static void link_closed(void *context, struct rpc_client *client, enum status why)
+static void link_closed(void *context, enum rpc_channel_state was, enum status why)
 {
     struct controller_link *link = context;
 
-    (void)client;
-    link->control = NULL;
+    (void)was;
     link->control_open = false;
-    peer_queue_leave(link);
-    if (link->stopping) {
-        link_check_stopped(link);
-        return;
-    }
+    env_timer_stop(link->env, &link->keepalive_timer);
+    rpc_channel_reset(&link->forwarding);
     trace_debug("controller_link_closed", T_STRING("host", link->options.controllers[link->current].host),
                 T_INT("port", link->options.controllers[link->current].port), T_STATUS("why", why));
     link_complain(link, link->left != STATUS_OK ? link->left : why);
@@ -260,28 +206,34 @@ static void link_closed(void *context, struct rpc_client *client, enum status wh
         link->current = (link->current + 1) % link->options.controller_count;
     }
     metadata_feed_pause(link->feed);
+    env_timer_stop(link->env, &link->timer);
     if (++link->tried < link->options.controller_count) {
-        link_later(link, 0); /* one that is gone refuses at once, and the next may be the active one */
+        rpc_channel_retry_in(&link->control, 0); /* one that is gone refuses at once, and the next may be active */
     } else {
         link->tried = 0;
-        link_retry(link);
+        rpc_channel_retry(&link->control);
     }
 }
 
-static const struct rpc_client_handler LINK_CLIENT_HANDLER = {.opened = link_opened, .closed = link_closed};
-
-static void link_connect(struct controller_link *link)
+static void link_init_channels(struct controller_link *link)
 {
-    link->control = link_open_client(link, &LINK_CLIENT_HANDLER);
+    struct rpc_channel_options options = {.client_id = RPC_FORWARD_NODE_CLIENT_ID,
+                                          .response_size_max = LINK_RESPONSE_MAX,
+                                          .backoff_min_ns = link_retry_min_ns(link),
+                                          .backoff_max_ns = link_retry_max_ns(link),
+                                          .address = link_address, .opened = link_opened, .closed = link_closed};
+
+    rpc_channel_init(&link->control, link->env, &options, link);
+    options.opened = keepalive_schedule;
+    options.closed = forwarding_closed;
+    rpc_channel_init(&link->forwarding, link->env, &options, link);
 }
 
 static void link_timer(void *context)
 {
     struct controller_link *link = context;
 
-    if (link->control == NULL) {
-        link_connect(link);
-    } else if (link->control_open && !link->calling) {
+    if (link->control_open && !link->calling) {
         if (link->state == LINK_REGISTERED) {
             link_heartbeat(link);
         } else {
@@ -293,9 +245,9 @@ static void link_timer(void *context)
 /* This controller cannot help now: to the next one. */
 static void link_leave(struct controller_link *link, enum status why)
 {
-    if (link->control != NULL) {
+    if (link->control.client != NULL) {
         link->left = why;
-        rpc_client_close(link->control);
+        rpc_channel_close(&link->control);
     }
 }
 
@@ -312,17 +264,17 @@ static uint32_t link_patience_ms(const struct controller_link *link)
 static void link_call_start(struct controller_link *link, void (*done)(struct rpc_call *call), int16_t key,
                             const void *request)
 {
-    const int16_t version = rpc_client_version(link->control, key, INT16_MAX);
+    const int16_t version = rpc_client_version(link->control.client, key, INT16_MAX);
 
     if (version < 0) {
-        trace_warn("controller_lacks_api", T_TEXT("api", api_find(key)->name), T_TEXT("peer",
-                                                                                      rpc_client_peer(link->control)));
+        trace_warn("controller_lacks_api", T_TEXT("api", api_find(key)->name),
+                   T_TEXT("peer", rpc_client_peer(link->control.client)));
         link_leave(link, STATUS_UNSUPPORTED);
         return;
     }
     link->calling = true;
     rpc_call_init(&link->call, done, link);
-    rpc_client_call(link->control, &link->call, key, version, request, link_patience_ms(link));
+    rpc_client_call(link->control.client, &link->call, key, version, request, link_patience_ms(link));
 }
 
 static void link_asked_cluster(struct rpc_call *call)
@@ -339,14 +291,14 @@ static void link_asked_cluster(struct rpc_call *call)
         }
     }
     rpc_call_deinit(call);
-    if (link->stopping || !link->control_open) {
+    if (!link->control_open) {
         return;
     }
     if (known) {
         link_register(link);
     } else {
         link_complain(link, STATUS_BUSY);
-        link_later(link, link->retry_ns);
+        link_later(link, link->control.backoff_ns);
     }
 }
 
@@ -363,7 +315,7 @@ static void link_follow(struct controller_link *link, int16_t error)
     }
     link->history_differs = differs;
     if (!differs) {
-        metadata_feed_start(link->feed, string_of(link->cluster_id), &link->options.controllers[link->current]);
+        metadata_feed_start(link->feed, &link->options.controllers[link->current]);
     }
 }
 
@@ -376,7 +328,7 @@ static void link_registered(struct rpc_call *call)
 
     link->calling = false;
     rpc_call_deinit(call);
-    if (link->stopping || !link->control_open) {
+    if (!link->control_open) {
         return;
     }
     if (error != ERROR_NOT_CONTROLLER && error != ERROR_REQUEST_TIMED_OUT) {
@@ -527,7 +479,7 @@ static void link_heard(struct rpc_call *call)
     link->calling = false;
     rpc_call_deinit(call);
     log_end_reports_on_response(&link->ends, answered && response.error_code == ERROR_NONE);
-    if (link->stopping || !link->control_open || !answered) {
+    if (!link->control_open || !answered) {
         return;
     }
     link->heard = response.error_code == ERROR_NONE;
@@ -535,14 +487,14 @@ static void link_heard(struct rpc_call *call)
     case ERROR_NONE:
         link->alone_ns = 0;
         link->heard_ns = env_now_ns(link->env);
-        link->retry_ns = link_retry_min_ns(link);
+        rpc_channel_reset_backoff(&link->control);
         link_took_heartbeat(link, response.is_fenced, response.should_shut_down);
         return;
     case ERROR_STALE_BROKER_EPOCH:
     case ERROR_BROKER_ID_NOT_REGISTERED:
         trace_warn("registration_lost", T_TEXT("error", kafka_error_name(response.error_code)));
         link->state = LINK_REGISTERING;
-        link_retry(link);
+        link_later(link, rpc_channel_take_backoff(&link->control));
         return;
     case ERROR_NOT_CONTROLLER:
         link_leave(link, STATUS_NOT_LEADER);
@@ -556,7 +508,7 @@ static void link_heard(struct rpc_call *call)
 static void link_heartbeat(struct controller_link *link)
 {
     struct broker_heartbeat_request request;
-    const int16_t version = rpc_client_version(link->control, API_BROKER_HEARTBEAT, INT16_MAX);
+    const int16_t version = rpc_client_version(link->control.client, API_BROKER_HEARTBEAT, INT16_MAX);
     struct arena arena;
 
     arena_init(&arena, SIZE_MAX / 2);
@@ -593,7 +545,7 @@ static void link_image(void *context, struct image *image)
 
     link->handler->image(link->context, image);
     /* Caught up with our own registration: say so at once instead of with the next beat. */
-    if (link->fenced && link->state == LINK_REGISTERED && link->control_open && !link->calling && !link->stopping) {
+    if (link->fenced && link->state == LINK_REGISTERED && link->control_open && !link->calling) {
         link_heartbeat(link);
     }
 }
@@ -606,13 +558,8 @@ static void link_feed_lost(void *context, enum status why)
     link_leave(link, why != STATUS_OK ? why : STATUS_NOT_LEADER);
 }
 
-static void link_feed_idle(void *context)
-{
-    link_check_stopped(context);
-}
-
 static const struct metadata_feed_handler LINK_FEED_HANDLER = {
-    .image = link_image, .lost = link_feed_lost, .idle = link_feed_idle};
+    .image = link_image, .lost = link_feed_lost, .idle = link_check_stopped};
 
 struct controller_link *controller_link_create(const struct controller_link_options *options,
                                                const struct controller_link_handler *handler, void *context)
@@ -627,37 +574,37 @@ struct controller_link *controller_link_create(const struct controller_link_opti
     link->fenced = true;
     link->broker_epoch = -1;
     link->synced_mark = -1;
-    link->retry_ns = link_retry_min_ns(link);
     if (options->cluster_id.data != NULL) {
         link->cluster_id = memory_copy_text(options->cluster_id.data, options->cluster_id.size);
     }
     env_timer_init(&link->timer, link_timer, link);
-    env_timer_init(&link->peer_queue_timer, peer_queue_timer, link);
+    env_timer_init(&link->keepalive_timer, keepalive_send, link);
+    link_init_channels(link);
     link->feed = metadata_feed_create(link->env, options->node_id, options->request_timeout_ms,
                                       options->partitions_at_once, &LINK_FEED_HANDLER, link);
     link->current = (size_t)(env_random(link->env) % options->controller_count);
     link_begin_alone(link);
-    link_connect(link);
+    rpc_channel_connect(&link->control);
     return link;
 }
 
 void controller_link_stop(struct controller_link *link, void (*done)(void *context), void *context)
 {
-    link->stopping = true;
-    link->stopped = done;
-    link->stopped_context = context;
+    link->control_open = false;
     env_timer_stop(link->env, &link->timer);
     metadata_feed_pause(link->feed);
-    peer_queue_leave(link);
-    if (link->control != NULL) {
-        rpc_client_close(link->control);
-    }
+    env_timer_stop(link->env, &link->keepalive_timer);
+    rpc_channel_stop(&link->forwarding, link_check_stopped, link);
+    rpc_channel_stop(&link->control, link_check_stopped, link);
+    /* Set only now: a channel without a connection calls back at once, and `done` may destroy the link. */
+    link->stopped = done;
+    link->stopped_context = context;
     link_check_stopped(link);
 }
 
 void controller_link_destroy(struct controller_link *link)
 {
-    ASSERT(link->control == NULL && link->errands == NULL);
+    ASSERT(link->control.client == NULL && link->forwarding.client == NULL);
     metadata_feed_destroy(link->feed);
     log_end_reports_deinit(&link->ends);
     memory_free(link->offline_dirs);
@@ -689,14 +636,14 @@ void controller_link_synced(struct controller_link *link, int64_t mark)
 void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end)
 {
     log_end_reports_add(&link->ends, end);
-    if (!link->stopping && link->control_open && link->state == LINK_REGISTERED && !link->calling) {
+    if (link->control_open && link->state == LINK_REGISTERED && !link->calling) {
         link_later(link, LINK_GATHER_NS); /* a node that is gone leaves many */
     }
 }
 
 struct rpc_client *controller_link_client(struct controller_link *link)
 {
-    return link->peer_queue_open && link->control_open && !link->stopping ? link->errands : NULL;
+    return rpc_channel_is_open(&link->forwarding) ? link->forwarding.client : NULL;
 }
 
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)

@@ -2,10 +2,10 @@
  * passed on, and the metadata log, followed by fetching (KIP-631, KIP-595).
  *
  * Three connections go to one controller, because answers come in order and a heartbeat's must not wait: `control` for
- * registration and heartbeats, `feed` for the long polls of the metadata log, `errands` for what is asked on behalf of
- * clients, which may take the controllers seconds. When one of the first two fails, or the controller says that it is
- * not the active one, the next controller is tried; but where only a connection broke the same one comes first, because
- * the next may be a machine that swallows everything.
+ * registration and heartbeats, `feed` for the long polls of the metadata log, `forwarding` for what is asked on behalf
+ * of clients, which may take the controllers seconds. When one of the first two fails, or the controller says that it
+ * is not the active one, the next controller is tried; but where only a connection broke the same one comes first,
+ * because the next may be a machine that swallows everything.
  *
  *     CONNECT -> (cluster id unknown: DescribeCluster) -> REGISTER -> heartbeats: fenced -> caught up -> unfenced
  */
@@ -28,6 +28,17 @@ struct controller_link_listener {
     const struct sasl_identity *identity; /* as whom to sign in there; NULL: not at all */
     struct tls *tls; /* of connections to it; NULL: plain */
 };
+
+/* For the `address` callback of a channel to this controller. Returns true. */
+static inline bool controller_address(const struct controller_link_listener *controller,
+                                      struct rpc_client_options *client)
+{
+    client->host = controller->host.data;
+    client->port = controller->port;
+    client->tls = controller->tls;
+    client->identity = controller->identity;
+    return true;
+}
 
 /* Everything is borrowed for the link's life. */
 struct controller_link_options {

@@ -7,6 +7,7 @@
 #include "common/base/threshold.h"
 #include "common/metadata/records.h"
 #include "common/batch/record_batch.h"
+#include "common/rpc/client/channel.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -43,7 +44,7 @@ struct metadata_feed {
     size_t replay_at_once; /* bytes of records; more are a worker's */
     const struct metadata_feed_handler *handler;
     void *context;
-    struct rpc_client *client;
+    struct rpc_channel channel;
     struct rpc_call call;
     struct feed_replay replay;
     struct image *image;
@@ -53,38 +54,33 @@ struct metadata_feed {
     char *cluster_id; /* NULL: not known yet */
     const struct controller_link_listener *controller;
     bool wanted; /* follow, once the old connection is gone */
-    bool closing;
     struct buffer snapshot; /* as far as it has come */
     int64_t snapshot_end;   /* -1: none under way */
     int32_t snapshot_epoch;
 };
 
-static void feed_fetch(struct metadata_feed *feed);
+static void feed_fetch(void *context);
 
-/* The connection has gone, and no worker has anything of it any more. */
-static void feed_end(struct metadata_feed *feed);
-
-static void feed_opened(void *context, struct rpc_client *client)
+/* Continues after a pause, once the connection is gone and no worker is replaying its last response. */
+static void feed_end(struct metadata_feed *feed)
 {
-    struct metadata_feed *feed = context;
-
-    (void)client;
-    if (!feed->closing) {
-        feed_fetch(feed);
+    if (!metadata_feed_idle(feed)) {
+        return;
+    }
+    if (feed->wanted) {
+        rpc_channel_connect(&feed->channel);
+    } else {
+        feed->handler->idle(feed->context);
     }
 }
 
-static void feed_closed(void *context, struct rpc_client *client, enum status why)
+static void feed_closed(void *context, enum rpc_channel_state was, enum status why)
 {
     struct metadata_feed *feed = context;
-    const bool by_us = feed->closing;
 
-    (void)client;
-    feed->client = NULL;
-    feed->closing = false;
     feed->snapshot_end = -1;
     buffer_clear(&feed->snapshot);
-    if (!by_us) {
+    if (was != RPC_CHANNEL_CLOSING) {
         feed->wanted = false;
         feed->handler->lost(feed->context, why);
     } else {
@@ -92,41 +88,21 @@ static void feed_closed(void *context, struct rpc_client *client, enum status wh
     }
 }
 
-static const struct rpc_client_handler FEED_CLIENT_HANDLER = {.opened = feed_opened, .closed = feed_closed};
-
-static void feed_connect(struct metadata_feed *feed)
+static bool feed_address(void *context, struct rpc_client_options *client)
 {
-    const struct rpc_client_options options = {
-        .host = feed->controller->host.data,
-        .port = feed->controller->port,
-        .tls = feed->controller->tls,
-        .identity = feed->controller->identity,
-        .client_id = "node-feed",
-        .connect_timeout_ms = FEED_CONNECT_TIMEOUT_MS,
-        .response_size_max = FEED_RESPONSE_MAX,
-    };
+    const struct metadata_feed *feed = context;
 
-    feed->client = rpc_client_open(feed->env, &options, &FEED_CLIENT_HANDLER, feed);
+    return controller_address(feed->controller, client);
 }
 
-static void feed_end(struct metadata_feed *feed)
-{
-    if (!metadata_feed_idle(feed)) {
-        return;
-    }
-    if (feed->wanted) {
-        feed_connect(feed);
-    } else {
-        feed->handler->idle(feed->context);
-    }
-}
+static const struct rpc_channel_options FEED_CHANNEL = {
+    .client_id = "node-feed", .connect_timeout_ms = FEED_CONNECT_TIMEOUT_MS, .response_size_max = FEED_RESPONSE_MAX,
+    .address = feed_address, .opened = feed_fetch, .closed = feed_closed};
 
 /* Gives this controller up. */
 static void feed_give_up(struct metadata_feed *feed)
 {
-    feed->wanted = false;
-    rpc_client_close(feed->client);
-    feed->closing = true;
+    metadata_feed_pause(feed);
     feed->handler->lost(feed->context, STATUS_OK);
 }
 
@@ -164,11 +140,6 @@ static void replay_work(struct env_job *job)
     replay->status = replay_all(replay);
 }
 
-static bool feed_follows(const struct metadata_feed *feed)
-{
-    return feed->client != NULL && !feed->closing;
-}
-
 static void feed_publish(struct metadata_feed *feed)
 {
     feed->current = feed->current || image_offset(feed->image) + 1 >= feed->end_offset;
@@ -181,7 +152,7 @@ static void feed_replayed(struct env_job *job)
 {
     struct metadata_feed *feed = CONTAINER_OF(job, struct metadata_feed, replay.job);
     struct feed_replay *replay = &feed->replay;
-    const bool news = feed_follows(feed) && replay->status == STATUS_OK &&
+    const bool news = rpc_channel_is_open(&feed->channel) && replay->status == STATUS_OK &&
                       image_offset(replay->image) != image_offset(feed->image);
 
     replay->busy = false;
@@ -195,7 +166,7 @@ static void feed_replayed(struct env_job *job)
         feed->checksum = replay->checksum;
         feed_publish(feed);
     }
-    if (!feed_follows(feed)) {
+    if (!rpc_channel_is_open(&feed->channel)) {
         feed_end(feed);
     } else if (replay->status != STATUS_OK) {
         trace_error("metadata_replay_failed", T_INT("offset", image_offset(feed->image)),
@@ -231,7 +202,7 @@ static void feed_fetch_snapshot(struct metadata_feed *feed)
     struct fetch_snapshot_request_topics_partitions partition;
     struct fetch_snapshot_request_topics topic;
     struct fetch_snapshot_request request;
-    const int16_t version = rpc_client_version(feed->client, API_FETCH_SNAPSHOT, INT16_MAX);
+    const int16_t version = rpc_client_version(feed->channel.client, API_FETCH_SNAPSHOT, INT16_MAX);
 
     if (version < 0) {
         feed_give_up(feed);
@@ -252,7 +223,7 @@ static void feed_fetch_snapshot(struct metadata_feed *feed)
     partition.snapshot_id.epoch = feed->snapshot_epoch;
     partition.position = (int64_t)feed->snapshot.size;
     rpc_call_init(&feed->call, feed_got_snapshot, feed);
-    rpc_client_call(feed->client, &feed->call, API_FETCH_SNAPSHOT, version, &request, feed->timeout_ms);
+    rpc_client_call(feed->channel.client, &feed->call, API_FETCH_SNAPSHOT, version, &request, feed->timeout_ms);
 }
 
 static void feed_load_snapshot(struct metadata_feed *feed)
@@ -271,7 +242,7 @@ static void feed_load_snapshot(struct metadata_feed *feed)
     }
     feed->checksum = -1;
     feed_publish(feed);
-    if (!feed->closing) {
+    if (rpc_channel_is_open(&feed->channel)) {
         feed_fetch(feed);
     }
 }
@@ -297,7 +268,7 @@ static void feed_got_snapshot(struct rpc_call *call)
         whole = (int64_t)feed->snapshot.size == partition->size;
     }
     rpc_call_deinit(call);
-    if (!feed_follows(feed) || call->status != STATUS_OK) {
+    if (!rpc_channel_is_open(&feed->channel) || call->status != STATUS_OK) {
         return;
     }
     if (!usable) {
@@ -328,7 +299,7 @@ static const struct fetch_response_responses_partitions *feed_answer(const struc
 static void feed_got(struct rpc_call *call)
 {
     struct metadata_feed *feed = call->context;
-    const bool followed = call->status == STATUS_OK && feed_follows(feed);
+    const bool followed = call->status == STATUS_OK && rpc_channel_is_open(&feed->channel);
     const struct fetch_response_responses_partitions *partition = followed ? feed_answer(call->response) : NULL;
 
     if (partition != NULL) {
@@ -350,12 +321,13 @@ static void feed_got(struct rpc_call *call)
     }
 }
 
-static void feed_fetch(struct metadata_feed *feed)
+static void feed_fetch(void *context)
 {
+    struct metadata_feed *feed = context;
     struct fetch_request_topics_partitions partition;
     struct fetch_request_topics topic;
     struct fetch_request request;
-    const int16_t version = rpc_client_version(feed->client, API_FETCH, 17);
+    const int16_t version = rpc_client_version(feed->channel.client, API_FETCH, 17);
 
     if (version < 15) {
         feed_give_up(feed);
@@ -380,7 +352,7 @@ static void feed_fetch(struct metadata_feed *feed)
     partition.last_fetched_epoch = image_epoch(feed->image);
     partition.partition_max_bytes = FEED_BYTES_MAX;
     rpc_call_init(&feed->call, feed_got, feed);
-    rpc_client_call(feed->client, &feed->call, API_FETCH, version, &request, feed->timeout_ms + FEED_WAIT_MS);
+    rpc_client_call(feed->channel.client, &feed->call, API_FETCH, version, &request, feed->timeout_ms + FEED_WAIT_MS);
 }
 
 struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uint32_t timeout_ms,
@@ -399,6 +371,7 @@ struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uin
     feed->checksum = -1;
     feed->snapshot_end = -1;
     buffer_init(&feed->snapshot);
+    rpc_channel_init(&feed->channel, env, &FEED_CHANNEL, feed);
     return feed;
 }
 
@@ -418,29 +391,24 @@ void metadata_feed_set_cluster(struct metadata_feed *feed, struct string cluster
     }
 }
 
-void metadata_feed_start(struct metadata_feed *feed, struct string cluster_id,
-                         const struct controller_link_listener *controller)
+void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller)
 {
-    metadata_feed_set_cluster(feed, cluster_id);
     feed->controller = controller;
     feed->wanted = true;
     if (metadata_feed_idle(feed)) {
-        feed_connect(feed);
+        rpc_channel_connect(&feed->channel);
     }
 }
 
 void metadata_feed_pause(struct metadata_feed *feed)
 {
     feed->wanted = false;
-    if (feed_follows(feed)) {
-        feed->closing = true;
-        rpc_client_close(feed->client);
-    }
+    rpc_channel_close(&feed->channel);
 }
 
 bool metadata_feed_idle(const struct metadata_feed *feed)
 {
-    return feed->client == NULL && !feed->replay.busy;
+    return feed->channel.client == NULL && !feed->replay.busy;
 }
 
 struct image *metadata_feed_image(struct metadata_feed *feed)

@@ -5,7 +5,6 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/client/client.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
@@ -39,7 +38,7 @@ struct fetcher_call {
     int32_t partition;
 };
 
-static void fetcher_update(struct replica_fetcher *fetcher);
+static void fetcher_update(void *context);
 
 static struct env *fetcher_env(const struct replica_fetcher *fetcher)
 {
@@ -57,12 +56,10 @@ static void fetcher_forget_all(struct replica_fetcher *fetcher)
 
 /* --- connections --- */
 
-static void fetcher_opened(void *context, struct rpc_client *client)
+static void fetcher_opened(void *context)
 {
     struct replica_fetcher *fetcher = context;
 
-    (void)client;
-    fetcher->open = !fetcher->closing;
     fetcher->warn_ns = 0;
     disconnected_nodes_remove(fetcher->fetchers->options.lost, fetcher->node_epoch);
     fetcher_update(fetcher);
@@ -81,21 +78,17 @@ static void fetcher_connect_failed(struct replica_fetcher *fetcher, enum status 
     }
 }
 
-static void fetcher_closed(void *context, struct rpc_client *client, enum status why)
+static void fetcher_closed(void *context, enum rpc_channel_state was, enum status why)
 {
     struct replica_fetcher *fetcher = context;
     struct list *link = fetcher->others.next;
 
-    (void)client;
-    if (why != STATUS_OK && fetcher->open) {
+    if (was == RPC_CHANNEL_OPEN) {
         trace_info("leader_lost", T_INT("leader", fetcher->node_id), T_STATUS("why", why));
         disconnected_nodes_add(fetcher->fetchers->options.lost, fetcher->node_epoch, fetcher_env(fetcher));
-    } else if (why != STATUS_OK && !fetcher->closing) {
+    } else if (was == RPC_CHANNEL_CONNECTING) {
         fetcher_connect_failed(fetcher, why);
     }
-    fetcher->client = NULL;
-    fetcher->open = false;
-    fetcher->closing = false;
     fetcher->owes = false;
     fetcher->spoiled = false;
     fetcher->session_id = 0;
@@ -110,23 +103,7 @@ static void fetcher_closed(void *context, struct rpc_client *client, enum status
     if (fetcher->fetchers->stopping) {
         fetcher_update(fetcher); /* a stopping fetcher is freed once its connection is closed */
     } else {
-        env_timer_start(fetcher_env(fetcher), &fetcher->retry, fetcher->retry_ms * NS_PER_MS);
-        fetcher->retry_ms = fetcher->retry_ms > 0 ? fetcher->retry_ms * 2 : FETCHER_RETRY_MIN_MS;
-        if (fetcher->retry_ms > fetcher->fetchers->options.backoff_ms) {
-            fetcher->retry_ms = fetcher->fetchers->options.backoff_ms;
-        }
-    }
-}
-
-static const struct rpc_client_handler FETCHER_HANDLER = {.opened = fetcher_opened, .closed = fetcher_closed};
-
-/* Closes the connection. The next one starts a new fetch session, with no fetch pending. */
-static void fetcher_close(struct replica_fetcher *fetcher)
-{
-    if (fetcher->client != NULL && !fetcher->closing) {
-        fetcher->closing = true;
-        fetcher->open = false;
-        rpc_client_close(fetcher->client);
+        rpc_channel_retry(&fetcher->channel);
     }
 }
 
@@ -139,19 +116,15 @@ static const struct broker_image *fetchers_own(const struct replica_fetchers *fe
     return own != NULL && uuid_equal(own->incarnation_id, fetchers->options.incarnation_id) ? own : NULL;
 }
 
-/* Connects to the leader. Does nothing while the image lacks either node; the next image triggers another attempt. */
-static void fetcher_connect(struct replica_fetcher *fetcher)
+/* The leader has no address while the image lacks either node; the next image triggers another attempt. */
+static bool fetcher_address(void *context, struct rpc_client_options *client)
 {
+    struct replica_fetcher *fetcher = context;
     const struct replica_fetchers_options *options = &fetcher->fetchers->options;
     const struct broker_image *broker =
         fetchers_own(fetcher->fetchers) != NULL ? image_broker(fetcher->fetchers->image, fetcher->node_id) : NULL;
     const struct endpoint_image *endpoint =
         broker != NULL ? peer_endpoint_of(fetchers_own(fetcher->fetchers), broker, options->way.listener) : NULL;
-    struct rpc_client_options client = {
-        .client_id = FETCHER_CLIENT_ID,
-        .connect_timeout_ms = FETCHER_CONNECT_TIMEOUT_MS,
-        .response_size_max = (uint32_t)options->response_bytes_max + options->batch_bytes_max,
-    };
     const char *why;
 
     if (endpoint == NULL) {
@@ -160,16 +133,16 @@ static void fetcher_connect(struct replica_fetcher *fetcher)
                         T_TEXT("why", "the two nodes have no listener name in common: check listeners and "
                                       "inter.broker.listener.name"));
         }
-        return;
+        return false;
     }
-    why = peer_reach(endpoint, &options->way, fetcher->host, &client);
+    why = peer_reach(endpoint, &options->way, fetcher->host, client);
     if (why != NULL) {
         trace_error("leader_unreachable", T_INT("leader", fetcher->node_id), T_TEXT("why", why));
-        return;
+        return false;
     }
     fetcher->node_epoch = broker->epoch;
-    fetcher->port = client.port;
-    fetcher->client = rpc_client_open(fetcher_env(fetcher), &client, &FETCHER_HANDLER, fetcher);
+    fetcher->port = client->port;
+    return true;
 }
 
 /* --- responses --- */
@@ -179,8 +152,8 @@ static void fetcher_call_free(void *context)
     struct fetcher_call *call = context;
     struct replica_fetcher *fetcher = call->fetcher;
 
-    if (fetcher->client != NULL && fetcher->open) {
-        rpc_call_reuse(&call->call, fetcher->client);
+    if (rpc_channel_is_open(&fetcher->channel)) {
+        rpc_call_reuse(&call->call, fetcher->channel.client);
     } else {
         rpc_call_leave(&call->call, fetcher_env(fetcher));
     }
@@ -234,7 +207,7 @@ static void fetcher_on_response(struct rpc_call *base)
     const struct fetch_response *response = base->response;
 
     fetcher->unanswered--;
-    if (base->status != STATUS_OK || !fetcher->open) {
+    if (base->status != STATUS_OK || !rpc_channel_is_open(&fetcher->channel)) {
         fetcher_call_free(call);
         return;
     }
@@ -243,12 +216,12 @@ static void fetcher_on_response(struct rpc_call *base)
         trace_warn("leader_refuses_fetches", T_INT("leader", fetcher->node_id),
                    T_TEXT("why", response->error_code != ERROR_NONE ? kafka_error_name(response->error_code)
                                                                     : "the leader has no fetch session"));
-        fetcher_close(fetcher);
+        rpc_channel_close(&fetcher->channel);
         fetcher_call_free(call);
         return;
     }
     fetcher->session_id = response->session_id;
-    fetcher->retry_ms = 0;
+    rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_work(call);
 }
 
@@ -347,13 +320,13 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
 {
     const struct replica_fetchers_options *options = &fetcher->fetchers->options;
     const struct broker_image *own = fetchers_own(fetcher->fetchers);
-    const int16_t version = rpc_client_version(fetcher->client, API_FETCH, FETCHER_VERSION_MAX);
+    const int16_t version = rpc_client_version(fetcher->channel.client, API_FETCH, FETCHER_VERSION_MAX);
     struct fetch_request request;
     struct fetcher_call *call;
     struct arena arena;
 
     if (version < FETCHER_VERSION_MIN || own == NULL) {
-        fetcher_close(fetcher);
+        rpc_channel_close(&fetcher->channel);
         return;
     }
     arena_init(&arena, SIZE_MAX / 2);
@@ -374,7 +347,8 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     rpc_call_init(&call->call, fetcher_on_response, call);
     fetcher->in_flight++;
     fetcher->unanswered++;
-    rpc_client_call(fetcher->client, &call->call, API_FETCH, version, &request, options->wait_ms + options->timeout_ms);
+    rpc_client_call(fetcher->channel.client, &call->call, API_FETCH, version, &request,
+                    options->wait_ms + options->timeout_ms);
     arena_deinit(&arena);
 }
 
@@ -398,7 +372,7 @@ void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t direct
 
 static void fetcher_free(struct replica_fetcher *fetcher)
 {
-    env_timer_stop(fetcher_env(fetcher), &fetcher->retry);
+    rpc_channel_stop(&fetcher->channel, NULL, NULL);
     env_hook_cancel(&fetcher->hook);
     fetcher_forget_all(fetcher);
     list_remove(&fetcher->link);
@@ -410,7 +384,7 @@ static void fetcher_free(struct replica_fetcher *fetcher)
  * provides the session id. */
 static bool fetcher_may_fetch(const struct replica_fetcher *fetcher)
 {
-    return fetcher->open && !fetchers_are_full(fetcher->fetchers, fetcher->directory) &&
+    return rpc_channel_is_open(&fetcher->channel) && !fetchers_are_full(fetcher->fetchers, fetcher->directory) &&
            fetcher->in_flight < FETCHER_FETCHES_MAX && (fetcher->session_id != 0 || fetcher->unanswered == 0);
 }
 
@@ -422,17 +396,15 @@ static void fetcher_run(void *context)
     const bool wanted = !fetcher->fetchers->stopping && (!list_empty(&fetcher->due) || !list_empty(&fetcher->others));
 
     if (!wanted) {
-        fetcher_close(fetcher);
-        if (fetcher->client == NULL && fetcher->in_flight == 0) {
+        rpc_channel_close(&fetcher->channel);
+        if (fetcher->channel.client == NULL && fetcher->in_flight == 0) {
             fetcher_free(fetcher);
         }
         return;
     }
-    if (fetcher->client == NULL && !env_timer_active(&fetcher->retry)) {
-        fetcher_connect(fetcher);
-    }
-    if (fetcher->open && fetcher->spoiled) {
-        fetcher_close(fetcher);
+    rpc_channel_connect(&fetcher->channel);
+    if (rpc_channel_is_open(&fetcher->channel) && fetcher->spoiled) {
+        rpc_channel_close(&fetcher->channel);
     }
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
      * others wait for its response, so it is not sent empty. */
@@ -442,20 +414,25 @@ static void fetcher_run(void *context)
     }
 }
 
-static void fetcher_update(struct replica_fetcher *fetcher)
+static void fetcher_update(void *context)
 {
-    env_at_turn_end(fetcher_env(fetcher), &fetcher->hook);
-}
+    struct replica_fetcher *fetcher = context;
 
-static void fetcher_try_again(void *context)
-{
-    fetcher_update(context);
+    env_at_turn_end(fetcher_env(fetcher), &fetcher->hook);
 }
 
 /* --- partitions --- */
 
 static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers, int32_t node_id, uint16_t directory)
 {
+    const struct rpc_channel_options channel = {
+        .client_id = FETCHER_CLIENT_ID,
+        .connect_timeout_ms = FETCHER_CONNECT_TIMEOUT_MS,
+        .response_size_max = (uint32_t)fetchers->options.response_bytes_max + fetchers->options.batch_bytes_max,
+        .backoff_min_ns = FETCHER_RETRY_MIN_MS * NS_PER_MS,
+        .backoff_max_ns = fetchers->options.backoff_ms * NS_PER_MS,
+        .first_retry_at_once = true,
+        .address = fetcher_address, .opened = fetcher_opened, .closed = fetcher_closed, .retry_due = fetcher_update};
     struct replica_fetcher *fetcher = memory_alloc_zero(1, sizeof(*fetcher));
 
     fetcher->fetchers = fetchers;
@@ -466,7 +443,7 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     list_init(&fetcher->others);
     list_init(&fetcher->forgotten);
     env_hook_init(&fetcher->hook, fetcher_run, fetcher);
-    env_timer_init(&fetcher->retry, fetcher_try_again, fetcher);
+    rpc_channel_init(&fetcher->channel, fetchers->options.env, &channel, fetcher);
     list_init(&fetcher->link);
     list_append(&fetchers->fetchers, &fetcher->link);
     fetchers->count++;
@@ -605,9 +582,7 @@ void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct 
         const struct broker_image *broker = image_broker(image, fetcher->node_id);
 
         if (broker != NULL && (anew || broker->epoch != fetcher->node_epoch)) {
-            fetcher->retry_ms = 0;
-            env_timer_stop(fetcher_env(fetcher), &fetcher->retry);
-            fetcher_close(fetcher);
+            rpc_channel_reset(&fetcher->channel);
             fetcher_update(fetcher);
         }
     }

@@ -5,11 +5,11 @@
 #ifndef FETCHER_REPLICA_FETCHER_PRIVATE_H
 #define FETCHER_REPLICA_FETCHER_PRIVATE_H
 
+#include "common/rpc/client/channel.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/replica/replica_purge.h"
 
 struct fetch_response_responses_partitions;
-struct rpc_client;
 
 enum fetch_state_phase {
     FETCH_STATE_IDLE,       /* there is no leader to follow, or the log is unavailable */
@@ -55,9 +55,7 @@ struct replica_fetcher {
     int32_t node_id;
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
-    struct rpc_client *client;
-    bool open;
-    bool closing;             /* this side is closing the connection */
+    struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
     bool owes;                /* responses may be pending for partitions that have left this fetcher */
     bool spoiled;             /* a partition with a pending response has rejoined: the connection must be replaced */
     int32_t session_id;       /* 0: none yet */
@@ -68,8 +66,6 @@ struct replica_fetcher {
     uint32_t in_flight;       /* fetches whose response is not fully processed */
     uint32_t unanswered;      /* fetches whose response has not arrived */
     struct env_hook hook;     /* runs fetcher_run at the end of the loop iteration */
-    struct env_timer retry;
-    uint32_t retry_ms;
     char host[PEER_HOST_MAX + 1]; /* of the last attempt to connect */
     uint16_t port;
     uint64_t warn_ns;         /* a failed attempt is logged from this time on; 0: none failed since the last success */

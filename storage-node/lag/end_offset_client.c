@@ -3,7 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "common/rpc/client/client.h"
+#include "common/rpc/client/channel.h"
 #include "common/wire/error.h"
 #include "wire/list_offsets.h"
 
@@ -24,8 +24,8 @@ struct lag_peer {
     struct list link;
     struct end_offset_client *asker;
     int32_t node_id;
-    struct rpc_client *client; /* NULL: there is none */
-    bool open;
+    struct rpc_channel channel;
+    char host[PEER_HOST_MAX + 1];
     uint32_t owes;             /* answers, of whatever round */
     struct lag_call *draft;    /* the next request; NULL: none */
 };
@@ -52,40 +52,20 @@ struct lag_call {
 
 /* --- connections --- */
 
-static void peer_opened(void *context, struct rpc_client *client)
+static bool peer_address(void *context, struct rpc_client_options *client)
 {
     struct lag_peer *peer = context;
-
-    (void)client;
-    peer->open = true;
-}
-
-static void peer_closed(void *context, struct rpc_client *client, enum status why)
-{
-    struct lag_peer *peer = context;
-
-    (void)client;
-    (void)why;
-    peer->open = false;
-    peer->client = NULL;
-}
-
-static const struct rpc_client_handler PEER_HANDLER = {.opened = peer_opened, .closed = peer_closed};
-
-static void peer_connect(struct lag_peer *peer, const struct image *image)
-{
     const struct end_offset_client *asker = peer->asker;
-    char host[PEER_HOST_MAX + 1];
-    struct rpc_client_options options = {.client_id = CLIENT_ID,
-                                         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
-                                         .response_size_max = ANSWER_BYTES_MAX};
 
-    if (peer_endpoint(image, asker->node_id, peer->node_id, &asker->way, host, &options)) {
-        peer->client = rpc_client_open(asker->env, &options, &PEER_HANDLER, peer);
-    }
+    return peer_endpoint(asker->image, asker->node_id, peer->node_id, &asker->way, peer->host, client);
 }
 
-static struct lag_peer *asker_peer(struct end_offset_client *asker, const struct image *image, int32_t node_id)
+static const struct rpc_channel_options PEER_CHANNEL = {.client_id = CLIENT_ID,
+                                                        .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+                                                        .response_size_max = ANSWER_BYTES_MAX,
+                                                        .address = peer_address};
+
+static struct lag_peer *asker_peer(struct end_offset_client *asker, int32_t node_id)
 {
     struct lag_peer *peer = NULL;
 
@@ -99,12 +79,11 @@ static struct lag_peer *asker_peer(struct end_offset_client *asker, const struct
         peer = memory_alloc_zero(1, sizeof(*peer));
         peer->asker = asker;
         peer->node_id = node_id;
+        rpc_channel_init(&peer->channel, asker->env, &PEER_CHANNEL, peer);
         list_init(&peer->link);
         list_append(&asker->peers, &peer->link);
     }
-    if (peer->client == NULL) {
-        peer_connect(peer, image);
-    }
+    rpc_channel_connect(&peer->channel);
     return peer;
 }
 
@@ -176,12 +155,13 @@ static void call_done(struct rpc_call *base)
 
 static void peer_send(struct lag_peer *peer)
 {
+    struct rpc_client *client = peer->channel.client;
     struct lag_call *call = peer->draft;
 
     peer->draft = NULL;
     peer->owes++;
     peer->asker->pending++;
-    rpc_client_call(peer->client, &call->call, API_LIST_OFFSETS, rpc_client_version(peer->client, API_LIST_OFFSETS, 11),
+    rpc_client_call(client, &call->call, API_LIST_OFFSETS, rpc_client_version(client, API_LIST_OFFSETS, 11),
                     &call->request, CALL_TIMEOUT_MS);
 }
 
@@ -280,15 +260,16 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
     size_t question_count = 0;
     size_t count;
 
+    asker->image = image;
     asker->table = table;
     asker->round++;
     asker->pending = 0;
     for (size_t i = 0; i < table->count; i += count) {
         struct lag_row *rows = lag_table_find(table, table->rows[i].topic, table->rows[i].partition, &count);
         const int32_t leader = leader_of(image, rows);
-        struct lag_peer *peer = leader >= 0 ? asker_peer(asker, image, leader) : NULL;
+        struct lag_peer *peer = leader >= 0 ? asker_peer(asker, leader) : NULL;
 
-        if (peer != NULL && peer->open && peer->owes == 0) {
+        if (peer != NULL && rpc_channel_is_open(&peer->channel) && peer->owes == 0) {
             questions[question_count++] = (struct lag_question){
                 peer, rows, &offsets[i], lag_rows_plan(rows, count, (size_t)PASSES_MAX * CALL_TIMES, &offsets[i])};
         }
@@ -318,11 +299,7 @@ void end_offset_client_stop(struct end_offset_client *asker)
     asker->table = NULL;
     LIST_EACH(link, &asker->peers)
     {
-        const struct lag_peer *peer = LIST_ENTRY(link, struct lag_peer, link);
-
-        if (peer->client != NULL) {
-            rpc_client_close(peer->client);
-        }
+        rpc_channel_stop(&LIST_ENTRY(link, struct lag_peer, link)->channel, NULL, NULL);
     }
 }
 

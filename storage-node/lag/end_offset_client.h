@@ -23,6 +23,7 @@ struct end_offset_client {
     struct lag_table *table; /* NULL: no round is in flight */
     uint32_t pending;        /* calls of this round that are in flight */
     uint64_t round;
+    const struct image *image; /* valid only inside end_offset_client_request, which alone connects */
     struct env_timer timer;
     struct env_hook hook;
 };

@@ -32,25 +32,25 @@ struct peer_queue_options {
     int16_t api;
     int16_t version_min;
     int16_t version_max;
-    /* Builds the request for the items in `errands`, allocating from `arena`. */
-    const void *(*write)(void *context, struct list *errands, int16_t version, struct arena *arena);
+    /* Builds the request for `items`, allocating from `arena`. */
+    const void *(*write)(void *context, struct list *items, int16_t version, struct arena *arena);
     /* Returns the items to their owner. `response` is NULL if there was none; the items may have arrived
      * nonetheless. */
-    void (*answered)(void *context, struct list *errands, const void *response, int16_t version);
+    void (*answered)(void *context, struct list *items, const void *response, int16_t version);
     void *context;
 };
 
 struct peer_queue *peer_queue_create(const struct peer_queue_options *options);
 /* Takes a reference to the metadata image, which has the nodes' addresses. */
-void peer_queue_set_image(struct peer_queue *errands, const struct image *image);
+void peer_queue_set_image(struct peer_queue *queue, const struct image *image);
 /* Queues the item for the next request to the node. The owner may withdraw it, by unlinking it, until it is passed to
  * `write`; from then on it must stay valid until `answered`. Do not call from `write` or `answered`, or after the
  * stop. */
-void peer_queue_add(struct peer_queue *errands, int32_t node_id, struct peer_queue_item *errand);
+void peer_queue_add(struct peer_queue *queue, int32_t node_id, struct peer_queue_item *item);
 /* Returns all items through `answered` and starts to close the connections. */
-void peer_queue_stop(struct peer_queue *errands);
+void peer_queue_stop(struct peer_queue *queue);
 /* After peer_queue_stop: whether all connections are closed, so that the queue can be destroyed. */
-bool peer_queue_idle(const struct peer_queue *errands);
-void peer_queue_destroy(struct peer_queue *errands);
+bool peer_queue_idle(const struct peer_queue *queue);
+void peer_queue_destroy(struct peer_queue *queue);
 
 #endif

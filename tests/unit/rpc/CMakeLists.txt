@@ -1,5 +1,6 @@
 # Loops and streams of the tests' own making.
 set(world frames.c world.c)
+millrace_test(test_rpc_channel SOURCES ${world} ../fixtures/peer.c test_channel.c LINK rpc)
 millrace_test(test_rpc_client SOURCES ${world} test_client.c LINK rpc)
 millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c test_server_offload.c test_server_flow.c
                                       test_server_share.c test_server_storm.c
