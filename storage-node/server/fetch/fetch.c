@@ -44,7 +44,7 @@ static int64_t fetch_bytes_each(const struct fetch *fetch, int64_t bytes)
 static void fetch_drop_slices(struct fetch_part *part)
 {
     for (struct fetch_item *item = part->sliced; item != NULL; item = item->next_sliced) {
-        fetch_drop_slice(item);
+        read_result_release(&item->result);
     }
     part->sliced = NULL;
 }
@@ -187,25 +187,26 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
 
     item->nearest = -1;
     if (session != NULL && session->resolved_at == image_offset(image) && !nearest) {
-        item->error = session->resolved_error;
-        item->real_topic_id = session->real_topic_id;
+        item->result.error = session->resolved_error;
+        item->position.topic_id = session->real_topic_id;
         return;
     }
-    item->error = shard_resolve(fetch->home, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
-                                item->topic_id, item->partition, &topic, &row);
+    item->result.error = shard_resolve(fetch->home, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
+                                       item->topic_id, item->position.partition, &topic, &row);
     if (topic != NULL) {
-        item->real_topic_id = topic_image_id(topic);
+        item->position.topic_id = topic_image_id(topic);
     }
-    if (nearest && item->error == ERROR_NONE) {
+    if (nearest && item->result.error == ERROR_NONE) {
         item->nearest = replica_selector_select(fetch->home, image, &row, rack);
-    } else if (nearest && item->error == ERROR_NOT_LEADER_OR_FOLLOWER && replica_selector_is_local(fetch->home, &row)) {
+    } else if (nearest && item->result.error == ERROR_NOT_LEADER_OR_FOLLOWER &&
+               replica_selector_is_local(fetch->home, &row)) {
         item->follows = true;
-        item->error = ERROR_NONE;
+        item->result.error = ERROR_NONE;
     }
     if (session != NULL) {
         session->resolved_at = image_offset(image);
-        session->resolved_error = item->error;
-        session->real_topic_id = item->real_topic_id;
+        session->resolved_error = item->result.error;
+        session->real_topic_id = item->position.topic_id;
     }
 }
 
@@ -215,23 +216,19 @@ static void fetch_add(struct fetch *fetch, const struct image *image, struct fet
     struct shard *home = fetch->home;
     struct fetch_part *part;
 
-    item->high_watermark = -1;
-    item->shown_watermark = -1;
-    item->log_start_offset = -1;
-    item->diverging_epoch = -1;
-    item->diverging_end = -1;
-    if (item->bytes_max < 0) {
-        item->bytes_max = 0;
+    item->result = read_result_of(ERROR_NONE);
+    if (item->position.bytes_max < 0) {
+        item->position.bytes_max = 0;
     }
-    if (item->bytes_max > fetch->bytes_max) {
-        item->bytes_max = (int32_t)fetch->bytes_max;
+    if (item->position.bytes_max > fetch->bytes_max) {
+        item->position.bytes_max = (int32_t)fetch->bytes_max;
     }
     fetch_resolve(fetch, image, item);
-    if (item->error != ERROR_NONE) {
+    if (item->result.error != ERROR_NONE) {
         fetch->refused |= fetch_error_hurries(item);
         return;
     }
-    part = &fetch->parts[shard_of(home, item->real_topic_id, item->partition)];
+    part = &fetch->parts[shard_of(home, item->position.topic_id, item->position.partition)];
     part->fetch = fetch;
     part->shard = shard_at(home, (uint32_t)(part - fetch->parts));
     item->part = part;
@@ -262,11 +259,11 @@ static void fetch_add_request(struct fetch *fetch, const struct image *image, co
 
             item->topic = topic->topic;
             item->topic_id = topic->topic_id;
-            item->partition = partition->partition;
-            item->fetch_offset = partition->fetch_offset;
-            item->current_leader_epoch = partition->current_leader_epoch;
-            item->last_fetched_epoch = partition->last_fetched_epoch;
-            item->bytes_max = partition->partition_max_bytes;
+            item->position.partition = partition->partition;
+            item->position.offset = partition->fetch_offset;
+            item->position.leader_epoch = partition->current_leader_epoch;
+            item->position.last_fetched_epoch = partition->last_fetched_epoch;
+            item->position.bytes_max = partition->partition_max_bytes;
             fetch_add(fetch, image, item);
         }
     }
@@ -286,11 +283,11 @@ static void fetch_add_session(struct fetch *fetch, const struct image *image)
         item->session = partition;
         item->topic = partition->topic;
         item->topic_id = partition->topic_id;
-        item->partition = partition->partition;
-        item->fetch_offset = partition->fetch_offset;
-        item->current_leader_epoch = partition->current_leader_epoch;
-        item->last_fetched_epoch = partition->last_fetched_epoch;
-        item->bytes_max = partition->partition_max_bytes;
+        item->position.partition = partition->partition;
+        item->position.offset = partition->fetch_offset;
+        item->position.leader_epoch = partition->current_leader_epoch;
+        item->position.last_fetched_epoch = partition->last_fetched_epoch;
+        item->position.bytes_max = partition->partition_max_bytes;
         fetch_add(fetch, image, item);
     }
     ASSERT(at == fetch->item_count);

@@ -4,12 +4,9 @@
 
 #include "common/base/threshold.h"
 #include "storage-node/server/fetch/fetch_session.h"
+#include "storage-node/server/fetch/prefetch.h"
+#include "storage-node/server/fetch/response_builder.h"
 #include "storage-node/server/fetch/wakeups.h"
-#include "storage-node/server/shard/shard.h"
-#include "wire/fetch.h"
-
-/* One aborted transaction, as an answer tells of it. */
-#define fetch_aborted fetch_response_responses_partitions_aborted_transactions
 
 /* Slices of one share: each holds a file open until the answer is sent. What is left out comes with the next fetch. */
 #define FETCH_SLICES_MAX THRESHOLD("fetch.slices", 512, 1, 3)
@@ -29,29 +26,15 @@ struct fetch_item {
     struct fetch_item *next_sliced; /* of the same part, with a slice, or with none after all */
     struct session_partition *session;
     struct string topic;
-    struct uuid topic_id;      /* as the request names it */
-    struct uuid real_topic_id; /* for looking it up */
-    int64_t fetch_offset;
-    int64_t high_watermark;
-    int64_t shown_watermark; /* -1: it may have been higher under another leader */
-    int64_t stable_end;      /* the last stable offset */
-    int64_t read_end;        /* this reader is shown nothing from here on: one of these two */
-    struct fetch_aborted *aborted; /* with records in `slice`, by first offset; NULL: none. memory_free */
-    int32_t aborted_count;
-    int64_t log_start_offset;
-    uint64_t readable; /* the partition's bytes_readable when it was read */
-    struct log_slice slice;
-    int32_t partition;
-    int32_t current_leader_epoch;
-    int32_t last_fetched_epoch;
-    int32_t bytes_max;
-    int32_t diverging_epoch;
-    int64_t diverging_end;
-    int32_t nearest; /* where the client is to read instead; -1: here */
-    int16_t error;
+    struct uuid topic_id;           /* as the request names it */
+    struct fetch_position position; /* with the topic's id from the metadata */
+    struct read_result result;
+    int64_t high_watermark; /* the partition's when it was read, even if the result hides it */
+    uint64_t readable;      /* the partition's bytes_readable when it was read */
+    int32_t nearest;        /* where the client is to read instead; -1: here */
     bool follows;  /* another node leads it, and the client may read here all the same */
     bool listed;   /* among the part's `sliced` */
-    bool cold;     /* `slice` is what the look-up needs in memory */
+    bool cold;     /* the result's slice is what the look-up needs in memory */
     bool watching; /* `watch` or, if it is `loading`, `load` is linked */
     bool loading;  /* with `error` for the case that it has to be answered */
 };
@@ -67,7 +50,7 @@ struct fetch_part {
     struct fetch_item *last;
     struct fetch_item *unread; /* where the READ, or the watching, goes on */
     struct env_step step;      /* does that in a later turn */
-    struct env_job warming;    /* brings into memory what look-ups need */
+    struct prefetch prefetch;  /* brings into memory what look-ups need */
     uint32_t warmings;         /* of this READ */
     bool woken;                /* since the watch began, or not to be woken */
     /* What the READ has found so far. */
@@ -98,13 +81,14 @@ struct fetch {
     int64_t bytes_max;
     int64_t bytes_each; /* while it watches: with less than this from every partition there is not enough */
     int32_t min_bytes;
-    struct env_job warming;
+    struct prefetch prefetch;
+    size_t prefetched; /* entries of `sliced` that the prefetch has passed */
+    struct response_builder builder;
     uint32_t pending; /* parts with an order */
     enum fetch_state state;
     bool home_wake; /* a wake-up of the home part is in this loop's queue: the next READ starts when it arrives */
     struct session_place place; /* how far the session knows what the request says */
     bool refused;    /* a partition had an error at home that its client must know now */
-    bool leaderless; /* the answer says of a partition that another node leads it */
     bool full;
     bool committed; /* nothing of transactions that are open or aborted (read_committed) */
     bool hurry; /* time is up or the connection is gone: answer with what there is */
@@ -122,15 +106,8 @@ void fetch_part_woke(struct env_message *message);
 /* Whether the item's error must be told now. One that lasts is no reason to end the wait for other partitions: the
  * client would ask again at once, and go on so. A session hears of it at once, but once. */
 bool fetch_error_hurries(const struct fetch_item *item);
-/* The slice is not needed. */
-void fetch_drop_slice(struct fetch_item *item);
-/* aborted_transactions.c: finds the aborted transactions of the item's slice, for a reader who wants nothing of
- * them. */
-void fetch_find_aborted(struct fetch_item *item, struct partition *partition);
 /* Answers with what was read last; the request is gone then, or soon. */
 void fetch_answer(struct fetch *fetch);
-/* Adds to a complete answer who leads the partitions that this node does not (KIP-951). */
-void fetch_name_leaders(struct shard *home, struct rpc_request *request);
 /* The request's `release`. */
 void fetch_release(struct rpc_request *request);
 

@@ -2,7 +2,6 @@
  * go on in later turns where there are many. */
 #include "common/env/disk.h"
 #include "common/wire/error.h"
-#include "storage-node/replica/followers.h"
 #include "storage-node/server/fetch/fetch.h"
 
 /* What a look at a partition costs (env_spend) beside 1: one that has something may cost some reads, and its file may
@@ -12,7 +11,7 @@
 
 bool fetch_error_hurries(const struct fetch_item *item)
 {
-    switch (item->error) {
+    switch (item->result.error) {
     case ERROR_NONE:
         return false;
     case ERROR_UNKNOWN_TOPIC_OR_PARTITION:
@@ -32,111 +31,42 @@ static void fetch_item_unwatch(struct fetch_item *item)
     }
 }
 
-/* KIP-320: the log the reader knows differs from ours where its last epoch ended. */
-static bool fetch_item_diverges(struct fetch_item *item, const struct partition *partition)
-{
-    if (item->last_fetched_epoch < 0) {
-        return false;
-    }
-    partition_log_epoch_end(partition->log, item->last_fetched_epoch, &item->diverging_epoch, &item->diverging_end);
-    if (item->diverging_epoch < 0 ||
-        (item->diverging_epoch == item->last_fetched_epoch && item->diverging_end >= item->fetch_offset)) {
-        item->diverging_epoch = -1;
-        item->diverging_end = -1;
-        return false;
-    }
-    return true;
-}
-
 /* Whether the answer has room for another slice. */
 static bool fetch_part_has_room(const struct fetch_part *part)
 {
     return part->slices == 0 || (part->slices < FETCH_SLICES_MAX && part->bytes < part->fetch->bytes_max);
 }
 
-/* Looks for the item's slice without waiting for the disk. */
-static void fetch_item_find(struct fetch_item *item, struct partition *partition)
+static struct partition *fetch_item_partition(const struct fetch_item *item)
 {
-    struct log_slice cold;
-    enum status status;
-
-    partition_log_avoid_disk(partition->log, item->part->warmings < FETCH_WARMINGS_MAX ? &cold : NULL);
-    status = partition_log_read_records(partition->log, item->fetch_offset, item->read_end, (size_t)item->bytes_max,
-                                        &item->slice);
-    partition_log_avoid_disk(partition->log, NULL);
-    if (status == STATUS_COLD) {
-        item->cold = true;
-        item->slice = cold;
-    } else if (status == STATUS_OUT_OF_RANGE) {
-        /* Where the log begins and ends is asked by ListOffsets. */
-        item->error = ERROR_OFFSET_OUT_OF_RANGE;
-        item->shown_watermark = -1;
-        item->log_start_offset = -1;
-    } else if (status != STATUS_OK) {
-        item->error = shard_error_of(status);
-    } else if (item->part->fetch->committed && item->slice.size > 0) {
-        fetch_find_aborted(item, partition);
-    }
+    return replica_set_find(&item->part->shard->replicas, item->position.topic_id, item->position.partition);
 }
 
-/* The item's partition, if it can be read here. */
-static int16_t fetch_item_partition(const struct fetch_item *item, struct partition **partition)
+static struct partition_read fetch_item_arguments(const struct fetch_item *item, const struct partition *partition)
 {
-    const struct shard *shard = item->part->shard;
-    const int16_t error = shard_partition(shard, item->real_topic_id, item->partition, partition);
-
-    return error == ERROR_NOT_LEADER_OR_FOLLOWER && item->follows && *partition != NULL &&
-                   (*partition)->state == PARTITION_ONLINE && !shard->replicas.stopping
-               ? ERROR_NONE
-               : error;
-}
-
-/* Whether the consumer can read its offset from the replica in its rack. Each replica applies retention by itself. If
- * that one answered OFFSET_OUT_OF_RANGE, the consumer would come back and be sent there again, for ever. */
-static bool fetch_item_is_near(const struct fetch_item *item, const struct partition *partition)
-{
-    return item->fetch_offset >= partition_log_start_offset(partition->log) &&
-           item->fetch_offset <= partition_log_end_offset(partition->log) &&
-           (partition->followers == NULL ||
-            !followers_starts_after(partition->followers, item->nearest, item->fetch_offset));
+    return (struct partition_read){.shard = item->part->shard,
+                                   .partition = partition,
+                                   .position = &item->position,
+                                   .isolation = item->part->fetch->committed ? READ_COMMITTED : READ_UNCOMMITTED,
+                                   .preferred_replica = item->nearest,
+                                   .bytes_max = (size_t)item->position.bytes_max,
+                                   .allow_follower = item->follows,
+                                   .offsets_only = !item->listed && !fetch_part_has_room(item->part),
+                                   .may_block = item->part->warmings >= FETCH_WARMINGS_MAX};
 }
 
 static void fetch_item_read(struct fetch_item *item)
 {
-    struct partition *partition;
+    const struct partition *partition = fetch_item_partition(item);
+    const struct partition_read read = fetch_item_arguments(item, partition);
+    const enum read_status status = partition_read(&read, &item->result);
 
-    item->cold = false;
-    item->high_watermark = -1;
-    item->shown_watermark = -1;
-    item->log_start_offset = -1;
-    item->error = fetch_item_partition(item, &partition);
-    item->loading = item->error != ERROR_NONE &&
-                    shard_partition_loading(item->part->shard, item->real_topic_id, item->partition) != NULL;
-    if (item->error == ERROR_NONE) {
-        item->error = shard_check_epoch(partition, item->current_leader_epoch);
-    }
-    if (item->nearest >= 0 && (item->error != ERROR_NONE || !fetch_item_is_near(item, partition))) {
-        item->nearest = -1;
-    }
-    if (item->error != ERROR_NONE || item->nearest >= 0) {
-        return;
-    }
-    item->readable = partition->bytes_readable;
-    item->high_watermark = partition->high_watermark;
-    item->shown_watermark = partition_end_is_known(partition) ? partition->high_watermark : -1;
-    item->stable_end = partition_stable_end(partition);
-    item->read_end = item->part->fetch->committed ? item->stable_end : item->high_watermark;
-    item->log_start_offset = partition_log_start_offset(partition->log);
-    if (fetch_item_diverges(item, partition)) {
-        return;
-    }
-    if (item->fetch_offset > item->read_end &&
-        (item->follows || item->fetch_offset <= partition_log_end_offset(partition->log))) {
-        /* Between the high watermark and the leader's end: nothing yet, but not out of range. */
-        return;
-    }
-    if (item->listed || fetch_part_has_room(item->part)) {
-        fetch_item_find(item, partition);
+    item->cold = status == READ_COLD;
+    item->loading = status == READ_NOT_YET && partition->state == PARTITION_LOADING;
+    item->nearest = item->result.preferred_replica;
+    if (status == READ_OK) {
+        item->readable = partition->bytes_readable;
+        item->high_watermark = partition->high_watermark;
     }
 }
 
@@ -169,25 +99,26 @@ static void fetch_part_list(struct fetch_part *part, struct fetch_item *item)
 /* Adds what was found of the item to what the part knows. */
 static void fetch_part_sum(struct fetch_part *part, struct fetch_item *item)
 {
-    const int64_t room = item->bytes_max - (int64_t)item->slice.size;
+    const int64_t room = item->position.bytes_max - (int64_t)item->result.slice.size;
 
     if (item->cold) {
         /* Its place is here, whatever is found in it later. */
         part->cold = true;
-        part->drive = item->slice.file->drive;
+        part->drive = item->result.slice.file->drive;
         fetch_part_list(part, item);
         return;
     }
     part->loading |= item->loading;
-    part->good |= item->loading || item->error == ERROR_NONE;
-    part->urgent |= !item->loading && (fetch_error_hurries(item) || item->diverging_epoch >= 0 || item->nearest >= 0);
+    part->good |= item->loading || item->result.error == ERROR_NONE;
+    part->urgent |=
+        !item->loading && (fetch_error_hurries(item) || item->result.diverging_epoch >= 0 || item->nearest >= 0);
     part->room = room < part->room ? room : part->room;
-    if (item->slice.size == 0) {
+    if (item->result.slice.size == 0) {
         return;
     }
     /* More is there than one slice may hold, or behind the segment's end: waiting would not make this one larger. */
-    part->urgent |= item->slice.next_offset < item->read_end;
-    part->bytes += (int64_t)item->slice.size;
+    part->urgent |= item->result.has_more;
+    part->bytes += (int64_t)item->result.slice.size;
     fetch_part_list(part, item);
 }
 
@@ -199,22 +130,27 @@ static uint32_t fetch_part_look(struct fetch_part *part, struct fetch_item *item
 
     fetch_item_read(item);
     fetch_part_sum(part, item);
-    return 1 + (item->slice.size > 0 ? FETCH_SLICE_COST : 0) +
+    return 1 + (item->result.slice.size > 0 ? FETCH_SLICE_COST : 0) +
            FETCH_OPEN_COST * (uint32_t)(file_cache_opened(files) - opened);
 }
 
-static void fetch_part_warm(struct env_job *job)
+/* Runs on a worker. The loop leaves the part alone until the prefetch is done. */
+static const struct log_slice *fetch_part_next_cold(void *context)
 {
-    const struct fetch_part *part = CONTAINER_OF(job, struct fetch_part, warming);
+    struct fetch_part *part = context;
 
-    for (const struct fetch_item *item = part->sliced; item != NULL; item = item->next_sliced) {
+    while (part->unread != NULL) {
+        const struct fetch_item *item = part->unread;
+
+        part->unread = item->next_sliced;
         if (item->cold) {
-            file_warm(item->slice.file, item->slice.position, item->slice.size);
+            return &item->result.slice;
         }
     }
+    return NULL;
 }
 
-static void fetch_part_warmed(struct env_job *job);
+static void fetch_part_prefetched(void *context);
 
 /* All items were looked at. */
 static void fetch_part_end_read(struct fetch_part *part)
@@ -223,9 +159,9 @@ static void fetch_part_end_read(struct fetch_part *part)
         fetch_part_report(part, fetch_part_was_read);
         return;
     }
-    part->warming.work = fetch_part_warm;
-    part->warming.done = fetch_part_warmed;
-    env_submit_to(part->shard->env, ENV_LANE_READ, part->drive, &part->warming);
+    part->unread = part->sliced;
+    part->prefetch = (struct prefetch){.next = fetch_part_next_cold, .done = fetch_part_prefetched, .context = part};
+    prefetch_start(part->shard->env, part->drive, &part->prefetch);
 }
 
 /* Repeats the look-ups that could not go on. */
@@ -237,7 +173,7 @@ static void fetch_part_repeat(struct env_step *step)
         uint32_t cost = 1;
 
         if (part->unread->cold) {
-            fetch_drop_slice(part->unread);
+            read_result_release(&part->unread->result);
             cost = fetch_part_look(part, part->unread);
         }
         part->unread = part->unread->next_sliced;
@@ -248,9 +184,9 @@ static void fetch_part_repeat(struct env_step *step)
     fetch_part_end_read(part);
 }
 
-static void fetch_part_warmed(struct env_job *job)
+static void fetch_part_prefetched(void *context)
 {
-    struct fetch_part *part = CONTAINER_OF(job, struct fetch_part, warming);
+    struct fetch_part *part = context;
 
     part->warmings++;
     part->cold = false;
@@ -352,13 +288,13 @@ static bool fetch_item_is_watched(const struct fetch_item *item, const struct pa
 /* False if the item's state changed since it was read. */
 static bool fetch_item_watch(struct fetch_item *item)
 {
-    struct shard *shard = item->part->shard;
-    struct partition *partition;
+    struct partition *partition = fetch_item_partition(item);
+    const struct partition_read read = fetch_item_arguments(item, partition);
     int16_t error;
+    const enum read_status status = partition_read_check_leader(&read, &error);
 
     if (item->loading) {
-        partition = shard_partition_loading(shard, item->real_topic_id, item->partition);
-        if (partition == NULL) {
+        if (status != READ_NOT_YET || partition->state != PARTITION_LOADING) {
             return false;
         }
         list_init(&item->load.link);
@@ -367,12 +303,8 @@ static bool fetch_item_watch(struct fetch_item *item)
         partition_watch_load(partition, &item->load);
         return true;
     }
-    error = fetch_item_partition(item, &partition);
-    if (error == ERROR_NONE) {
-        error = shard_check_epoch(partition, item->current_leader_epoch);
-    }
-    if (error != ERROR_NONE || item->error != ERROR_NONE) {
-        return error == item->error; /* one that lasts */
+    if (error != ERROR_NONE || item->result.error != ERROR_NONE) {
+        return error == item->result.error; /* one that lasts */
     }
     if (fetch_item_is_watched(item, partition)) {
         return true;

@@ -138,7 +138,18 @@ uint32_t fetch_subscriber_count(const struct fetch_subscriber *reader)
     return count;
 }
 
-struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int64_t bytes_left)
+void fetch_subscriber_release(struct rpc_request *request)
+{
+    while (request->release_context != NULL) {
+        struct fetch_result *report = request->release_context;
+
+        request->release_context = report->next;
+        fetch_result_free(report);
+    }
+}
+
+struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, struct rpc_request *request,
+                                           int64_t *bytes_left)
 {
     struct fetch_result *report;
 
@@ -146,10 +157,14 @@ struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int6
         return NULL;
     }
     report = LIST_ENTRY(reader->reports.next, struct fetch_result, link);
-    if (report->bytes > bytes_left) {
+    if (request->release_context != NULL && report->bytes > *bytes_left) {
         return NULL;
     }
     list_remove(&report->link);
+    *bytes_left -= report->bytes;
+    report->next = request->release_context;
+    request->release_context = report;
+    request->release = fetch_subscriber_release;
     for (uint32_t i = 0; i < reader->home->count; i++) {
         if (reader->subscriptions[i].subscription == report->subscription) {
             reader->subscriptions[i].asked = false;

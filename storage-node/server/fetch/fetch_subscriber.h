@@ -27,9 +27,13 @@ void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct
 void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report, int64_t bytes_max);
 /* The number of partition entries in the queued results. */
 uint32_t fetch_subscriber_count(const struct fetch_subscriber *reader);
-/* Takes the oldest result, which the caller frees with fetch_result_free. Returns NULL if there is none or its records
- * exceed `bytes_left`. */
-struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, int64_t bytes_left);
+/* Takes the oldest result for the response to `request`, and subtracts its records from `*bytes_left`. Returns NULL if
+ * there is none or it does not fit. The first result always fits, so that an oversized batch cannot stall the reader.
+ * The request owns the results in its `release_context`, which must be NULL before the first call. */
+struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, struct rpc_request *request,
+                                           int64_t *bytes_left);
+/* Frees the results that the request has taken. It is the request's `release`, and may also be called earlier. */
+void fetch_subscriber_release(struct rpc_request *request);
 void fetch_subscriber_end(struct fetch_subscriber *reader);
 
 #endif

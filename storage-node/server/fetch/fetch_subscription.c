@@ -7,6 +7,7 @@
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
+#include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/shard/service.h"
 
 /* A change of the high watermark alone is reported after this delay, unless another result carries it earlier. */
@@ -25,7 +26,6 @@ struct followed {
     struct fetch_subscription *subscription;
     struct partition *partition; /* NULL: this loop has no such replica */
     struct fetch_position fetch_position;
-    struct warming *warming; /* the prefetch in flight; NULL: none */
     int64_t told_watermark;
     int64_t told_replicated;
     int64_t told_start; /* the log start offset that was last reported */
@@ -35,14 +35,8 @@ struct followed {
     bool heard;         /* the position has been passed to the partition */
     bool stuck;         /* a follower was sent records but fetches the same offset again */
     bool hot;           /* the next records are taken to be in the page cache */
-};
-
-/* Prefetches records into the page cache for a reader that lags far behind. */
-struct warming {
-    struct env_job job;
-    struct fetch_subscription *subscription;
-    struct followed *followed; /* NULL: the partition has left the subscription */
-    struct log_slice slice;
+    bool prefetching;   /* records are being read into the page cache, for a reader that lags far behind */
+    bool removed;       /* it has left the subscription, and is freed when the prefetch is done */
 };
 
 struct fetch_subscription {
@@ -62,7 +56,7 @@ struct fetch_subscription {
     struct env_timer late_timer;
     struct env_timer throttle_timer;
     struct env_message end;
-    uint32_t warmings;
+    uint32_t prefetches;
     int64_t bytes_max;
     bool asked; /* a result was requested and not sent yet */
     bool late_due;
@@ -106,7 +100,7 @@ static void subscription_move(struct followed *followed, struct list *list)
 
 static void subscription_has_news(struct followed *followed)
 {
-    if (followed->named && followed->warming == NULL) {
+    if (followed->named && !followed->prefetching) {
         subscription_move(followed, &followed->subscription->news);
         followed->subscription->came++;
         env_at_turn_end(subscription_env(followed->subscription), &followed->subscription->report_hook);
@@ -154,68 +148,16 @@ static struct followed *subscription_find(const struct fetch_subscription *subsc
 
 /* --- fetch positions --- */
 
-/* KIP-320: whether the reader's log diverges from this one below its fetch offset. If so, `*epoch` and `*end` tell it
- * where to truncate. */
-static bool followed_diverges(const struct followed *followed, int32_t *epoch, int64_t *end)
+static struct partition_read followed_arguments(const struct followed *followed)
 {
-    const struct fetch_position *fetch_position = &followed->fetch_position;
+    const bool follower = subscription_is_follower(followed->subscription);
 
-    *epoch = -1;
-    *end = -1;
-    if (fetch_position->last_fetched_epoch < 0) {
-        return false;
-    }
-    partition_log_epoch_end(followed->partition->log, fetch_position->last_fetched_epoch, epoch, end);
-    if (*epoch < 0 || (*epoch == fetch_position->last_fetched_epoch && *end >= fetch_position->offset)) {
-        *epoch = -1;
-        *end = -1;
-        return false;
-    }
-    return true;
-}
-
-enum followed_state {
-    FOLLOWED_WAITS, /* for this node's metadata, or for the log to come online */
-    FOLLOWED_FAILS, /* report the item's error or diverging epoch */
-    FOLLOWED_AGREES /* the reader's log is a prefix of this one */
-};
-
-/* Validates the position: first leadership and leader epoch, then divergence, then the offset range. */
-static enum followed_state followed_judge(struct followed *followed, struct fetch_result_item *item)
-{
-    const struct replica_set *replicas = &followed->subscription->options.shard->replicas;
-    const struct fetch_position *fetch_position = &followed->fetch_position;
-    const struct partition *partition = followed->partition;
-
-    item->error = ERROR_NOT_LEADER_OR_FOLLOWER;
-    if (partition == NULL || replicas->stopping) {
-        return FOLLOWED_FAILS;
-    }
-    if (partition->state == PARTITION_OFFLINE) {
-        item->error = ERROR_KAFKA_STORAGE_ERROR;
-        return FOLLOWED_FAILS;
-    }
-    if (partition->state != PARTITION_ONLINE || (fetch_position->leader_epoch > partition->role.leader_epoch &&
-                                                 subscription_is_follower(followed->subscription))) {
-        return FOLLOWED_WAITS;
-    }
-    item->error = shard_check_epoch(partition, fetch_position->leader_epoch);
-    if (item->error == ERROR_NONE && !partition->role.leader) {
-        item->error = ERROR_NOT_LEADER_OR_FOLLOWER;
-    }
-    if (item->error != ERROR_NONE) {
-        return FOLLOWED_FAILS;
-    }
-    if (followed_diverges(followed, &item->diverging_epoch, &item->diverging_end)) {
-        return FOLLOWED_FAILS;
-    }
-    if (fetch_position->offset < partition_log_start_offset(partition->log) ||
-        fetch_position->offset > partition_log_end_offset(partition->log)) {
-        item->error = ERROR_OFFSET_OUT_OF_RANGE;
-        item->log_start_offset = partition_log_start_offset(partition->log); /* where the follower restarts its log */
-        return FOLLOWED_FAILS;
-    }
-    return FOLLOWED_AGREES;
+    return (struct partition_read){.shard = followed->subscription->options.shard,
+                                   .partition = followed->partition,
+                                   .position = &followed->fetch_position,
+                                   .isolation = follower ? READ_REPLICA : READ_UNCOMMITTED,
+                                   .preferred_replica = -1,
+                                   .epoch_first = true};
 }
 
 /* The follower's session whose position for the partition arrived last, or NULL. */
@@ -260,6 +202,20 @@ static bool followed_hear(struct followed *followed)
     return followed->heard;
 }
 
+/* Passes the position to the partition if it is valid, and schedules a read. This does not wait for the next result,
+ * because acks=all producers wait for a follower's position. */
+static void followed_apply_position(struct followed *followed)
+{
+    const struct partition_read read = followed_arguments(followed);
+    struct read_result unused;
+
+    followed->heard = false;
+    if (partition_read_check(&read, &unused) == READ_OK) {
+        (void)followed_hear(followed);
+    }
+    subscription_has_news(followed);
+}
+
 /* A follower may have two connections for a while. A request on the older one can arrive last and replace the
  * follower's position with a lower one. When a session goes away, the position of the remaining one is therefore
  * applied again: the follower will not repeat it for an idle partition. */
@@ -268,29 +224,24 @@ static void followed_make_way(struct followed *followed)
     struct partition *partition = followed->partition;
     const int32_t follower_id = followed->subscription->options.follower_id;
     struct followed *other = followed_latest(partition, follower_id);
-    struct fetch_result_item item;
 
     partition_follower_gone(partition, follower_id, followed->subscription);
     if (other != NULL) {
-        other->heard = false;
-        if (followed_judge(other, &item) == FOLLOWED_AGREES) {
-            (void)followed_hear(other);
-        }
-        subscription_has_news(other);
+        followed_apply_position(other);
     }
 }
 
 static void followed_free(struct followed *followed)
 {
-    if (followed->warming != NULL) {
-        followed->warming->followed = NULL;
-    }
     list_remove(&followed->reader.link);
     if (followed->partition != NULL && subscription_is_follower(followed->subscription)) {
         followed_make_way(followed);
     }
     list_remove(&followed->link);
-    memory_free(followed);
+    followed->removed = true;
+    if (!followed->prefetching) {
+        memory_free(followed);
+    }
 }
 
 static void subscription_forget(struct fetch_subscription *subscription, struct followed *followed)
@@ -321,7 +272,6 @@ static void followed_take_back(struct followed *followed, const struct fetch_pos
 static void subscription_take_wish(struct fetch_subscription *subscription, const struct fetch_position *fetch_position)
 {
     struct followed *followed = subscription_find(subscription, fetch_position);
-    struct fetch_result_item item;
 
     if (fetch_position->forget) {
         if (followed != NULL) {
@@ -348,16 +298,12 @@ static void subscription_take_wish(struct fetch_subscription *subscription, cons
     }
     followed->fetch_position = *fetch_position;
     followed->named = true;
-    followed->heard = false;
     followed_find_partition(followed);
     if (followed->partition != NULL && subscription_is_follower(subscription)) {
         list_remove(&followed->reader.link); /* followed_latest relies on the order of arrival */
         list_append(&followed->partition->readers, &followed->reader.link);
     }
-    if (followed_judge(followed, &item) == FOLLOWED_AGREES) {
-        (void)followed_hear(followed); /* now, not with the next result: acks=all producers wait for it */
-    }
-    subscription_has_news(followed);
+    followed_apply_position(followed);
 }
 
 static void subscription_take_orders(struct env_step *step)
@@ -396,44 +342,22 @@ static void subscription_order_arrived(struct env_message *message)
 
 /* --- results --- */
 
-static void warming_work(struct env_job *job)
-{
-    const struct warming *warming = CONTAINER_OF(job, struct warming, job);
-
-    file_warm(warming->slice.file, warming->slice.position, warming->slice.size);
-}
-
 static void subscription_check_ended(struct fetch_subscription *subscription);
 
-static void warming_done(struct env_job *job)
+static void followed_prefetched(void *context)
 {
-    struct warming *warming = CONTAINER_OF(job, struct warming, job);
-    struct fetch_subscription *subscription = warming->subscription;
+    struct followed *followed = context;
+    struct fetch_subscription *subscription = followed->subscription;
 
-    if (warming->followed != NULL) {
-        warming->followed->warming = NULL;
-        warming->followed->hot = true; /* if the pages are evicted again before the read, the loop blocks */
-        subscription_has_news(warming->followed);
+    if (followed->removed) {
+        memory_free(followed);
+    } else {
+        followed->prefetching = false;
+        followed->hot = true; /* if the pages are evicted again before the read, the loop blocks */
+        subscription_has_news(followed);
     }
-    file_unref(warming->slice.file);
-    memory_free(warming);
-    subscription->warmings--;
+    subscription->prefetches--;
     subscription_check_ended(subscription);
-}
-
-/* Starts a prefetch on a worker. The subscription's other partitions are served meanwhile. */
-static void followed_warm(struct followed *followed, const struct log_slice *cold)
-{
-    struct warming *warming = memory_alloc_zero(1, sizeof(*warming));
-
-    warming->subscription = followed->subscription;
-    warming->followed = followed;
-    warming->slice = *cold;
-    warming->job.work = warming_work;
-    warming->job.done = warming_done;
-    followed->warming = warming;
-    followed->subscription->warmings++;
-    env_submit_to(subscription_env(followed->subscription), ENV_LANE_READ, cold->file->drive, &warming->job);
 }
 
 /* KIP-73: whether the leader's replication throttle, set during a reassignment, applies. It never applies to a follower
@@ -482,32 +406,6 @@ static void subscription_is_paid_for(void *context)
     env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
 }
 
-static int64_t followed_end(const struct followed *followed)
-{
-    return subscription_is_follower(followed->subscription) ? partition_log_written_end(followed->partition->log)
-                                                            : followed->partition->high_watermark;
-}
-
-/* Reads the next slice. A follower's is lent (partition_log_lend), because its next position confirms the receipt; a
- * consumer gives no such confirmation. */
-static enum status followed_slice(struct followed *followed, size_t size_max, struct log_slice *slice)
-{
-    struct partition_log *log = followed->partition->log;
-    enum status status;
-
-    if (!subscription_is_follower(followed->subscription)) {
-        return partition_log_read_records(log, followed->fetch_position.offset, followed_end(followed), size_max,
-                                          slice);
-    }
-    status = partition_log_lend(log, followed->fetch_position.offset, followed_end(followed), size_max, slice);
-    if (status == STATUS_OK && slice->size > 0) {
-        followed->lent = slice->first_offset;
-        followed->lent_epoch = followed->partition->role.leader_epoch;
-        followed->partition->lent_end = partition_log_end_offset(log);
-    }
-    return status;
-}
-
 /* A follower refuses a batch above the epoch of its fetch, as a sign that the log was rewritten under the response. But
  * the log really has such batches if the controllers were restored from a backup, which lowers the leader epoch. Read
  * now, while this node leads, the epoch of the first batch tells the follower which case it is. */
@@ -524,80 +422,65 @@ static int32_t followed_first_epoch(const struct followed *followed, const struc
     return header.partition_leader_epoch > followed->partition->role.leader_epoch ? header.partition_leader_epoch : 0;
 }
 
-/* Reads the partition's records into the item. Returns false if they must be prefetched from disk first. */
-static bool followed_read(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
+/* Reads the partition's offsets and records. Returns false if the records must be prefetched from disk first; the
+ * subscription's other partitions are served meanwhile. A follower's slice is lent, because its next position confirms
+ * the receipt; a consumer gives no such confirmation. */
+static bool followed_read(struct followed *followed, const struct partition_read *read, struct read_result *result)
 {
-    struct partition_log *log = followed->partition->log;
-    const int64_t size = followed->fetch_position.bytes_max < size_max ? followed->fetch_position.bytes_max : size_max;
-    struct log_slice cold = {0};
-    enum status status;
+    struct partition *partition = followed->partition;
+    const enum read_status status = partition_read_records(read, result);
+    const bool has_records = status == READ_OK && result->slice.size > 0;
 
-    partition_log_avoid_disk(log, followed->hot ? NULL : &cold);
-    status = followed_slice(followed, size > 0 ? (size_t)size : 0, &item->slice);
-    partition_log_avoid_disk(log, NULL);
-    if (status == STATUS_OK && !followed->hot && item->slice.size > 0 &&
-        !file_is_cached(item->slice.file, item->slice.position, item->slice.size)) {
-        cold = item->slice;
-        item->slice = (struct log_slice){0};
-        if (followed->lent >= 0) {
-            partition_log_take_back(log, followed->lent); /* it was not sent */
+    if (has_records && read->isolation == READ_REPLICA) {
+        followed->lent = result->slice.first_offset;
+        followed->lent_epoch = partition->role.leader_epoch;
+        partition->lent_end = partition_log_end_offset(partition->log);
+    }
+    if (status == READ_COLD || (has_records && !followed->hot && prefetch_is_needed(&result->slice))) {
+        if (has_records && followed->lent >= 0) {
+            partition_log_take_back(partition->log, followed->lent); /* it was not sent */
             followed->lent = -1;
         }
-        status = STATUS_COLD;
-    }
-    if (status == STATUS_COLD) {
-        ASSERT(cold.file != NULL);
-        followed_warm(followed, &cold);
+        followed->prefetching = true;
+        followed->subscription->prefetches++;
+        prefetch_slice(subscription_env(followed->subscription), &result->slice, followed_prefetched, followed);
         return false;
     }
-    if (status != STATUS_OK) {
-        item->error = shard_error_of(status);
-    } else if (followed->stuck && item->slice.size > 0) {
-        item->first_batch_epoch = followed_first_epoch(followed, &item->slice);
+    if (has_records && followed->stuck) {
+        result->first_batch_epoch = followed_first_epoch(followed, &result->slice);
     }
+    result->purged_end = read->isolation == READ_REPLICA ? partition_log_purged_end(partition->log) : 0;
     return true;
 }
 
-/* Fills the item. Returns whether the partition has something to report now. */
-static bool followed_look(struct followed *followed, int64_t size_max, struct fetch_result_item *item)
+/* Fills the result with at most `bytes_left` of records. Returns whether the partition has something to report now. */
+static bool followed_poll(struct followed *followed, int64_t bytes_left, struct read_result *result)
 {
-    enum followed_state state;
+    const struct fetch_position *position = &followed->fetch_position;
+    const int64_t bytes_max = position->bytes_max < bytes_left ? position->bytes_max : bytes_left;
+    struct partition_read read = followed_arguments(followed);
+    const enum read_status status = partition_read_check(&read, result);
     bool throttled;
 
-    *item = (struct fetch_result_item){.topic_id = followed->fetch_position.topic_id,
-                                       .partition = followed->fetch_position.partition,
-                                       .offset = followed->fetch_position.offset,
-                                       .high_watermark = -1,
-                                       .last_stable_offset = -1,
-                                       .log_start_offset = -1,
-                                       .diverging_epoch = -1,
-                                       .diverging_end = -1};
-    followed_find_partition(followed);
-    state = followed_judge(followed, item);
-    if (state != FOLLOWED_AGREES) {
-        return state == FOLLOWED_FAILS;
+    if (status != READ_OK) {
+        return status == READ_REJECTED;
     }
     if (!followed_hear(followed)) {
         return false; /* wait until this node's metadata lists the replica */
     }
     throttled = followed_is_throttled(followed);
-    if (followed_end(followed) > followed->fetch_position.offset &&
-        ((throttled && followed_wait_for_throttle(followed)) || !followed_read(followed, size_max, item))) {
+    read.bytes_max = bytes_max > 0 ? (size_t)bytes_max : 0;
+    read.offsets_only = partition_read_end(&read) <= position->offset;
+    read.may_block = followed->hot;
+    if ((!read.offsets_only && throttled && followed_wait_for_throttle(followed)) ||
+        !followed_read(followed, &read, result)) {
         return false;
     }
     if (throttled) {
-        throttle_take(&followed->subscription->options.shard->service->send_throttle, item->slice.size,
-                      env_now_ns(subscription_env(followed->subscription)));
+        throttle_take(&read.shard->service->send_throttle, result->slice.size, env_now_ns(read.shard->env));
     }
-    if (subscription_is_follower(followed->subscription) || partition_end_is_known(followed->partition)) {
-        item->high_watermark = followed->partition->high_watermark;
-        item->last_stable_offset = partition_stable_end(followed->partition);
-    }
-    item->log_start_offset = partition_log_start_offset(followed->partition->log);
-    item->replicated_end = followed->partition->replicated_end;
-    item->purged_end = partition_log_purged_end(followed->partition->log);
-    return item->error != ERROR_NONE || item->slice.size > 0 ||
-           (followed->fetch_position.wants_watermark && item->high_watermark >= 0);
+    return result->error != ERROR_NONE || result->slice.size > 0 ||
+           (position->wants_watermark && result->high_watermark >= 0);
 }
 
 static void subscription_reported(struct env_message *message)
@@ -651,6 +534,20 @@ static void subscription_put_off(struct fetch_subscription *subscription, struct
     }
 }
 
+/* Commits the next item of the result, whose `result` is filled, and remembers the offsets that it reports. */
+static void followed_add_item(struct followed *followed, struct fetch_result *report)
+{
+    struct fetch_result_item *item = &report->items[report->count++];
+
+    item->topic_id = followed->fetch_position.topic_id;
+    item->partition = followed->fetch_position.partition;
+    item->offset = followed->fetch_position.offset;
+    followed->told_watermark = item->result.high_watermark;
+    followed->told_replicated = item->result.replicated_end;
+    followed->told_start = item->result.log_start_offset;
+    report->bytes += (int64_t)item->result.slice.size;
+}
+
 static void subscription_add_news(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
 {
     struct list *link;
@@ -658,21 +555,17 @@ static void subscription_add_news(struct fetch_subscription *subscription, struc
     while (report->count < room && (report->bytes < subscription->bytes_max || report->count == 0) &&
            (link = list_take_first(&subscription->news)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
-        struct fetch_result_item *item = &report->items[report->count];
 
         if (!followed->named) {
             continue; /* already reported: wait for the reader's next position */
         }
-        if (!followed_look(followed, subscription->bytes_max - report->bytes, item)) {
+        followed_find_partition(followed);
+        if (!followed_poll(followed, subscription->bytes_max - report->bytes, &report->items[report->count].result)) {
             subscription_put_off(subscription, followed);
             continue;
         }
         followed->named = false;
-        followed->told_watermark = item->high_watermark;
-        followed->told_replicated = item->replicated_end;
-        followed->told_start = item->log_start_offset;
-        report->bytes += (int64_t)item->slice.size;
-        report->count++;
+        followed_add_item(followed, report);
     }
 }
 
@@ -683,22 +576,14 @@ static void subscription_add_late(struct fetch_subscription *subscription, struc
 
     while (report->count < room && (link = list_take_first(&subscription->late)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
+        const struct partition_read read = followed_arguments(followed);
 
         if (!followed_is_led(followed)) {
             continue;
         }
-        report->items[report->count++] =
-            (struct fetch_result_item){.topic_id = followed->fetch_position.topic_id,
-                                       .partition = followed->fetch_position.partition,
-                                       .high_watermark = followed->partition->high_watermark,
-                                       .replicated_end = followed->partition->replicated_end,
-                                       .last_stable_offset = partition_stable_end(followed->partition),
-                                       .log_start_offset = partition_log_start_offset(followed->partition->log),
-                                       .diverging_epoch = -1,
-                                       .diverging_end = -1};
-        followed->told_watermark = followed->partition->high_watermark;
-        followed->told_replicated = followed->partition->replicated_end;
-        followed->told_start = partition_log_start_offset(followed->partition->log);
+        report->items[report->count].result = read_result_of(ERROR_NONE);
+        partition_read_offsets(&read, &report->items[report->count].result);
+        followed_add_item(followed, report);
         /* A follower with a lower log start offset sends a new position once it has deleted those records. */
         followed->named = followed->told_start <= followed->fetch_position.log_start;
     }
@@ -839,7 +724,7 @@ static void subscription_ended(struct env_message *message)
 
 static void subscription_check_ended(struct fetch_subscription *subscription)
 {
-    if (subscription->ending && subscription->warmings == 0 && !subscription->gathering) {
+    if (subscription->ending && subscription->prefetches == 0 && !subscription->gathering) {
         subscription->end.deliver = subscription_ended;
         env_post(subscription->options.home, &subscription->end);
     }
@@ -882,7 +767,7 @@ void fetch_subscription_destroy(struct fetch_subscription *subscription)
 void fetch_result_free(struct fetch_result *report)
 {
     for (uint32_t i = 0; i < report->count; i++) {
-        file_unref(report->items[i].slice.file);
+        read_result_release(&report->items[i].result);
     }
     memory_free(report);
 }

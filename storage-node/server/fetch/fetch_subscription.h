@@ -13,31 +13,13 @@
 #ifndef SERVER_FETCH_SUBSCRIPTION_H
 #define SERVER_FETCH_SUBSCRIPTION_H
 
-#include "common/base/list.h"
-#include "common/base/map.h"
 #include "common/base/threshold.h"
-#include "common/base/uuid.h"
-#include "common/env/env.h"
-#include "storage-node/log/partition_log.h"
+#include "storage-node/server/fetch/partition_read.h"
 
-struct shard;
 struct fetch_subscription;
 
 /* The maximum number of partitions in one result. */
 #define FETCH_RESULT_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
-
-/* What a Fetch request says about one partition. */
-struct fetch_position {
-    struct uuid topic_id;
-    int32_t partition;
-    int32_t leader_epoch;       /* the reader's current leader epoch; -1: not given */
-    int32_t last_fetched_epoch; /* the epoch of the reader's last batch; -1: none */
-    int32_t bytes_max;
-    int64_t offset;       /* the fetch offset; a follower has made everything below it durable */
-    int64_t log_start;    /* the follower's log start offset */
-    bool forget;          /* remove the partition from the subscription */
-    bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
-};
 
 struct fetch_update {
     struct env_message message;
@@ -54,16 +36,7 @@ struct fetch_result_item {
     struct uuid topic_id;
     int32_t partition;
     int64_t offset; /* the fetch offset that this item responds to */
-    int16_t error;
-    int64_t high_watermark;
-    int64_t last_stable_offset; /* -1 if high_watermark is -1 */
-    int64_t log_start_offset;
-    int64_t replicated_end; /* this and purged_end are for followers: see replica_purge.h */
-    int64_t purged_end;
-    int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
-    int32_t diverging_epoch;   /* -1: the logs do not diverge */
-    int64_t diverging_end;
-    struct log_slice slice; /* fetch_result_free releases the file */
+    struct read_result result;
 };
 
 struct fetch_result {

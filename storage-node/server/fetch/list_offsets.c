@@ -10,6 +10,7 @@
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
+#include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/fetch/record_time.h"
 #include "storage-node/server/shard/serial_visit.h"
 #include "wire/list_offsets.h"
@@ -192,41 +193,12 @@ static void offsets_done(struct env_job *base)
     offsets_continue(tour_shard(tour), tour, next);
 }
 
-/* Brings into memory what a look-up needs. */
-struct offsets_warming {
-    struct env_job job;
-    struct tour *tour;
-    struct offsets_item *item;
-    struct log_slice slice;
-};
-
-static void offsets_warm(struct env_job *base)
+static void offsets_prefetched(void *context)
 {
-    const struct offsets_warming *warming = CONTAINER_OF(base, struct offsets_warming, job);
+    struct offsets_item *item = context;
 
-    file_warm(warming->slice.file, warming->slice.position, warming->slice.size);
-}
-
-static void offsets_warmed(struct env_job *base)
-{
-    struct offsets_warming *warming = CONTAINER_OF(base, struct offsets_warming, job);
-    struct offsets_item *item = warming->item;
-    struct tour *tour = warming->tour;
-
-    file_unref(warming->slice.file);
-    memory_free(warming);
     item->warmings++;
-    offsets_continue(tour_shard(tour), tour, item);
-}
-
-static void offsets_wait_for(struct shard *shard, struct tour *tour, struct offsets_item *item,
-                             const struct log_slice *cold)
-{
-    struct offsets_warming *warming = memory_alloc(sizeof(*warming));
-
-    *warming = (struct offsets_warming){
-        .job = {.work = offsets_warm, .done = offsets_warmed}, .tour = tour, .item = item, .slice = *cold};
-    env_submit_to(shard->env, ENV_LANE_READ, cold->file->drive, &warming->job);
+    offsets_continue(tour_shard(item->tour), item->tour, item);
 }
 
 /* What leaders before us have shown may end later than what we know to be committed: then there is no answer yet. */
@@ -268,7 +240,8 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
                  : partition_log_find_time(partition->log, item->time, item->after, end, &slice);
     partition_log_avoid_disk(partition->log, NULL);
     if (status == STATUS_COLD) {
-        offsets_wait_for(shard, tour, item, &cold);
+        item->tour = tour;
+        prefetch_slice(shard->env, &cold, offsets_prefetched, item);
         return true;
     }
     if (status == STATUS_BUSY) {

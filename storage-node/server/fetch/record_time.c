@@ -1,48 +1,29 @@
 /* Timestamps by offset: see record_time.h. */
 #include "storage-node/server/fetch/record_time.h"
 
-#include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
+#include "storage-node/server/fetch/prefetch.h"
 
 /* Prefetches in flight per loop. Further ones are dropped, and the caller asks again later. */
-#define WARMINGS_MAX 16
+#define PREFETCHES_MAX 16
 
-struct time_warming {
-    struct env_job job;
-    struct shard *shard;
-    struct log_slice slice;
-};
-
-static void time_warm(struct env_job *job)
+static void time_prefetched(void *context)
 {
-    const struct time_warming *warming = CONTAINER_OF(job, struct time_warming, job);
+    struct shard *shard = context;
 
-    file_warm(warming->slice.file, warming->slice.position, warming->slice.size);
-}
-
-static void time_warmed(struct env_job *job)
-{
-    struct time_warming *warming = CONTAINER_OF(job, struct time_warming, job);
-
-    warming->shard->warmings--;
-    file_unref(warming->slice.file);
-    memory_free(warming);
+    shard->warmings--;
 }
 
 /* Takes over the slice's file reference. */
-static void time_warm_later(struct shard *shard, const struct log_slice *slice)
+static void time_prefetch(struct shard *shard, const struct log_slice *slice)
 {
-    struct time_warming *warming;
-
-    if (shard->warmings == WARMINGS_MAX) {
+    if (shard->warmings == PREFETCHES_MAX) {
         file_unref(slice->file);
         return;
     }
-    warming = memory_alloc_zero(1, sizeof(*warming));
-    *warming = (struct time_warming){.job = {.work = time_warm, .done = time_warmed}, .shard = shard, .slice = *slice};
     shard->warmings++;
-    env_submit_to(shard->env, ENV_LANE_READ, slice->file->drive, &warming->job);
+    prefetch_slice(shard->env, slice, time_prefetched, shard);
 }
 
 static int64_t time_in_batch(const struct batch_header *header, int64_t offset)
@@ -77,7 +58,7 @@ int64_t record_time(struct shard *shard, const struct partition *partition, int6
     status = partition_log_read(partition->log, from, partition->high_watermark, 1, true, &slice);
     partition_log_avoid_disk(partition->log, NULL);
     if (status == STATUS_COLD) {
-        time_warm_later(shard, &cold);
+        time_prefetch(shard, &cold);
         return -1;
     }
     if (status != STATUS_OK || slice.file == NULL) {
@@ -86,7 +67,7 @@ int64_t record_time(struct shard *shard, const struct partition *partition, int6
     status = file_read_cached(slice.file, slice.position, bytes, sizeof(bytes), &got);
     if (status == STATUS_COLD) {
         slice.size = sizeof(bytes);
-        time_warm_later(shard, &slice);
+        time_prefetch(shard, &slice);
         return -1;
     }
     file_unref(slice.file);

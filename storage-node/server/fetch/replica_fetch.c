@@ -12,7 +12,7 @@
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/replica_fetch.h"
 #include "storage-node/server/fetch/fetch_subscriber.h"
-#include "storage-node/server/shard/shard.h"
+#include "storage-node/server/fetch/response_builder.h"
 #include "wire/fetch.h"
 
 /* The first version that carries the follower's broker epoch. */
@@ -35,68 +35,13 @@ struct replica_session {
 
 /* --- responses --- */
 
-static void replica_fetch_release(struct rpc_request *request)
-{
-    struct fetch_result *report = request->release_context;
-
-    while (report != NULL) {
-        struct fetch_result *next = report->next;
-
-        fetch_result_free(report);
-        report = next;
-    }
-}
-
-static void answer_item(const struct fetch_result_item *item, struct fetch_response_responses_partitions *answer)
-{
-    fetch_response_responses_partitions_init(answer);
-    answer->partition_index = item->partition;
-    answer->error_code = item->error;
-    answer->high_watermark = item->high_watermark;
-    answer->last_stable_offset = item->last_stable_offset;
-    answer->log_start_offset = item->log_start_offset;
-    answer->replicated_end = item->replicated_end;
-    answer->purged_end = item->purged_end;
-    answer->first_batch_epoch = item->first_batch_epoch;
-    answer->aborted_transactions_count = -1;
-    answer->diverging_epoch.epoch = item->diverging_epoch;
-    answer->diverging_epoch.end_offset = item->diverging_end;
-    answer->records = RECORDS_EMPTY;
-    if (item->slice.size > 0) {
-        answer->records =
-            (struct records){.file = item->slice.file, .offset = item->slice.position, .size = item->slice.size};
-    }
-}
-
-/* Adds a result to the response. Consecutive partitions of one topic share a topic entry. */
-static void answer_report(struct rpc_request *request, const struct fetch_result *report)
-{
-    struct fetch_response *response = request->response;
-    struct fetch_response_responses_partitions *partitions =
-        arena_need(&request->arena, report->count, sizeof(*partitions));
-    struct fetch_response_responses *topic = NULL;
-
-    for (uint32_t i = 0; i < report->count; i++) {
-        if (i == 0 || !uuid_equal(report->items[i].topic_id, report->items[i - 1].topic_id)) {
-            topic = &response->responses[response->responses_count++];
-            fetch_response_responses_init(topic);
-            topic->topic_id = report->items[i].topic_id;
-            topic->partitions = &partitions[i];
-        }
-        answer_item(&report->items[i], &partitions[i]);
-        topic->partitions_count++;
-    }
-}
-
-/* Completes the oldest waiting fetch with the queued results that fit into max_bytes. The first result is always
- * included, so that an oversized batch cannot stall replication. */
+/* Completes the oldest waiting fetch with the queued results that fit into max_bytes. */
 static void session_answer(struct replica_session *session)
 {
     struct rpc_request *request = session->waiting[0];
     struct fetch_response *response = request->response;
-    const uint32_t count = fetch_subscriber_count(&session->reader);
-    struct fetch_result *sent = NULL;
-    struct fetch_result *report = fetch_subscriber_take(&session->reader, INT64_MAX);
+    struct response_builder builder;
+    const struct fetch_result *report;
     int64_t left = session->bytes_max;
 
     session->waiting_count--;
@@ -107,16 +52,14 @@ static void session_answer(struct replica_session *session)
         env_timer_stop(session->reader.home->env, &session->timer);
     }
     response->session_id = session->id;
-    response->responses = arena_need(&request->arena, count, sizeof(*response->responses));
-    for (; report != NULL; report = fetch_subscriber_take(&session->reader, left)) {
-        answer_report(request, report);
-        left -= report->bytes;
+    response_builder_init(&builder, request, fetch_subscriber_count(&session->reader));
+    while ((report = fetch_subscriber_take(&session->reader, request, &left)) != NULL) {
+        builder.topic = NULL;
+        for (const struct fetch_result_item *item = report->items; item < report->items + report->count; item++) {
+            response_builder_add(&builder, STRING_NULL, item->topic_id, item->partition, &item->result);
+        }
         session->reader.home->traffic.copied_out += (uint64_t)report->bytes;
-        report->next = sent;
-        sent = report;
     }
-    request->release = replica_fetch_release;
-    request->release_context = sent;
     request->cancel = NULL;
     rpc_request_complete(request);
 }

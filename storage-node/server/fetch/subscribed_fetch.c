@@ -8,14 +8,13 @@
  * An error is checked again with every fetch, but sent at most once per max_wait_ms: a client that got it in every
  * response would fetch in a busy loop. It is repeated because it may have changed, or the client may have discarded the
  * response. */
-#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
-#include "storage-node/server/fetch/fetch.h"
+#include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/fetch_subscriber.h"
+#include "storage-node/server/fetch/response_builder.h"
 #include "storage-node/server/fetch/subscribed_fetch.h"
-#include "storage-node/server/shard/leader_hint.h"
 #include "storage-node/server/shard/replica_selector.h"
 #include "storage-node/server/shard/shard.h"
 #include "wire/fetch.h"
@@ -51,18 +50,6 @@ bool subscribed_fetch_applies(const struct rpc_request *request, const struct fe
 
 /* --- the response --- */
 
-static void news_release(struct rpc_request *request)
-{
-    struct fetch_result *report = request->release_context;
-
-    while (report != NULL) {
-        struct fetch_result *next = report->next;
-
-        fetch_result_free(report);
-        report = next;
-    }
-}
-
 /* Finds the session's partition for a result item. If the session uses topic names and the topic was deleted, the
  * metadata no longer maps its id to a name, so the session is searched. */
 static struct session_partition *news_find(const struct fetch_news *news, const struct fetch_result_item *item)
@@ -84,53 +71,17 @@ static struct session_partition *news_find(const struct fetch_news *news, const 
     return NULL;
 }
 
-/* A response under construction. */
-struct news_answer {
-    struct rpc_request *request;
-    struct fetch_response_responses_partitions *next; /* the next unused partition entry */
-    struct fetch_result *reports;                     /* the results whose slices the response refers to */
-    bool leaderless;                                  /* an error in the response calls for a leader hint */
-};
-
-/* Adds a partition entry. Consecutive partitions of one topic share a topic entry. */
-static struct fetch_response_responses_partitions *answer_add(struct news_answer *answer,
-                                                              const struct session_partition *partition)
-{
-    struct fetch_response *response = answer->request->response;
-    struct fetch_response_responses *topic =
-        response->responses_count > 0 ? &response->responses[response->responses_count - 1] : NULL;
-
-    ASSERT(response->responses != NULL);
-    if (topic == NULL || !uuid_equal(topic->topic_id, partition->topic_id) ||
-        !string_equal(topic->topic, partition->topic)) {
-        topic = &response->responses[response->responses_count++];
-        fetch_response_responses_init(topic);
-        topic->topic = arena_copy_string(&answer->request->arena, partition->topic);
-        topic->topic_id = partition->topic_id;
-        topic->partitions = answer->next;
-    }
-    topic->partitions_count++;
-    fetch_response_responses_partitions_init(answer->next);
-    answer->next->partition_index = partition->partition;
-    answer->next->aborted_transactions_count = -1;
-    answer->next->records = RECORDS_EMPTY;
-    return answer->next++;
-}
-
 static bool news_error_is_due(const struct fetch_news *news, const struct session_partition *partition)
 {
     return !partition->sent_error || news->arrived_ns >= partition->error_due_ns;
 }
 
-static void answer_add_error(struct news_answer *answer, const struct fetch_news *news,
-                             struct session_partition *partition, int16_t error)
+static void response_add_error(struct response_builder *builder, const struct fetch_news *news,
+                               struct session_partition *partition, int16_t error)
 {
-    struct fetch_response_responses_partitions *place = answer_add(answer, partition);
+    const struct read_result result = read_result_of(error);
 
-    place->error_code = error;
-    place->high_watermark = -1;
-    place->last_stable_offset = -1;
-    answer->leaderless |= leader_hint_wanted(error);
+    response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &result);
     partition->sent_error = true;
     partition->error_due_ns = news->expires_ns;
     partition->sent_high_watermark = -1;
@@ -154,40 +105,31 @@ static int16_t news_error(const struct fetch_news *news, const struct session_pa
 
 /* Adds a result item to the response, unless the client has changed its fetch offset since or the response already has
  * the partition. */
-static void answer_add_item(struct news_answer *answer, struct fetch_news *news, const struct fetch_result_item *item)
+static void response_add_item(struct response_builder *builder, struct fetch_news *news,
+                              const struct fetch_result_item *item)
 {
     struct session_partition *partition = news_find(news, item);
-    struct fetch_response_responses_partitions *place;
     struct topic_traffic *traffic;
 
     if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == news->answer) {
         return;
     }
     fetch_session_name(news->session, partition); /* the position stays unless the next fetch changes it */
-    if (item->error != ERROR_NONE) {
+    if (item->result.error != ERROR_NONE) {
         if (news_error_is_due(news, partition)) {
             partition->answer = news->answer;
-            answer_add_error(answer, news, partition, news_error(news, partition, item->error));
+            response_add_error(builder, news, partition, news_error(news, partition, item->result.error));
         }
         return;
     }
     partition->answer = news->answer;
     traffic = traffic_of(&news->reader.home->traffic, item->topic_id);
     traffic->fetches++;
-    traffic->bytes_out += item->slice.size;
-    place = answer_add(answer, partition);
-    place->high_watermark = item->high_watermark;
-    place->last_stable_offset = item->last_stable_offset;
-    place->log_start_offset = item->log_start_offset;
-    place->diverging_epoch.epoch = item->diverging_epoch;
-    place->diverging_epoch.end_offset = item->diverging_end;
-    if (item->slice.size > 0) {
-        place->records =
-            (struct records){.file = item->slice.file, .offset = item->slice.position, .size = item->slice.size};
-    }
+    traffic->bytes_out += item->result.slice.size;
+    response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &item->result);
     partition->sent_error = false;
-    partition->sent_high_watermark = item->high_watermark;
-    partition->sent_log_start_offset = item->log_start_offset;
+    partition->sent_high_watermark = item->result.high_watermark;
+    partition->sent_log_start_offset = item->result.log_start_offset;
 }
 
 static uint32_t news_count_unserved(const struct fetch_news *news)
@@ -202,59 +144,44 @@ static uint32_t news_count_unserved(const struct fetch_news *news)
 }
 
 /* Adds the errors that are due and the queued results to the response. */
-static void news_fill(struct fetch_news *news, struct news_answer *answer)
+static void news_fill(struct fetch_news *news, struct response_builder *builder)
 {
-    struct fetch_response *response = answer->request->response;
-    const uint32_t count = fetch_subscriber_count(&news->reader) + news_count_unserved(news);
-    struct fetch_result *report = fetch_subscriber_take(&news->reader, INT64_MAX);
-    int64_t left = ((const struct fetch_request *)answer->request->body)->max_bytes;
+    int64_t left = ((const struct fetch_request *)news->request->body)->max_bytes;
+    const struct fetch_result *report;
 
     news->answer++;
-    response->responses = arena_need(&answer->request->arena, count, sizeof(*response->responses));
-    answer->next = arena_need(&answer->request->arena, count, sizeof(*answer->next));
+    response_builder_init(builder, news->request, fetch_subscriber_count(&news->reader) + news_count_unserved(news));
     LIST_EACH(link, &news->unserved)
     {
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
 
         if (news_error_is_due(news, partition)) {
-            answer_add_error(answer, news, partition, partition->resolved_error);
+            response_add_error(builder, news, partition, partition->resolved_error);
         }
     }
-    for (; report != NULL; report = fetch_subscriber_take(&news->reader, left)) {
+    while ((report = fetch_subscriber_take(&news->reader, news->request, &left)) != NULL) {
         for (uint32_t i = 0; i < report->count; i++) {
-            answer_add_item(answer, news, &report->items[i]);
+            response_add_item(builder, news, &report->items[i]);
         }
-        left -= report->bytes;
-        report->next = answer->reports;
-        answer->reports = report;
     }
 }
 
 /* Completes the waiting fetch if there is anything to send or `anyway` is set. Otherwise requests more results. */
 static void news_answer(struct fetch_news *news, bool anyway)
 {
-    struct shard *home = news->reader.home;
     struct rpc_request *request = news->request;
-    struct fetch_response *response = request->response;
-    struct news_answer answer = {.request = request};
+    struct response_builder builder;
 
-    news_fill(news, &answer);
-    request->release_context = answer.reports;
-    if (response->responses_count == 0 && !anyway) {
-        news_release(request);
-        request->release_context = NULL;
+    news_fill(news, &builder);
+    if (builder.topic == NULL && !anyway) {
+        fetch_subscriber_release(request);
         fetch_subscriber_send_updates(&news->reader, true, ((const struct fetch_request *)request->body)->max_bytes);
         return;
     }
     news->request = NULL;
-    env_timer_stop(home->env, &news->timer);
+    env_timer_stop(news->reader.home->env, &news->timer);
     request->cancel = NULL;
-    response->session_id = news->session->id;
-    fetch_session_end(home->sessions, news->session);
-    if (answer.leaderless) {
-        fetch_name_leaders(home, request);
-    }
-    rpc_request_complete(request);
+    response_builder_complete(&builder, news->session);
 }
 
 /* --- the fetch --- */
@@ -401,7 +328,7 @@ void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *s
     news->expires_ns = news->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
     news->taken_in = false;
     news->hurry = rpc_request_is_deserted(request);
-    request->release = news_release;
+    request->release = fetch_subscriber_release;
     request->release_context = NULL;
     request->cancel = news_cancel;
     request->cancel_context = news;

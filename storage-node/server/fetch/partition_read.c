@@ -1,0 +1,217 @@
+/* See partition_read.h. */
+#include "storage-node/server/fetch/partition_read.h"
+
+#include "common/base/memory.h"
+#include "common/env/disk.h"
+#include "common/wire/error.h"
+#include "storage-node/replica/followers.h"
+#include "wire/fetch.h"
+
+#include <stdlib.h>
+
+struct read_result read_result_of(int16_t error)
+{
+    return (struct read_result){.high_watermark = -1,
+                                .last_stable_offset = -1,
+                                .log_start_offset = -1,
+                                .diverging_end = -1,
+                                .diverging_epoch = -1,
+                                .preferred_replica = -1,
+                                .error = error};
+}
+
+void read_result_release(struct read_result *result)
+{
+    file_unref(result->slice.file);
+    result->slice = (struct log_slice){0};
+    memory_free(result->aborted);
+    result->aborted = NULL;
+    result->aborted_count = 0;
+}
+
+enum read_status partition_read_check_leader(const struct partition_read *read, int16_t *error)
+{
+    const struct partition *partition = read->partition;
+
+    *error = ERROR_NOT_LEADER_OR_FOLLOWER;
+    if (partition == NULL || read->shard->replicas.stopping) {
+        return READ_REJECTED; /* while the node stops, a worker may have the logs */
+    }
+    if (partition->state == PARTITION_OFFLINE) {
+        *error = ERROR_KAFKA_STORAGE_ERROR;
+        return READ_REJECTED;
+    }
+    if (partition->state != PARTITION_ONLINE ||
+        (read->isolation == READ_REPLICA && read->position->leader_epoch > partition->role.leader_epoch)) {
+        return READ_NOT_YET;
+    }
+    *error = shard_check_epoch(partition, read->position->leader_epoch);
+    if (!partition->role.leader && !read->allow_follower && (*error == ERROR_NONE || !read->epoch_first)) {
+        *error = ERROR_NOT_LEADER_OR_FOLLOWER;
+    }
+    return *error == ERROR_NONE ? READ_OK : READ_REJECTED;
+}
+
+/* KIP-320: whether the reader's log diverges from this one below its fetch offset. If so, the result says where. */
+static bool read_diverges(const struct partition_read *read, struct read_result *result)
+{
+    const struct fetch_position *position = read->position;
+    int32_t epoch = -1;
+    int64_t end = -1;
+
+    if (position->last_fetched_epoch >= 0) {
+        partition_log_epoch_end(read->partition->log, position->last_fetched_epoch, &epoch, &end);
+    }
+    if (epoch < 0 || (epoch == position->last_fetched_epoch && end >= position->offset)) {
+        return false;
+    }
+    result->diverging_epoch = epoch;
+    result->diverging_end = end;
+    return true;
+}
+
+static bool read_in_range(const struct partition_read *read)
+{
+    return read->position->offset >= partition_log_start_offset(read->partition->log) &&
+           read->position->offset <= partition_log_end_offset(read->partition->log);
+}
+
+/* Whether the consumer can read its offset from the preferred replica. Each replica applies retention by itself. If
+ * that one responded with OFFSET_OUT_OF_RANGE, the consumer would come back and be sent there again, for ever. */
+static bool read_redirects(const struct partition_read *read)
+{
+    return read->preferred_replica >= 0 && read_in_range(read) &&
+           (read->partition->followers == NULL ||
+            !followers_starts_after(read->partition->followers, read->preferred_replica, read->position->offset));
+}
+
+enum read_status partition_read_check(const struct partition_read *read, struct read_result *result)
+{
+    *result = read_result_of(ERROR_NONE);
+    const enum read_status status = partition_read_check_leader(read, &result->error);
+
+    if (status != READ_OK) {
+        return status;
+    }
+    if (read_diverges(read, result)) {
+        return READ_REJECTED;
+    }
+    if (!read_in_range(read)) {
+        result->error = ERROR_OFFSET_OUT_OF_RANGE;
+        result->log_start_offset = partition_log_start_offset(read->partition->log); /* a follower restarts there */
+        return READ_REJECTED;
+    }
+    return READ_OK;
+}
+
+int64_t partition_read_end(const struct partition_read *read)
+{
+    if (read->isolation == READ_REPLICA) {
+        return partition_log_written_end(read->partition->log);
+    }
+    return read->isolation == READ_COMMITTED ? partition_stable_end(read->partition) : read->partition->high_watermark;
+}
+
+void partition_read_offsets(const struct partition_read *read, struct read_result *result)
+{
+    const struct partition *partition = read->partition;
+
+    if (read->isolation == READ_REPLICA || partition_end_is_known(partition)) {
+        result->high_watermark = partition->high_watermark;
+        result->last_stable_offset = partition_stable_end(partition);
+    }
+    result->log_start_offset = partition_log_start_offset(partition->log);
+    result->replicated_end = read->isolation == READ_REPLICA ? partition->replicated_end : 0;
+}
+
+static void aborted_add(void *context, int64_t producer_id, int64_t first_offset)
+{
+    struct read_result *result = context;
+    const int32_t count = result->aborted_count;
+
+    if ((count & (count - 1)) == 0) {
+        result->aborted = memory_resize(result->aborted, count == 0 ? 1 : (size_t)count * 2, sizeof(*result->aborted));
+    }
+    result->aborted[result->aborted_count++] =
+        (struct fetch_aborted){.producer_id = producer_id, .first_offset = first_offset};
+}
+
+static int aborted_compare(const void *a, const void *b)
+{
+    const int64_t left = ((const struct fetch_aborted *)a)->first_offset;
+    const int64_t right = ((const struct fetch_aborted *)b)->first_offset;
+
+    return (left > right) - (left < right);
+}
+
+/* A read_committed consumer also receives the records of aborted transactions, and drops them by the list (KIP-98). */
+static enum status read_slice(const struct partition_read *read, int64_t end, struct read_result *result)
+{
+    struct partition_log *log = read->partition->log;
+    const int64_t offset = read->position->offset;
+    enum status status;
+
+    if (read->isolation == READ_REPLICA) {
+        return partition_log_lend(log, offset, end, read->bytes_max, &result->slice);
+    }
+    status = partition_log_read_records(log, offset, end, read->bytes_max, &result->slice);
+    if (status != STATUS_OK || read->isolation != READ_COMMITTED || result->slice.size == 0) {
+        return status;
+    }
+    status = partition_log_aborted(log, offset, result->slice.next_offset, aborted_add, result);
+    if (status != STATUS_OK) {
+        read_result_release(result); /* without the list the consumer would treat aborted records as committed */
+    } else if (result->aborted_count > 1) {
+        /* The log lists transactions by their last offset, but clients process them by their first. */
+        qsort(result->aborted, (size_t)result->aborted_count, sizeof(*result->aborted), aborted_compare);
+    }
+    return status;
+}
+
+enum read_status partition_read_records(const struct partition_read *read, struct read_result *result)
+{
+    struct partition_log *log = read->partition->log;
+    const int64_t offset = read->position->offset;
+    const int64_t end = partition_read_end(read);
+    struct log_slice cold = {0};
+    enum status status;
+
+    partition_read_offsets(read, result);
+    /* An offset between the reader's bound and the leader's log end offset has no records yet, but is not out of range.
+     * A follower does not know where the leader's log ends. */
+    if (read->offsets_only || (offset > end && (read->allow_follower || offset <= partition_log_end_offset(log)))) {
+        return READ_OK;
+    }
+    partition_log_avoid_disk(log, read->may_block ? NULL : &cold);
+    status = read_slice(read, end, result);
+    partition_log_avoid_disk(log, NULL);
+    if (status == STATUS_COLD) {
+        result->slice = cold;
+        return READ_COLD;
+    }
+    if (status == STATUS_OUT_OF_RANGE) {
+        *result = read_result_of(ERROR_NONE); /* no offsets: a consumer asks for them with ListOffsets */
+    }
+    result->error = shard_error_of(status);
+    result->has_more = result->slice.next_offset < end;
+    return status == STATUS_OK ? READ_OK : READ_REJECTED;
+}
+
+enum read_status partition_read(const struct partition_read *read, struct read_result *result)
+{
+    *result = read_result_of(ERROR_NONE);
+    const enum read_status status = partition_read_check_leader(read, &result->error);
+
+    if (status != READ_OK) {
+        return status;
+    }
+    if (read_redirects(read)) {
+        result->preferred_replica = read->preferred_replica;
+        return READ_REJECTED;
+    }
+    if (read_diverges(read, result)) {
+        partition_read_offsets(read, result);
+        return READ_REJECTED;
+    }
+    return partition_read_records(read, result); /* the log checks the range */
+}

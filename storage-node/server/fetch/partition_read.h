@@ -1,0 +1,93 @@
+/* Reads one partition for one reader, on the loop that owns it: the checks, the bounds, and a slice of a segment file.
+ * Nothing is copied and nothing waits here. The callers wait: fetch_part.c for one request, fetch_subscription.c across
+ * the requests of a session.
+ *
+ * To add a kind of reader (a share group), fill in a `struct partition_read` and call partition_read. To add a source
+ * of records (remote storage), extend read_in_range and read_slice, and return READ_COLD until the data is local. */
+#ifndef SERVER_PARTITION_READ_H
+#define SERVER_PARTITION_READ_H
+
+#include "storage-node/server/shard/shard.h"
+
+/* The wire type of one aborted transaction. */
+#define fetch_aborted fetch_response_responses_partitions_aborted_transactions
+
+/* What a Fetch request says about one partition. */
+struct fetch_position {
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;       /* the reader's current leader epoch; -1: not given */
+    int32_t last_fetched_epoch; /* the epoch of the reader's last batch; -1: none */
+    int32_t bytes_max;
+    int64_t offset;       /* the fetch offset; a follower has made everything below it durable */
+    int64_t log_start;    /* the follower's log start offset */
+    bool forget;          /* remove the partition from the subscription */
+    bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
+};
+
+enum read_isolation {
+    READ_UNCOMMITTED, /* up to the high watermark */
+    READ_COMMITTED,   /* up to the last stable offset, with the list of aborted transactions */
+    READ_REPLICA      /* up to the end of the written log; the slice is lent (partition_log_lend) */
+};
+
+/* The arguments of a read. All pointers are borrowed. */
+struct partition_read {
+    const struct shard *shard;
+    const struct partition *partition; /* NULL: this loop has no such replica */
+    const struct fetch_position *position;
+    enum read_isolation isolation;
+    int32_t preferred_replica; /* KIP-392: redirect the consumer there if that replica has its offset; -1: none */
+    size_t bytes_max;          /* the first batch is returned even if it is larger */
+    bool allow_follower;       /* KIP-392: this replica need not be the leader */
+    bool epoch_first;          /* on a replica that does not lead, an epoch error precedes NOT_LEADER_OR_FOLLOWER */
+    bool offsets_only;         /* do not look for records */
+    bool may_block;            /* wait for the disk instead of returning READ_COLD */
+};
+
+/* One partition of a Fetch response. Offsets, epochs and ids are -1 where unknown, unless noted. */
+struct read_result {
+    struct log_slice slice;
+    struct fetch_aborted *aborted; /* the transactions that overlap `slice`, by first offset */
+    int64_t high_watermark;        /* hidden from consumers while a previous leader may have shown a higher one */
+    int64_t last_stable_offset;    /* -1 if high_watermark is -1 */
+    int64_t log_start_offset;
+    int64_t replicated_end; /* this and purged_end are for followers (replica_purge.h); else 0 */
+    int64_t purged_end;
+    int64_t diverging_end; /* KIP-320: with diverging_epoch, where the reader must truncate */
+    int32_t diverging_epoch;
+    int32_t first_batch_epoch; /* for followers: the slice's first epoch, if known to exceed the leader epoch; else 0 */
+    int32_t preferred_replica;
+    int32_t aborted_count;
+    int16_t error;
+    bool has_more; /* readable records follow a slice that is not empty */
+};
+
+enum read_status {
+    READ_OK,       /* the slice is empty if there are no records yet */
+    READ_REJECTED, /* the result has an error, a diverging epoch or a preferred replica */
+    READ_NOT_YET,  /* the log is not online, or a follower knows a newer leader epoch; `error` is set for a timeout */
+    READ_COLD      /* `slice` is not records but a file range to prefetch (prefetch.h) before the read is repeated */
+};
+
+/* A result with this error code and nothing else. */
+struct read_result read_result_of(int16_t error);
+/* Releases the slice and the aborted transactions, and leaves the rest. */
+void read_result_release(struct read_result *result);
+
+/* The whole read. Overwrites `*result`, which the caller releases. */
+enum read_status partition_read(const struct partition_read *read, struct read_result *result);
+
+/* The steps of a read, for a caller that acts between them. This one checks state, leadership and leader epoch. */
+enum read_status partition_read_check_leader(const struct partition_read *read, int16_t *error);
+/* Checks the leader, then divergence, then the offset range. Overwrites `*result`. READ_OK: the reader's log is a
+ * prefix of this one, and the functions below may be called. */
+enum read_status partition_read_check(const struct partition_read *read, struct read_result *result);
+/* The offset below which the reader may see records. */
+int64_t partition_read_end(const struct partition_read *read);
+/* Sets the high watermark, last stable offset, log start offset and replicated end. */
+void partition_read_offsets(const struct partition_read *read, struct read_result *result);
+/* Sets those offsets and the slice. */
+enum read_status partition_read_records(const struct partition_read *read, struct read_result *result);
+
+#endif
