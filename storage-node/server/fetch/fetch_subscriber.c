@@ -9,9 +9,9 @@
 
 struct subscription_slot {
     struct fetch_subscription *subscription; /* NULL: nothing was ever sent to this loop */
-    struct fetch_update *order;              /* the next update; NULL: none yet */
-    uint32_t room;                           /* capacity of `order`, in positions */
-    bool asked;                              /* a result was requested and not taken yet */
+    struct fetch_update *update;             /* the next update; NULL: none yet */
+    uint32_t capacity;                       /* of `update`, in positions */
+    bool requested;                          /* a result was requested and not taken yet */
 };
 
 void fetch_subscriber_init(struct fetch_subscriber *reader)
@@ -33,13 +33,13 @@ static void reader_free_if_done(struct fetch_subscriber *reader)
         fetch_result_free(LIST_ENTRY(link, struct fetch_result, link));
     }
     for (uint32_t i = 0; i < reader->home->count; i++) {
-        memory_free(reader->subscriptions[i].order);
+        memory_free(reader->subscriptions[i].update);
     }
     memory_free(reader->subscriptions);
     reader->ended(reader);
 }
 
-static void reader_feed_reported(void *context, struct fetch_result *report)
+static void reader_result_arrived(void *context, struct fetch_result *report)
 {
     struct fetch_subscriber *reader = context;
 
@@ -49,7 +49,7 @@ static void reader_feed_reported(void *context, struct fetch_result *report)
     }
 }
 
-static void reader_feed_ended(void *context, struct fetch_subscription *subscription)
+static void reader_subscription_ended(void *context, struct fetch_subscription *subscription)
 {
     struct fetch_subscriber *reader = context;
 
@@ -59,43 +59,43 @@ static void reader_feed_ended(void *context, struct fetch_subscription *subscrip
 }
 
 /* Returns the next update for the slot's loop, with capacity for one more position. */
-static struct fetch_update *reader_next_order(struct subscription_slot *subscription)
+static struct fetch_update *reader_next_update(struct subscription_slot *subscription)
 {
-    if (subscription->order == NULL) {
-        subscription->room = 1;
-        subscription->order = fetch_update_create(subscription->room);
-    } else if (subscription->order->count == subscription->room) {
-        struct fetch_update *larger = fetch_update_create(subscription->room * 2);
+    if (subscription->update == NULL) {
+        subscription->capacity = 1;
+        subscription->update = fetch_update_create(subscription->capacity);
+    } else if (subscription->update->count == subscription->capacity) {
+        struct fetch_update *larger = fetch_update_create(subscription->capacity * 2);
 
-        memcpy(larger->positions, subscription->order->positions,
-               subscription->order->count * sizeof(larger->positions[0]));
-        larger->count = subscription->order->count;
-        memory_free(subscription->order);
-        subscription->order = larger;
-        subscription->room *= 2;
+        memcpy(larger->positions, subscription->update->positions,
+               subscription->update->count * sizeof(larger->positions[0]));
+        larger->count = subscription->update->count;
+        memory_free(subscription->update);
+        subscription->update = larger;
+        subscription->capacity *= 2;
     }
-    return subscription->order;
+    return subscription->update;
 }
 
 void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct fetch_position *fetch_position)
 {
-    struct fetch_update *order = reader_next_order(
+    struct fetch_update *update = reader_next_update(
         &reader->subscriptions[shard_of(reader->home, fetch_position->topic_id, fetch_position->partition)]);
 
-    order->positions[order->count++] = *fetch_position;
+    update->positions[update->count++] = *fetch_position;
 }
 
 static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
 {
     struct subscription_slot *subscription = &reader->subscriptions[loop];
-    struct fetch_update *order = subscription->order;
+    struct fetch_update *update = subscription->update;
     const struct fetch_subscription_options options = {
         .shard = shard_at(reader->home, loop),
         .home = reader->home->env,
         .follower_id = reader->follower_id,
         .broker_epoch = reader->broker_epoch,
-        .reported = reader_feed_reported,
-        .ended = reader_feed_ended,
+        .reported = reader_result_arrived,
+        .ended = reader_subscription_ended,
         .context = reader,
     };
 
@@ -103,8 +103,8 @@ static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
         subscription->subscription = fetch_subscription_create(&options);
         reader->subscription_count++;
     }
-    subscription->order = NULL;
-    fetch_subscription_send(subscription->subscription, order);
+    subscription->update = NULL;
+    fetch_subscription_send(subscription->subscription, update);
 }
 
 void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report, int64_t bytes_max)
@@ -113,15 +113,15 @@ void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report,
     for (uint32_t i = 0; i < reader->home->count; i++) {
         struct subscription_slot *subscription = &reader->subscriptions[i];
         const bool ask =
-            report && !subscription->asked && (subscription->order != NULL || subscription->subscription != NULL);
+            report && !subscription->requested && (subscription->update != NULL || subscription->subscription != NULL);
 
-        if (ask && subscription->order == NULL) {
-            subscription->order = fetch_update_create(0);
+        if (ask && subscription->update == NULL) {
+            subscription->update = fetch_update_create(0);
         }
-        if (subscription->order != NULL) {
-            subscription->order->report = ask;
-            subscription->order->bytes_max = bytes_max;
-            subscription->asked = subscription->asked || ask;
+        if (subscription->update != NULL) {
+            subscription->update->report = ask;
+            subscription->update->bytes_max = bytes_max;
+            subscription->requested = subscription->requested || ask;
             reader_send(reader, i);
         }
     }
@@ -167,7 +167,7 @@ struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, stru
     request->release = fetch_subscriber_release;
     for (uint32_t i = 0; i < reader->home->count; i++) {
         if (reader->subscriptions[i].subscription == report->subscription) {
-            reader->subscriptions[i].asked = false;
+            reader->subscriptions[i].requested = false;
         }
     }
     return report;

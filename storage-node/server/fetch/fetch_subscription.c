@@ -22,17 +22,17 @@
 /* One partition of a subscription. */
 struct followed {
     struct partition_reader reader; /* linked while `partition` is set */
-    struct list link;               /* in the subscription's `news`, `late` or `throttled`, or in none */
+    struct list link;               /* in the subscription's `ready`, `late` or `throttled`, or in none */
     struct fetch_subscription *subscription;
     struct partition *partition; /* NULL: this loop has no such replica */
-    struct fetch_position fetch_position;
-    int64_t told_watermark;
-    int64_t told_replicated;
-    int64_t told_start; /* the log start offset that was last reported */
+    struct fetch_position position;
+    int64_t sent_watermark;
+    int64_t sent_replicated;
+    int64_t sent_start; /* the log start offset that was last reported */
     int64_t lent;       /* first offset of the slice last sent to a follower; -1: none outstanding */
     int32_t lent_epoch; /* the leader epoch in which that slice was sent */
-    bool named;         /* the position is pending: the reader waits for a result */
-    bool heard;         /* the position has been passed to the partition */
+    bool pending;       /* the reader waits for a result for this position */
+    bool applied;       /* the position has been passed to the partition */
     bool stuck;         /* a follower was sent records but fetches the same offset again */
     bool hot;           /* the next records are taken to be in the page cache */
     bool prefetching;   /* records are being read into the page cache, for a reader that lags far behind */
@@ -42,23 +42,23 @@ struct followed {
 struct fetch_subscription {
     struct fetch_subscription_options options;
     struct map partitions; /* of struct followed */
-    struct list orders;    /* of struct fetch_update, not yet fully applied */
-    struct list news;      /* of struct followed that may have something to report */
+    struct list updates;   /* of struct fetch_update, not yet fully applied */
+    struct list ready;     /* of struct followed that may have something to report */
     struct list late;      /* of struct followed that have new offsets to report but no records */
     struct list throttled; /* of struct followed that wait for the replication throttle */
-    struct env_step order_step;
+    struct env_step update_step;
     struct env_message gather; /* posted to this loop, to wait for one iteration */
     bool gathering;            /* `gather` is in flight */
     struct env_hook report_hook;
     uint64_t gather_ns; /* since when the result is held back; 0: it is not */
-    uint32_t came;      /* counts additions to `news` */
-    uint32_t gathered;  /* the value of `came` in the previous iteration */
+    uint32_t additions; /* counts additions to `ready` */
+    uint32_t gathered;  /* the value of `additions` in the previous iteration */
     struct env_timer late_timer;
     struct env_timer throttle_timer;
     struct env_message end;
     uint32_t prefetches;
     int64_t bytes_max;
-    bool asked; /* a result was requested and not sent yet */
+    bool requested; /* a result was requested and not sent yet */
     bool late_due;
     bool ending;
 };
@@ -78,8 +78,8 @@ static bool followed_is(const void *value, const void *key)
     const struct followed *followed = value;
     const struct followed_key *wanted = key;
 
-    return followed->fetch_position.partition == wanted->partition &&
-           uuid_equal(followed->fetch_position.topic_id, wanted->topic_id);
+    return followed->position.partition == wanted->partition &&
+           uuid_equal(followed->position.topic_id, wanted->topic_id);
 }
 
 static bool subscription_is_follower(const struct fetch_subscription *subscription)
@@ -98,11 +98,11 @@ static void subscription_move(struct followed *followed, struct list *list)
     list_append(list, &followed->link);
 }
 
-static void subscription_has_news(struct followed *followed)
+static void followed_mark_ready(struct followed *followed)
 {
-    if (followed->named && !followed->prefetching) {
-        subscription_move(followed, &followed->subscription->news);
-        followed->subscription->came++;
+    if (followed->pending && !followed->prefetching) {
+        subscription_move(followed, &followed->subscription->ready);
+        followed->subscription->additions++;
         env_at_turn_end(subscription_env(followed->subscription), &followed->subscription->report_hook);
     }
 }
@@ -113,24 +113,24 @@ static void followed_leave(struct followed *followed)
 {
     list_remove(&followed->reader.link);
     followed->partition = NULL;
-    followed->heard = false;
+    followed->applied = false;
 }
 
-static void followed_news(struct partition_reader *reader)
+static void followed_changed(struct partition_reader *reader)
 {
     struct followed *followed = CONTAINER_OF(reader, struct followed, reader);
 
     if (followed->partition->state == PARTITION_CLOSING) {
         followed_leave(followed);
     }
-    subscription_has_news(followed);
+    followed_mark_ready(followed);
 }
 
 static void followed_find_partition(struct followed *followed)
 {
     if (followed->partition == NULL) {
         followed->partition = replica_set_find(&followed->subscription->options.shard->replicas,
-                                               followed->fetch_position.topic_id, followed->fetch_position.partition);
+                                               followed->position.topic_id, followed->position.partition);
         if (followed->partition != NULL) {
             list_append(&followed->partition->readers, &followed->reader.link);
         }
@@ -138,12 +138,12 @@ static void followed_find_partition(struct followed *followed)
 }
 
 static struct followed *subscription_find(const struct fetch_subscription *subscription,
-                                          const struct fetch_position *fetch_position)
+                                          const struct fetch_position *position)
 {
-    const struct followed_key key = {fetch_position->topic_id, fetch_position->partition};
+    const struct followed_key key = {position->topic_id, position->partition};
 
-    return map_find(&subscription->partitions, followed_hash(fetch_position->topic_id, fetch_position->partition),
-                    followed_is, &key);
+    return map_find(&subscription->partitions, followed_hash(position->topic_id, position->partition), followed_is,
+                    &key);
 }
 
 /* --- fetch positions --- */
@@ -154,7 +154,7 @@ static struct partition_read followed_arguments(const struct followed *followed)
 
     return (struct partition_read){.shard = followed->subscription->options.shard,
                                    .partition = followed->partition,
-                                   .position = &followed->fetch_position,
+                                   .position = &followed->position,
                                    .isolation = follower ? READ_REPLICA : READ_UNCOMMITTED,
                                    .preferred_replica = -1,
                                    .epoch_first = true};
@@ -166,7 +166,7 @@ static struct followed *followed_latest(const struct partition *partition, int32
     for (struct list *link = partition->readers.previous; link != &partition->readers; link = link->previous) {
         struct partition_reader *reader = LIST_ENTRY(link, struct partition_reader, link);
 
-        if (reader->news == followed_news) {
+        if (reader->news == followed_changed) {
             struct followed *followed = CONTAINER_OF(reader, struct followed, reader);
 
             if (followed->subscription->options.follower_id == follower_id) {
@@ -182,44 +182,44 @@ static struct followed *followed_latest(const struct partition *partition, int32
  * A position can wait a long time for this node's metadata, and the follower may have sent a newer one in another
  * session by then. The older one must not replace it: after a power cut of the follower nothing closes the older
  * connection, and the follower does not repeat its position for an idle partition. */
-static bool followed_hear(struct followed *followed)
+static bool update_follower_state(struct followed *followed)
 {
     const struct fetch_subscription *subscription = followed->subscription;
 
-    if (!followed->heard) {
+    if (!followed->applied) {
         const struct follower_state state = {.id = subscription->options.follower_id,
                                              .broker_epoch = subscription->options.broker_epoch,
-                                             .durable_end = followed->fetch_position.offset,
-                                             .log_start = followed->fetch_position.log_start,
+                                             .durable_end = followed->position.offset,
+                                             .log_start = followed->position.log_start,
                                              .source = subscription};
 
-        followed->hot = followed->fetch_position.offset + 1 >= partition_log_end_offset(followed->partition->log);
+        followed->hot = followed->position.offset + 1 >= partition_log_end_offset(followed->partition->log);
         if (subscription_is_follower(subscription) && followed_latest(followed->partition, state.id) != followed) {
             return true;
         }
-        followed->heard = !subscription_is_follower(subscription) || partition_heard(followed->partition, &state);
+        followed->applied = !subscription_is_follower(subscription) || partition_heard(followed->partition, &state);
     }
-    return followed->heard;
+    return followed->applied;
 }
 
 /* Passes the position to the partition if it is valid, and schedules a read. This does not wait for the next result,
  * because acks=all producers wait for a follower's position. */
-static void followed_apply_position(struct followed *followed)
+static void followed_accept_position(struct followed *followed)
 {
     const struct partition_read read = followed_arguments(followed);
     struct read_result unused;
 
-    followed->heard = false;
+    followed->applied = false;
     if (partition_read_check(&read, &unused) == READ_OK) {
-        (void)followed_hear(followed);
+        (void)update_follower_state(followed);
     }
-    subscription_has_news(followed);
+    followed_mark_ready(followed);
 }
 
 /* A follower may have two connections for a while. A request on the older one can arrive last and replace the
  * follower's position with a lower one. When a session goes away, the position of the remaining one is therefore
  * applied again: the follower will not repeat it for an idle partition. */
-static void followed_make_way(struct followed *followed)
+static void followed_restore_other_session(struct followed *followed)
 {
     struct partition *partition = followed->partition;
     const int32_t follower_id = followed->subscription->options.follower_id;
@@ -227,7 +227,7 @@ static void followed_make_way(struct followed *followed)
 
     partition_follower_gone(partition, follower_id, followed->subscription);
     if (other != NULL) {
-        followed_apply_position(other);
+        followed_accept_position(other);
     }
 }
 
@@ -235,7 +235,7 @@ static void followed_free(struct followed *followed)
 {
     list_remove(&followed->reader.link);
     if (followed->partition != NULL && subscription_is_follower(followed->subscription)) {
-        followed_make_way(followed);
+        followed_restore_other_session(followed);
     }
     list_remove(&followed->link);
     followed->removed = true;
@@ -248,7 +248,7 @@ static void subscription_forget(struct fetch_subscription *subscription, struct 
 {
     const bool removed =
         map_remove(&subscription->partitions,
-                   followed_hash(followed->fetch_position.topic_id, followed->fetch_position.partition), followed);
+                   followed_hash(followed->position.topic_id, followed->position.partition), followed);
 
     ASSERT(removed);
     followed_free(followed);
@@ -257,11 +257,11 @@ static void subscription_forget(struct fetch_subscription *subscription, struct 
 /* A higher fetch offset proves that the follower has received the last slice, so no socket refers to it any more and
  * the log may reuse its segment. Only in the same leader epoch: in a later one the offset may belong to other
  * records. */
-static void followed_take_back(struct followed *followed, const struct fetch_position *fetch_position)
+static void followed_return_slice(struct followed *followed, const struct fetch_position *position)
 {
     const struct partition *partition = followed->partition;
 
-    if (followed->lent >= 0 && fetch_position->offset > followed->fetch_position.offset && partition != NULL &&
+    if (followed->lent >= 0 && position->offset > followed->position.offset && partition != NULL &&
         partition->state == PARTITION_ONLINE && partition->role.leader &&
         partition->role.leader_epoch == followed->lent_epoch) {
         partition_log_take_back(partition->log, followed->lent);
@@ -269,11 +269,11 @@ static void followed_take_back(struct followed *followed, const struct fetch_pos
     followed->lent = -1;
 }
 
-static void subscription_take_wish(struct fetch_subscription *subscription, const struct fetch_position *fetch_position)
+static void subscription_set_position(struct fetch_subscription *subscription, const struct fetch_position *position)
 {
-    struct followed *followed = subscription_find(subscription, fetch_position);
+    struct followed *followed = subscription_find(subscription, position);
 
-    if (fetch_position->forget) {
+    if (position->forget) {
         if (followed != NULL) {
             subscription_forget(subscription, followed);
         }
@@ -282,61 +282,60 @@ static void subscription_take_wish(struct fetch_subscription *subscription, cons
     if (followed == NULL) {
         followed = memory_alloc_zero(1, sizeof(*followed));
         followed->subscription = subscription;
-        followed->told_watermark = -1;
+        followed->sent_watermark = -1;
         followed->lent = -1;
-        followed->reader.news = followed_news;
+        followed->reader.news = followed_changed;
         list_init(&followed->reader.link);
         list_init(&followed->link);
-        map_insert(&subscription->partitions, followed_hash(fetch_position->topic_id, fetch_position->partition),
-                   followed);
+        map_insert(&subscription->partitions, followed_hash(position->topic_id, position->partition), followed);
     }
-    followed->stuck = followed->lent >= 0 && fetch_position->offset == followed->fetch_position.offset;
-    followed_take_back(followed, fetch_position);
-    if (fetch_position->offset <= followed->fetch_position.offset) {
+    followed->stuck = followed->lent >= 0 && position->offset == followed->position.offset;
+    followed_return_slice(followed, position);
+    if (position->offset <= followed->position.offset) {
         /* The follower may have dropped the last response, for example while a worker had its log. */
-        followed->told_watermark = -1;
+        followed->sent_watermark = -1;
     }
-    followed->fetch_position = *fetch_position;
-    followed->named = true;
+    followed->position = *position;
+    followed->pending = true;
     followed_find_partition(followed);
     if (followed->partition != NULL && subscription_is_follower(subscription)) {
         list_remove(&followed->reader.link); /* followed_latest relies on the order of arrival */
         list_append(&followed->partition->readers, &followed->reader.link);
     }
-    followed_apply_position(followed);
+    followed_accept_position(followed);
 }
 
-static void subscription_take_orders(struct env_step *step)
+static void subscription_apply_updates(struct env_step *step)
 {
-    struct fetch_subscription *subscription = CONTAINER_OF(step, struct fetch_subscription, order_step);
+    struct fetch_subscription *subscription = CONTAINER_OF(step, struct fetch_subscription, update_step);
 
-    while (!list_empty(&subscription->orders)) {
-        struct fetch_update *order = LIST_ENTRY(subscription->orders.next, struct fetch_update, link);
+    while (!list_empty(&subscription->updates)) {
+        struct fetch_update *update = LIST_ENTRY(subscription->updates.next, struct fetch_update, link);
 
-        while (order->done < order->count) {
-            subscription_take_wish(subscription, &order->positions[order->done++]);
-            if (order->done < order->count && env_step_spend(subscription_env(subscription), step, 1)) {
+        while (update->done < update->count) {
+            subscription_set_position(subscription, &update->positions[update->done++]);
+            if (update->done < update->count && env_step_spend(subscription_env(subscription), step, 1)) {
                 return;
             }
         }
-        if (order->report) {
-            subscription->asked = true;
-            subscription->bytes_max = order->bytes_max;
+        if (update->report) {
+            subscription->requested = true;
+            subscription->bytes_max = update->bytes_max;
             env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
         }
-        list_remove(&order->link);
-        memory_free(order);
+        list_remove(&update->link);
+        memory_free(update);
     }
 }
 
-static void subscription_order_arrived(struct env_message *message)
+static void subscription_update_arrived(struct env_message *message)
 {
-    struct fetch_update *order = CONTAINER_OF(message, struct fetch_update, message);
-    struct fetch_subscription *subscription = order->subscription;
+    struct fetch_update *update = CONTAINER_OF(message, struct fetch_update, message);
+    struct fetch_subscription *subscription = update->subscription;
 
-    list_append(&subscription->orders, &order->link);
-    if (list_empty(&subscription->order_step.link)) {
-        subscription_take_orders(&subscription->order_step);
+    list_append(&subscription->updates, &update->link);
+    if (list_empty(&subscription->update_step.link)) {
+        subscription_apply_updates(&subscription->update_step);
     }
 }
 
@@ -354,7 +353,7 @@ static void followed_prefetched(void *context)
     } else {
         followed->prefetching = false;
         followed->hot = true; /* if the pages are evicted again before the read, the loop blocks */
-        subscription_has_news(followed);
+        followed_mark_ready(followed);
     }
     subscription->prefetches--;
     subscription_check_ended(subscription);
@@ -381,7 +380,7 @@ static bool followed_is_throttled(const struct followed *followed)
                           followed->partition->index, shard->node_id);
 }
 
-/* Returns true if the throttle is exhausted. A timer then puts the partition back on `news`. */
+/* Returns true if the throttle is exhausted. A timer then puts the partition back on `ready`. */
 static bool followed_wait_for_throttle(struct followed *followed)
 {
     struct fetch_subscription *subscription = followed->subscription;
@@ -398,11 +397,11 @@ static bool followed_wait_for_throttle(struct followed *followed)
     return true;
 }
 
-static void subscription_is_paid_for(void *context)
+static void subscription_throttle_expired(void *context)
 {
     struct fetch_subscription *subscription = context;
 
-    list_move_all(&subscription->news, &subscription->throttled);
+    list_move_all(&subscription->ready, &subscription->throttled);
     env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
 }
 
@@ -456,7 +455,7 @@ static bool followed_read(struct followed *followed, const struct partition_read
 /* Fills the result with at most `bytes_left` of records. Returns whether the partition has something to report now. */
 static bool followed_poll(struct followed *followed, int64_t bytes_left, struct read_result *result)
 {
-    const struct fetch_position *position = &followed->fetch_position;
+    const struct fetch_position *position = &followed->position;
     const int64_t bytes_max = position->bytes_max < bytes_left ? position->bytes_max : bytes_left;
     struct partition_read read = followed_arguments(followed);
     const enum read_status status = partition_read_check(&read, result);
@@ -465,7 +464,7 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     if (status != READ_OK) {
         return status == READ_REJECTED;
     }
-    if (!followed_hear(followed)) {
+    if (!update_follower_state(followed)) {
         return false; /* wait until this node's metadata lists the replica */
     }
     throttled = followed_is_throttled(followed);
@@ -492,7 +491,7 @@ static void subscription_reported(struct env_message *message)
 
 static void subscription_send_report(struct fetch_subscription *subscription, struct fetch_result *report)
 {
-    subscription->asked = false;
+    subscription->requested = false;
     if (subscription_env(subscription) == subscription->options.home) {
         subscription_reported(&report->message);
         return;
@@ -505,13 +504,13 @@ static void subscription_send_report(struct fetch_subscription *subscription, st
  * log the partition is not online; its readers are notified when the log is back. */
 static bool followed_is_led(const struct followed *followed)
 {
-    return followed->heard && followed->partition != NULL && followed->partition->state == PARTITION_ONLINE &&
+    return followed->applied && followed->partition != NULL && followed->partition->state == PARTITION_ONLINE &&
            followed->partition->role.leader;
 }
 
 /* For a partition without records to send: schedules a delayed report if the follower lacks the current high watermark,
  * log start offset or replicated end. */
-static void subscription_put_off(struct fetch_subscription *subscription, struct followed *followed)
+static void subscription_delay_offsets(struct fetch_subscription *subscription, struct followed *followed)
 {
     int64_t start;
 
@@ -519,13 +518,13 @@ static void subscription_put_off(struct fetch_subscription *subscription, struct
         return;
     }
     start = partition_log_start_offset(followed->partition->log);
-    if (followed->partition->high_watermark > followed->told_watermark || start > followed->fetch_position.log_start ||
-        followed->partition->replicated_end != followed->told_replicated) {
+    if (followed->partition->high_watermark > followed->sent_watermark || start > followed->position.log_start ||
+        followed->partition->replicated_end != followed->sent_replicated) {
         subscription_move(followed, &subscription->late);
         /* Send at once in two cases: DeleteRecords waits for every replica's log start offset, and the previous leader
          * waits for this node's high watermark to acknowledge its last appends. */
         subscription->late_due =
-            subscription->late_due || start > followed->told_start || partition_leads_newly(followed->partition);
+            subscription->late_due || start > followed->sent_start || partition_leads_newly(followed->partition);
         if (!env_timer_active(&subscription->late_timer) && !subscription->late_due) {
             env_timer_start(subscription_env(subscription), &subscription->late_timer,
                             subscription->options.shard->service->nearest ? SUBSCRIPTION_LATE_SHOWN_NS
@@ -539,42 +538,42 @@ static void followed_add_item(struct followed *followed, struct fetch_result *re
 {
     struct fetch_result_item *item = &report->items[report->count++];
 
-    item->topic_id = followed->fetch_position.topic_id;
-    item->partition = followed->fetch_position.partition;
-    item->offset = followed->fetch_position.offset;
-    followed->told_watermark = item->result.high_watermark;
-    followed->told_replicated = item->result.replicated_end;
-    followed->told_start = item->result.log_start_offset;
+    item->topic_id = followed->position.topic_id;
+    item->partition = followed->position.partition;
+    item->offset = followed->position.offset;
+    followed->sent_watermark = item->result.high_watermark;
+    followed->sent_replicated = item->result.replicated_end;
+    followed->sent_start = item->result.log_start_offset;
     report->bytes += (int64_t)item->result.slice.size;
 }
 
-static void subscription_add_news(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
+static void subscription_add_ready(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t most)
 {
     struct list *link;
 
-    while (report->count < room && (report->bytes < subscription->bytes_max || report->count == 0) &&
-           (link = list_take_first(&subscription->news)) != NULL) {
+    while (report->count < most && (report->bytes < subscription->bytes_max || report->count == 0) &&
+           (link = list_take_first(&subscription->ready)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
 
-        if (!followed->named) {
+        if (!followed->pending) {
             continue; /* already reported: wait for the reader's next position */
         }
         followed_find_partition(followed);
         if (!followed_poll(followed, subscription->bytes_max - report->bytes, &report->items[report->count].result)) {
-            subscription_put_off(subscription, followed);
+            subscription_delay_offsets(subscription, followed);
             continue;
         }
-        followed->named = false;
+        followed->pending = false;
         followed_add_item(followed, report);
     }
 }
 
-/* Adds the delayed offset reports. Any other change to a pending partition moves it from `late` to `news`. */
-static void subscription_add_late(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t room)
+/* Adds the delayed offset reports. Any other change to a pending partition moves it from `late` to `ready`. */
+static void subscription_add_late(struct fetch_subscription *subscription, struct fetch_result *report, uint32_t most)
 {
     struct list *link;
 
-    while (report->count < room && (link = list_take_first(&subscription->late)) != NULL) {
+    while (report->count < most && (link = list_take_first(&subscription->late)) != NULL) {
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
         const struct partition_read read = followed_arguments(followed);
 
@@ -585,7 +584,7 @@ static void subscription_add_late(struct fetch_subscription *subscription, struc
         partition_read_offsets(&read, &report->items[report->count].result);
         followed_add_item(followed, report);
         /* A follower with a lower log start offset sends a new position once it has deleted those records. */
-        followed->named = followed->told_start <= followed->fetch_position.log_start;
+        followed->pending = followed->sent_start <= followed->position.log_start;
     }
 }
 
@@ -616,12 +615,12 @@ static void subscription_gather_on(struct env_message *message)
 static bool subscription_gathers(struct fetch_subscription *subscription)
 {
     const uint64_t now_ns = env_now_ns(subscription_env(subscription));
-    const bool more = subscription->gather_ns == 0 || subscription->came != subscription->gathered;
+    const bool more = subscription->gather_ns == 0 || subscription->additions != subscription->gathered;
 
     if (!subscription_is_follower(subscription) || subscription->gathering) {
         return subscription->gathering;
     }
-    subscription->gathered = subscription->came;
+    subscription->gathered = subscription->additions;
     subscription->gather_ns = subscription->gather_ns == 0 ? now_ns : subscription->gather_ns;
     if (more && now_ns - subscription->gather_ns < SUBSCRIPTION_GATHER_NS) {
         subscription->gathering = true;
@@ -633,26 +632,27 @@ static bool subscription_gathers(struct fetch_subscription *subscription)
     return false;
 }
 
-static void subscription_report_news(void *context)
+static void subscription_report(void *context)
 {
     struct fetch_subscription *subscription = context;
     struct fetch_result *report;
-    uint32_t room;
+    uint32_t capacity;
 
-    if (!subscription->asked || subscription->ending || (list_empty(&subscription->news) && !subscription->late_due)) {
+    if (!subscription->requested || subscription->ending ||
+        (list_empty(&subscription->ready) && !subscription->late_due)) {
         return;
     }
     if (!subscription->late_due && subscription_gathers(subscription)) {
         return;
     }
-    room = subscription_count(&subscription->news, FETCH_RESULT_ITEMS_MAX);
-    room += subscription_count(&subscription->late, FETCH_RESULT_ITEMS_MAX - room);
-    report = memory_alloc(sizeof(*report) + room * sizeof(report->items[0]));
+    capacity = subscription_count(&subscription->ready, FETCH_RESULT_ITEMS_MAX);
+    capacity += subscription_count(&subscription->late, FETCH_RESULT_ITEMS_MAX - capacity);
+    report = memory_alloc(sizeof(*report) + capacity * sizeof(report->items[0]));
     *report = (struct fetch_result){.subscription = subscription};
     list_init(&report->link);
-    subscription_add_news(subscription, report, room);
+    subscription_add_ready(subscription, report, capacity);
     if (report->count > 0 || subscription->late_due) {
-        subscription_add_late(subscription, report, room);
+        subscription_add_late(subscription, report, capacity);
     }
     /* High watermarks that did not fit go into the next result, unless the timer will make them due. */
     subscription->late_due =
@@ -662,7 +662,7 @@ static void subscription_report_news(void *context)
     } else {
         memory_free(report);
     }
-    if (!list_empty(&subscription->news) && subscription->asked) {
+    if (!list_empty(&subscription->ready) && subscription->requested) {
         env_at_turn_end(subscription_env(subscription), &subscription->report_hook);
     }
 }
@@ -672,7 +672,7 @@ static void subscription_late_is_due(void *context)
     struct fetch_subscription *subscription = context;
 
     subscription->late_due = !list_empty(&subscription->late);
-    subscription_report_news(subscription);
+    subscription_report(subscription);
 }
 
 /* --- life cycle --- */
@@ -683,36 +683,36 @@ struct fetch_subscription *fetch_subscription_create(const struct fetch_subscrip
 
     subscription->options = *options;
     map_init(&subscription->partitions);
-    list_init(&subscription->orders);
-    list_init(&subscription->news);
+    list_init(&subscription->updates);
+    list_init(&subscription->ready);
     list_init(&subscription->late);
     list_init(&subscription->throttled);
-    list_init(&subscription->order_step.link);
-    subscription->order_step.run = subscription_take_orders;
-    env_hook_init(&subscription->report_hook, subscription_report_news, subscription);
+    list_init(&subscription->update_step.link);
+    subscription->update_step.run = subscription_apply_updates;
+    env_hook_init(&subscription->report_hook, subscription_report, subscription);
     env_timer_init(&subscription->late_timer, subscription_late_is_due, subscription);
-    env_timer_init(&subscription->throttle_timer, subscription_is_paid_for, subscription);
+    env_timer_init(&subscription->throttle_timer, subscription_throttle_expired, subscription);
     return subscription;
 }
 
-struct fetch_update *fetch_update_create(uint32_t room)
+struct fetch_update *fetch_update_create(uint32_t capacity)
 {
-    struct fetch_update *order = memory_alloc(sizeof(*order) + room * sizeof(order->positions[0]));
+    struct fetch_update *update = memory_alloc(sizeof(*update) + capacity * sizeof(update->positions[0]));
 
-    *order = (struct fetch_update){0};
-    list_init(&order->link);
-    return order;
+    *update = (struct fetch_update){0};
+    list_init(&update->link);
+    return update;
 }
 
-void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *order)
+void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *update)
 {
-    order->subscription = subscription;
+    update->subscription = subscription;
     if (subscription_env(subscription) == subscription->options.home) {
-        subscription_order_arrived(&order->message);
+        subscription_update_arrived(&update->message);
         return;
     }
-    order->message.deliver = subscription_order_arrived;
-    env_post(subscription_env(subscription), &order->message);
+    update->message.deliver = subscription_update_arrived;
+    env_post(subscription_env(subscription), &update->message);
 }
 
 static void subscription_ended(struct env_message *message)
@@ -738,11 +738,11 @@ static void subscription_end_arrived(struct env_message *message)
     size_t at = 0;
 
     subscription->ending = true;
-    env_step_cancel(&subscription->order_step);
+    env_step_cancel(&subscription->update_step);
     env_hook_cancel(&subscription->report_hook);
     env_timer_stop(subscription_env(subscription), &subscription->late_timer);
     env_timer_stop(subscription_env(subscription), &subscription->throttle_timer);
-    while ((link = list_take_first(&subscription->orders)) != NULL) {
+    while ((link = list_take_first(&subscription->updates)) != NULL) {
         memory_free(LIST_ENTRY(link, struct fetch_update, link));
     }
     while ((followed = map_next(&subscription->partitions, &at)) != NULL) {

@@ -61,8 +61,8 @@ struct fetch_subscription_options {
 
 /* The functions below are called on the home loop. fetch_subscription_send takes ownership of the update. */
 struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options);
-struct fetch_update *fetch_update_create(uint32_t room); /* empty, with capacity for `room` positions */
-void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *order);
+struct fetch_update *fetch_update_create(uint32_t capacity); /* empty; `capacity` is in positions */
+void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *update);
 /* No update may follow. Results in flight still arrive before `ended`, which must destroy the subscription. */
 void fetch_subscription_end(struct fetch_subscription *subscription);
 void fetch_subscription_destroy(struct fetch_subscription *subscription);

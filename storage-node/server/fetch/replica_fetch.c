@@ -36,7 +36,7 @@ struct replica_session {
 /* --- responses --- */
 
 /* Completes the oldest waiting fetch with the queued results that fit into max_bytes. */
-static void session_answer(struct replica_session *session)
+static void session_respond(struct replica_session *session)
 {
     struct rpc_request *request = session->waiting[0];
     struct fetch_response *response = request->response;
@@ -64,9 +64,9 @@ static void session_answer(struct replica_session *session)
     rpc_request_complete(request);
 }
 
-static void session_time_is_up(void *context)
+static void session_timed_out(void *context)
 {
-    session_answer(context);
+    session_respond(context);
 }
 
 static void replica_fetch_cancel(struct rpc_request *request)
@@ -74,7 +74,7 @@ static void replica_fetch_cancel(struct rpc_request *request)
     struct replica_session *session = request->cancel_context;
 
     while (session->waiting_count > 0) {
-        session_answer(session);
+        session_respond(session);
     }
 }
 
@@ -85,7 +85,7 @@ static void session_reported(struct fetch_subscriber *reader)
     struct replica_session *session = CONTAINER_OF(reader, struct replica_session, reader);
 
     if (session->waiting_count > 0) {
-        session_answer(session);
+        session_respond(session);
     }
     if (session->waiting_count > 0) {
         fetch_subscriber_send_updates(reader, true, session->bytes_max); /* for the fetch that still waits */
@@ -106,7 +106,7 @@ static void session_gone(void *context)
         return;
     }
     while (session->waiting_count > 0) {
-        session_answer(session);
+        session_respond(session);
     }
     fetch_subscriber_end(&session->reader);
 }
@@ -116,7 +116,7 @@ static void session_gone(void *context)
 /* Sends the request's positions to the owning loops. Forgotten partitions go first: if the leadership went away and
  * came back between two fetches, the request both forgets and names the partition. In the other order the partition
  * would be dropped while the follower waits for its records. */
-static void session_order(struct replica_session *session, const struct fetch_request *body)
+static void session_send_positions(struct replica_session *session, const struct fetch_request *body)
 {
     for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
         const struct fetch_request_forgotten_topics_data *topic = &body->forgotten_topics_data[i];
@@ -173,7 +173,7 @@ static struct replica_session *session_create(struct rpc_request *request)
                                                 .ended = session_ended};
     fetch_subscriber_init(&session->reader);
     session->id = (int32_t)(env_random(home->env) % INT32_MAX) + 1;
-    env_timer_init(&session->timer, session_time_is_up, session);
+    env_timer_init(&session->timer, session_timed_out, session);
     return session;
 }
 
@@ -181,13 +181,13 @@ static struct replica_session *session_create(struct rpc_request *request)
 static int16_t find_session(struct rpc_request *request, struct replica_session **session)
 {
     const struct fetch_request *body = request->body;
-    void **place = rpc_request_session(request, session_gone);
+    void **slot = rpc_request_session(request, session_gone);
 
     if (body->session_epoch == 0) {
-        session_gone(*place);
-        *place = session_create(request);
+        session_gone(*slot);
+        *slot = session_create(request);
     }
-    *session = *place;
+    *session = *slot;
     /* A session is bound to one broker epoch. A follower may start fetching before it learns the epoch of its new
      * registration. If the session went on, the positions sent until then would keep the old epoch, and the follower
      * would never be added to the ISR of those partitions. */
@@ -218,7 +218,7 @@ void handle_replica_fetch(struct rpc_request *request)
         return;
     }
     if (session->waiting_count == REPLICA_FETCHES_WAITING) {
-        session_answer(session);
+        session_respond(session);
     }
     session->waiting[session->waiting_count++] = request;
     session->wait_ns = wait_ms > 0 ? (uint64_t)wait_ms * NS_PER_MS : 0;
@@ -228,8 +228,8 @@ void handle_replica_fetch(struct rpc_request *request)
     if (session->waiting_count == 1) {
         env_timer_start(session->reader.home->env, &session->timer, session->wait_ns);
     }
-    session_order(session, body);
+    session_send_positions(session, body);
     if (session->waiting_count > 0 && !list_empty(&session->reader.reports)) {
-        session_answer(session);
+        session_respond(session);
     }
 }

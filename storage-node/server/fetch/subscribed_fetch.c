@@ -20,11 +20,11 @@
 #include "wire/fetch.h"
 
 /* With fewer partitions it is cheaper to read them all. */
-#define NEWS_PARTITIONS_MIN THRESHOLD("fetch.news_partitions", 32, 1, 3)
+#define SUBSCRIBE_PARTITIONS_MIN THRESHOLD("fetch.news_partitions", 32, 1, 3)
 /* A client that hardly waits expects the current state, not the results that were queued after its last fetch. */
-#define NEWS_WAIT_MIN_MS 10
+#define SUBSCRIBE_WAIT_MIN_MS 10
 
-struct fetch_news {
+struct consumer {
     struct session_news base;
     struct fetch_subscriber reader;
     struct fetch_session *session;
@@ -34,17 +34,17 @@ struct fetch_news {
     int64_t unserved_at;         /* offset of the metadata image that `unserved` is based on */
     uint64_t arrived_ns;         /* when the last fetch arrived */
     uint64_t expires_ns;         /* when the last fetch's max_wait_ms ends */
-    uint32_t answer;             /* the number of the response being built */
-    bool taken_in;               /* all positions of the request have been sent */
-    bool hurry;                  /* respond as soon as `taken_in` is set */
+    uint32_t response;           /* the number of the response being built */
+    bool positions_sent;         /* all positions of the request have been sent */
+    bool complete_early;         /* respond as soon as `positions_sent` is set */
 };
 
 bool subscribed_fetch_applies(const struct rpc_request *request, const struct fetch_session *session)
 {
     const struct fetch_request *body = request->body;
 
-    return body->session_epoch > 0 && session->by_partition.count >= NEWS_PARTITIONS_MIN && body->min_bytes <= 1 &&
-           body->max_wait_ms >= NEWS_WAIT_MIN_MS && body->isolation_level == 0 &&
+    return body->session_epoch > 0 && session->by_partition.count >= SUBSCRIBE_PARTITIONS_MIN && body->min_bytes <= 1 &&
+           body->max_wait_ms >= SUBSCRIBE_WAIT_MIN_MS && body->isolation_level == 0 &&
            !replica_selector_applies(shard_of_request(request), body->rack_id);
 }
 
@@ -52,15 +52,15 @@ bool subscribed_fetch_applies(const struct rpc_request *request, const struct fe
 
 /* Finds the session's partition for a result item. If the session uses topic names and the topic was deleted, the
  * metadata no longer maps its id to a name, so the session is searched. */
-static struct session_partition *news_find(const struct fetch_news *news, const struct fetch_result_item *item)
+static struct session_partition *consumer_find(const struct consumer *consumer, const struct fetch_result_item *item)
 {
-    const struct topic_image *topic = image_topic_by_id(news->reader.home->image, item->topic_id);
+    const struct topic_image *topic = image_topic_by_id(consumer->reader.home->image, item->topic_id);
 
-    if (topic != NULL || news->session->uses_topic_ids) {
-        return fetch_session_find(news->session, topic != NULL ? topic_image_name(topic) : STRING_NULL, item->topic_id,
-                                  item->partition);
+    if (topic != NULL || consumer->session->uses_topic_ids) {
+        return fetch_session_find(consumer->session, topic != NULL ? topic_image_name(topic) : STRING_NULL,
+                                  item->topic_id, item->partition);
     }
-    LIST_EACH(link, &news->session->partitions)
+    LIST_EACH(link, &consumer->session->partitions)
     {
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
 
@@ -71,26 +71,26 @@ static struct session_partition *news_find(const struct fetch_news *news, const 
     return NULL;
 }
 
-static bool news_error_is_due(const struct fetch_news *news, const struct session_partition *partition)
+static bool consumer_error_is_due(const struct consumer *consumer, const struct session_partition *partition)
 {
-    return !partition->sent_error || news->arrived_ns >= partition->error_due_ns;
+    return !partition->sent_error || consumer->arrived_ns >= partition->error_due_ns;
 }
 
-static void response_add_error(struct response_builder *builder, const struct fetch_news *news,
+static void response_add_error(struct response_builder *builder, const struct consumer *consumer,
                                struct session_partition *partition, int16_t error)
 {
     const struct read_result result = read_result_of(error);
 
     response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &result);
     partition->sent_error = true;
-    partition->error_due_ns = news->expires_ns;
+    partition->error_due_ns = consumer->expires_ns;
     partition->sent_high_watermark = -1;
 }
 
 /* Refines an owning loop's NOT_LEADER_OR_FOLLOWER with the metadata, which can tell that the topic is unknown. */
-static int16_t news_error(const struct fetch_news *news, const struct session_partition *partition, int16_t error)
+static int16_t consumer_error(const struct consumer *consumer, const struct session_partition *partition, int16_t error)
 {
-    const struct shard *home = news->reader.home;
+    const struct shard *home = consumer->reader.home;
     const struct topic_image *topic;
     struct partition_image row;
     int16_t known;
@@ -98,32 +98,32 @@ static int16_t news_error(const struct fetch_news *news, const struct session_pa
     if (error != ERROR_NOT_LEADER_OR_FOLLOWER) {
         return error;
     }
-    known = shard_resolve(home, home->image, news->session->uses_topic_ids ? STRING_NULL : partition->topic,
+    known = shard_resolve(home, home->image, consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
                           partition->topic_id, partition->partition, &topic, &row);
     return known != ERROR_NONE ? known : error;
 }
 
 /* Adds a result item to the response, unless the client has changed its fetch offset since or the response already has
  * the partition. */
-static void response_add_item(struct response_builder *builder, struct fetch_news *news,
+static void response_add_item(struct response_builder *builder, struct consumer *consumer,
                               const struct fetch_result_item *item)
 {
-    struct session_partition *partition = news_find(news, item);
+    struct session_partition *partition = consumer_find(consumer, item);
     struct topic_traffic *traffic;
 
-    if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == news->answer) {
+    if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == consumer->response) {
         return;
     }
-    fetch_session_name(news->session, partition); /* the position stays unless the next fetch changes it */
+    fetch_session_name(consumer->session, partition); /* the position stays unless the next fetch changes it */
     if (item->result.error != ERROR_NONE) {
-        if (news_error_is_due(news, partition)) {
-            partition->answer = news->answer;
-            response_add_error(builder, news, partition, news_error(news, partition, item->result.error));
+        if (consumer_error_is_due(consumer, partition)) {
+            partition->answer = consumer->response;
+            response_add_error(builder, consumer, partition, consumer_error(consumer, partition, item->result.error));
         }
         return;
     }
-    partition->answer = news->answer;
-    traffic = traffic_of(&news->reader.home->traffic, item->topic_id);
+    partition->answer = consumer->response;
+    traffic = traffic_of(&consumer->reader.home->traffic, item->topic_id);
     traffic->fetches++;
     traffic->bytes_out += item->result.slice.size;
     response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &item->result);
@@ -132,92 +132,94 @@ static void response_add_item(struct response_builder *builder, struct fetch_new
     partition->sent_log_start_offset = item->result.log_start_offset;
 }
 
-static uint32_t news_count_unserved(const struct fetch_news *news)
+static uint32_t consumer_count_unserved(const struct consumer *consumer)
 {
     uint32_t count = 0;
 
-    LIST_EACH(link, &news->unserved)
+    LIST_EACH(link, &consumer->unserved)
     {
-        count += news_error_is_due(news, LIST_ENTRY(link, struct session_partition, named_link)) ? 1 : 0;
+        count += consumer_error_is_due(consumer, LIST_ENTRY(link, struct session_partition, named_link)) ? 1 : 0;
     }
     return count;
 }
 
 /* Adds the errors that are due and the queued results to the response. */
-static void news_fill(struct fetch_news *news, struct response_builder *builder)
+static void consumer_fill(struct consumer *consumer, struct response_builder *builder)
 {
-    int64_t left = ((const struct fetch_request *)news->request->body)->max_bytes;
+    int64_t left = ((const struct fetch_request *)consumer->request->body)->max_bytes;
     const struct fetch_result *report;
 
-    news->answer++;
-    response_builder_init(builder, news->request, fetch_subscriber_count(&news->reader) + news_count_unserved(news));
-    LIST_EACH(link, &news->unserved)
+    consumer->response++;
+    response_builder_init(builder, consumer->request,
+                          fetch_subscriber_count(&consumer->reader) + consumer_count_unserved(consumer));
+    LIST_EACH(link, &consumer->unserved)
     {
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
 
-        if (news_error_is_due(news, partition)) {
-            response_add_error(builder, news, partition, partition->resolved_error);
+        if (consumer_error_is_due(consumer, partition)) {
+            response_add_error(builder, consumer, partition, partition->resolved_error);
         }
     }
-    while ((report = fetch_subscriber_take(&news->reader, news->request, &left)) != NULL) {
+    while ((report = fetch_subscriber_take(&consumer->reader, consumer->request, &left)) != NULL) {
         for (uint32_t i = 0; i < report->count; i++) {
-            response_add_item(builder, news, &report->items[i]);
+            response_add_item(builder, consumer, &report->items[i]);
         }
     }
 }
 
 /* Completes the waiting fetch if there is anything to send or `anyway` is set. Otherwise requests more results. */
-static void news_answer(struct fetch_news *news, bool anyway)
+static void consumer_respond(struct consumer *consumer, bool anyway)
 {
-    struct rpc_request *request = news->request;
+    struct rpc_request *request = consumer->request;
+    const struct fetch_request *body = request->body;
     struct response_builder builder;
 
-    news_fill(news, &builder);
+    consumer_fill(consumer, &builder);
     if (builder.topic == NULL && !anyway) {
         fetch_subscriber_release(request);
-        fetch_subscriber_send_updates(&news->reader, true, ((const struct fetch_request *)request->body)->max_bytes);
+        fetch_subscriber_send_updates(&consumer->reader, true, body->max_bytes);
         return;
     }
-    news->request = NULL;
-    env_timer_stop(news->reader.home->env, &news->timer);
+    consumer->request = NULL;
+    env_timer_stop(consumer->reader.home->env, &consumer->timer);
     request->cancel = NULL;
-    response_builder_complete(&builder, news->session);
+    response_builder_complete(&builder, consumer->session);
 }
 
 /* --- the fetch --- */
 
-static void news_reported(struct fetch_subscriber *reader)
+static void consumer_reported(struct fetch_subscriber *reader)
 {
-    struct fetch_news *news = CONTAINER_OF(reader, struct fetch_news, reader);
+    struct consumer *consumer = CONTAINER_OF(reader, struct consumer, reader);
 
-    if (news->request != NULL && news->taken_in) {
-        news_answer(news, false);
+    if (consumer->request != NULL && consumer->positions_sent) {
+        consumer_respond(consumer, false);
     }
 }
 
-static void news_time_is_up(void *context)
+static void consumer_timed_out(void *context)
 {
-    struct fetch_news *news = context;
+    struct consumer *consumer = context;
 
-    news->hurry = true;
-    if (news->taken_in) {
-        news_answer(news, true);
+    consumer->complete_early = true;
+    if (consumer->positions_sent) {
+        consumer_respond(consumer, true);
     }
 }
 
-static void news_cancel(struct rpc_request *request)
+static void consumer_cancel(struct rpc_request *request)
 {
-    struct fetch_news *news = request->cancel_context;
+    struct consumer *consumer = request->cancel_context;
 
-    if (news->request == request) {
-        news_time_is_up(news);
+    if (consumer->request == request) {
+        consumer_timed_out(consumer);
     }
 }
 
 /* Queues the partition's position for its owning loop, or puts the partition on `unserved`. */
-static void news_name(struct fetch_news *news, struct session_partition *partition)
+static void consumer_add_position(struct consumer *consumer, struct session_partition *partition)
 {
-    const struct shard *home = news->reader.home;
+    const struct shard *home = consumer->reader.home;
     /* As in Kafka, a partition that was added to the session is reported once even if it has no records. */
     const bool lacks_watermark = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
     const struct topic_image *topic;
@@ -225,16 +227,16 @@ static void news_name(struct fetch_news *news, struct session_partition *partiti
 
     partition->resolved_at = image_offset(home->image);
     partition->resolved_error =
-        shard_resolve(home, home->image, news->session->uses_topic_ids ? STRING_NULL : partition->topic,
+        shard_resolve(home, home->image, consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
                       partition->topic_id, partition->partition, &topic, &row);
     if (topic != NULL) {
         partition->real_topic_id = topic_image_id(topic);
     }
     if (partition->resolved_error != ERROR_NONE) {
-        list_append(&news->unserved, &partition->named_link);
+        list_append(&consumer->unserved, &partition->named_link);
         return;
     }
-    fetch_subscriber_add_position(&news->reader,
+    fetch_subscriber_add_position(&consumer->reader,
                                   &(struct fetch_position){.topic_id = partition->real_topic_id,
                                                            .partition = partition->partition,
                                                            .leader_epoch = partition->current_leader_epoch,
@@ -244,94 +246,95 @@ static void news_name(struct fetch_news *news, struct session_partition *partiti
                                                            .wants_watermark = lacks_watermark});
 }
 
-static void news_take_in(struct rpc_request *request)
+static void consumer_send_positions(struct rpc_request *request)
 {
-    struct fetch_news *news = request->cancel_context;
+    struct consumer *consumer = request->cancel_context;
     const struct fetch_request *body = request->body;
     int32_t left = FETCH_SESSION_UPDATE_MAX;
 
-    while (left-- > 0 && !list_empty(&news->session->named)) {
-        news_name(news, LIST_ENTRY(list_take_first(&news->session->named), struct session_partition, named_link));
+    while (left-- > 0 && !list_empty(&consumer->session->named)) {
+        consumer_add_position(
+            consumer, LIST_ENTRY(list_take_first(&consumer->session->named), struct session_partition, named_link));
     }
-    if (!list_empty(&news->session->named)) {
-        fetch_subscriber_send_updates(&news->reader, false, 0);
-        rpc_request_run_later(request, news_take_in);
+    if (!list_empty(&consumer->session->named)) {
+        fetch_subscriber_send_updates(&consumer->reader, false, 0);
+        rpc_request_run_later(request, consumer_send_positions);
         return;
     }
-    news->taken_in = true;
-    fetch_subscriber_send_updates(&news->reader, true, body->max_bytes);
-    if (news->hurry || !list_empty(&news->reader.reports) || news_count_unserved(news) > 0) {
-        news_answer(news, news->hurry);
+    consumer->positions_sent = true;
+    fetch_subscriber_send_updates(&consumer->reader, true, body->max_bytes);
+    if (consumer->complete_early || !list_empty(&consumer->reader.reports) || consumer_count_unserved(consumer) > 0) {
+        consumer_respond(consumer, consumer->complete_early);
     }
 }
 
 /* --- the session's subscription --- */
 
-static void news_forget(struct session_news *base, const struct session_partition *partition)
+static void consumer_forget(struct session_news *base, const struct session_partition *partition)
 {
-    struct fetch_news *news = CONTAINER_OF(base, struct fetch_news, base);
+    struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
 
     if (partition->resolved_error == ERROR_NONE) {
-        fetch_subscriber_add_position(&news->reader, &(struct fetch_position){.topic_id = partition->real_topic_id,
-                                                                              .partition = partition->partition,
-                                                                              .forget = true});
+        fetch_subscriber_add_position(&consumer->reader, &(struct fetch_position){.topic_id = partition->real_topic_id,
+                                                                                  .partition = partition->partition,
+                                                                                  .forget = true});
     }
 }
 
-static void news_end(struct session_news *base)
+static void consumer_end(struct session_news *base)
 {
-    struct fetch_news *news = CONTAINER_OF(base, struct fetch_news, base);
+    struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
 
-    if (news->request != NULL) {
-        news_answer(news, true);
+    if (consumer->request != NULL) {
+        consumer_respond(consumer, true);
     }
     /* The session's partitions outlive this list's head, which is freed at once if no loop has a subscription. */
-    list_move_all(&news->session->named, &news->unserved);
-    fetch_subscriber_end(&news->reader);
+    list_move_all(&consumer->session->named, &consumer->unserved);
+    fetch_subscriber_end(&consumer->reader);
 }
 
-static void news_ended(struct fetch_subscriber *reader)
+static void consumer_ended(struct fetch_subscriber *reader)
 {
-    memory_free(CONTAINER_OF(reader, struct fetch_news, reader));
+    memory_free(CONTAINER_OF(reader, struct consumer, reader));
 }
 
-static struct fetch_news *news_create(struct shard *home, struct fetch_session *session)
+static struct consumer *consumer_create(struct shard *home, struct fetch_session *session)
 {
-    struct fetch_news *news = memory_alloc_zero(1, sizeof(*news));
+    struct consumer *consumer = memory_alloc_zero(1, sizeof(*consumer));
 
-    news->base = (struct session_news){.forget = news_forget, .end = news_end};
-    news->reader = (struct fetch_subscriber){
-        .home = home, .follower_id = -1, .broker_epoch = -1, .reported = news_reported, .ended = news_ended};
-    fetch_subscriber_init(&news->reader);
-    news->session = session;
-    list_init(&news->unserved);
-    env_timer_init(&news->timer, news_time_is_up, news);
-    return news;
+    consumer->base = (struct session_news){.forget = consumer_forget, .end = consumer_end};
+    consumer->reader = (struct fetch_subscriber){
+        .home = home, .follower_id = -1, .broker_epoch = -1, .reported = consumer_reported, .ended = consumer_ended};
+    fetch_subscriber_init(&consumer->reader);
+    consumer->session = session;
+    list_init(&consumer->unserved);
+    env_timer_init(&consumer->timer, consumer_timed_out, consumer);
+    return consumer;
 }
 
 void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *session)
 {
     struct shard *home = shard_of_request(request);
     const struct fetch_request *body = request->body;
-    struct fetch_news *news;
+    struct consumer *consumer;
 
     if (session->news == NULL) {
-        fetch_session_set_news(session, &news_create(home, session)->base);
+        fetch_session_set_news(session, &consumer_create(home, session)->base);
     }
-    news = CONTAINER_OF(session->news, struct fetch_news, base);
-    if (news->unserved_at != image_offset(home->image)) {
-        news->unserved_at = image_offset(home->image);
-        list_move_all(&session->named, &news->unserved);
+    consumer = CONTAINER_OF(session->news, struct consumer, base);
+    if (consumer->unserved_at != image_offset(home->image)) {
+        consumer->unserved_at = image_offset(home->image);
+        list_move_all(&session->named, &consumer->unserved);
     }
-    news->request = request;
-    news->arrived_ns = env_now_ns(home->env);
-    news->expires_ns = news->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
-    news->taken_in = false;
-    news->hurry = rpc_request_is_deserted(request);
+    consumer->request = request;
+    consumer->arrived_ns = env_now_ns(home->env);
+    consumer->expires_ns = consumer->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
+    consumer->positions_sent = false;
+    consumer->complete_early = rpc_request_is_deserted(request);
     request->release = fetch_subscriber_release;
     request->release_context = NULL;
-    request->cancel = news_cancel;
-    request->cancel_context = news;
-    env_timer_start(home->env, &news->timer, (uint64_t)body->max_wait_ms * NS_PER_MS);
-    news_take_in(request);
+    request->cancel = consumer_cancel;
+    request->cancel_context = consumer;
+    env_timer_start(home->env, &consumer->timer, (uint64_t)body->max_wait_ms * NS_PER_MS);
+    consumer_send_positions(request);
 }
