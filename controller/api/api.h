@@ -14,15 +14,15 @@
 struct api_write {
     int16_t key;
     /* Decides: adds records, fills request->response. */
-    void (*decide)(struct machine *machine, const struct decision *decision, struct rpc_request *request);
+    void (*decide)(const struct decision *decision, struct rpc_request *request);
     /* How much there is to look at for the decision: topics, partitions, settings. Above RPC_LOOK_AT_ONCE it is made on
      * a worker: `decide` must not touch the machine. NULL: always little. */
     size_t (*size)(const struct rpc_request *request);
     /* The records are applied; the first is at `offset`. What could not be told before goes into the response. May be
      * NULL. */
     void (*applied)(struct machine *machine, struct rpc_request *request, int64_t offset);
-    /* Fills a response that says `error` for everything in the request. */
-    void (*fail)(struct rpc_request *request, int16_t error);
+    /* Sent with the error if the write fails as a whole (api_fail). May be NULL. */
+    const char *error_message;
     /* If no record was decided and nothing else is on its way, the answer needs no proof that this controller still
      * leads, unless it stood still. */
     bool hasty;
@@ -47,6 +47,8 @@ const struct api_write *api_write_find(int16_t key);
 bool api_is_shared(const struct rpc_request *request);
 /* For rpc_server_options: whether `subject` is that of a controller's certificate. */
 bool api_is_server_certificate(void *service, uint32_t listener, struct string subject);
+/* Discards what the response holds and completes the request with `error`, through the API's error builder. */
+void api_fail(struct rpc_request *request, int16_t error);
 /* Carries out a write, or passes it on. The handler of all writes. */
 void api_write_handle(struct rpc_request *request);
 /* Passes a request that only the active controller can answer on to it; `request` is that of a write or of
@@ -80,7 +82,6 @@ void api_fetch(struct rpc_request *request);
 void api_api_versions(struct rpc_request *request);
 void api_describe_configs(struct rpc_request *request);
 void api_describe_quorum(struct rpc_request *request);
-void api_describe_quorum_fail(struct rpc_request *request, int16_t error);
 void api_fetch_snapshot(struct rpc_request *request);
 void api_describe_cluster(struct rpc_request *request);
 void api_describe_user_scram_credentials(struct rpc_request *request);

@@ -20,8 +20,9 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
     }
 }
 
-static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
+static void decide(const struct decision *decision, struct rpc_request *request)
 {
+    struct machine *machine = api_machine(request);
     const struct broker_heartbeat_request *body = request->body;
     const struct broker_heartbeat_response *response = request->response;
 
@@ -34,12 +35,5 @@ static void decide(struct machine *machine, const struct decision *decision, str
     elections_continue(machine, decision);
 }
 
-static void fail(struct rpc_request *request, int16_t error)
-{
-    struct broker_heartbeat_response *response = request->response;
-
-    response->error_code = error;
-}
-
 const struct api_write api_broker_heartbeat = {
-    .key = API_BROKER_HEARTBEAT, .decide = decide, .fail = fail, .hasty = true, .direct = true};
+    .key = API_BROKER_HEARTBEAT, .decide = decide, .hasty = true, .direct = true};

@@ -14,8 +14,9 @@ static void heard(struct machine *machine, struct rpc_request *request, int64_t 
     api_bind_node(request, body->broker_id);
 }
 
-static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
+static void decide(const struct decision *decision, struct rpc_request *request)
 {
+    struct machine *machine = api_machine(request);
     const struct broker_registration_request *body = request->body;
     struct broker_registration_response *response = request->response;
 
@@ -52,12 +53,5 @@ static void applied(struct machine *machine, struct rpc_request *request, int64_
     heard(machine, request, broker->epoch);
 }
 
-static void fail(struct rpc_request *request, int16_t error)
-{
-    struct broker_registration_response *response = request->response;
-
-    response->error_code = error;
-}
-
 const struct api_write api_broker_registration = {
-    .key = API_BROKER_REGISTRATION, .decide = decide, .applied = applied, .fail = fail, .direct = true};
+    .key = API_BROKER_REGISTRATION, .decide = decide, .applied = applied, .direct = true};

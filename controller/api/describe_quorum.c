@@ -116,22 +116,6 @@ static void fill_partition(struct rpc_request *request, struct string topic, int
     fill_observers(request, answer);
 }
 
-void api_describe_quorum_fail(struct rpc_request *request, int16_t error)
-{
-    struct describe_quorum_response *response = request->response;
-
-    /* The codes of the quorum's own API: Kafka's clients look for another leader on this one. */
-    response->error_code = error == ERROR_NOT_CONTROLLER ? ERROR_NOT_LEADER_OR_FOLLOWER : error;
-    response->topics_count = 0;
-    response->nodes_count = 0;
-}
-
-static void refuse(struct rpc_request *request, int16_t error)
-{
-    api_describe_quorum_fail(request, error);
-    rpc_request_complete(request);
-}
-
 void api_describe_quorum(struct rpc_request *request)
 {
     const struct machine *machine = api_machine(request);
@@ -141,7 +125,7 @@ void api_describe_quorum(struct rpc_request *request)
 
     if (request->named > NAMED_MAX) {
         /* There is one partition to ask for. */
-        refuse(request, ERROR_INVALID_REQUEST);
+        api_fail(request, ERROR_INVALID_REQUEST);
         return;
     }
     if (!machine->active) {
@@ -149,7 +133,7 @@ void api_describe_quorum(struct rpc_request *request)
         return;
     }
     if (!machine_is_active(machine)) {
-        refuse(request, ERROR_NOT_CONTROLLER);
+        api_fail(request, ERROR_NOT_CONTROLLER);
         return;
     }
     response->topics_count = body->topics_count;

@@ -180,19 +180,6 @@ static bool cursor_valid(const struct describe_topic_partitions_request *body)
     return body->topics_count == 0 && body->cursor->partition_index >= 0;
 }
 
-/* The request as a whole is wrong: there is no other place to say so than with each topic. */
-static void refuse(struct rpc_request *request)
-{
-    const struct describe_topic_partitions_request *body = request->body;
-    struct page page = {.request = request, .response = request->response};
-
-    page.response->topics_count = 0;
-    for (int32_t i = 0; i < body->topics_count; i++) {
-        add_topic(&page, body->topics[i].name)->error_code = ERROR_INVALID_REQUEST;
-    }
-    rpc_request_complete(request);
-}
-
 static void look(struct rpc_request *request, const struct image *image)
 {
     const struct describe_topic_partitions_request *body = request->body;
@@ -226,7 +213,7 @@ void api_describe_topic_partitions(struct rpc_request *request)
     struct image *image = api_machine(request)->image;
 
     if (!cursor_valid(body)) {
-        refuse(request);
+        api_fail(request, ERROR_INVALID_REQUEST);
         return;
     }
     /* A page of all topics holds as many partitions as it may, if there are so many. */

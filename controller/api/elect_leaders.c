@@ -1,19 +1,12 @@
 /* ElectLeaders (KIP-460). */
-#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "controller/api/api.h"
 #include "controller/state/partition_table.h"
 #include "wire/elect_leaders.h"
 
-static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
+static void decide(const struct decision *decision, struct rpc_request *request)
 {
-    (void)machine;
     partition_table_elect(decision, request->body, request->response);
-}
-
-static void fail(struct rpc_request *request, int16_t error)
-{
-    rpc_answer_failure(request, error, "The controllers could not commit the leader election.");
 }
 
 /* A request for all partitions always counts as large. */
@@ -25,4 +18,9 @@ static size_t size(const struct rpc_request *request)
 }
 
 const struct api_write api_elect_leaders = {
-    .key = API_ELECT_LEADERS, .decide = decide, .fail = fail, .size = size, .by_log_ends = true};
+    .key = API_ELECT_LEADERS,
+    .decide = decide,
+    .size = size,
+    .by_log_ends = true,
+    .error_message = "The controllers could not commit the leader election.",
+};

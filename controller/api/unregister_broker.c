@@ -3,8 +3,10 @@
 #include "controller/state/broker_table.h"
 #include "wire/unregister_broker.h"
 
-static void decide(struct machine *machine, const struct decision *decision, struct rpc_request *request)
+static void decide(const struct decision *decision, struct rpc_request *request)
 {
+    struct machine *machine = api_machine(request);
+
     broker_table_unregister(decision, request->body, request->response);
     elections_continue(machine, decision);
 }
@@ -17,12 +19,4 @@ static void applied(struct machine *machine, struct rpc_request *request, int64_
     heartbeat_table_remove(&machine->heartbeats, body->broker_id);
 }
 
-static void fail(struct rpc_request *request, int16_t error)
-{
-    struct unregister_broker_response *response = request->response;
-
-    response->error_code = error;
-}
-
-const struct api_write api_unregister_broker = {
-    .key = API_UNREGISTER_BROKER, .decide = decide, .applied = applied, .fail = fail};
+const struct api_write api_unregister_broker = {.key = API_UNREGISTER_BROKER, .decide = decide, .applied = applied};

@@ -6,6 +6,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
+#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 
@@ -57,24 +58,23 @@ static int16_t error_of(enum status status)
     }
 }
 
-static void fail(struct rpc_request *request, int16_t error)
+void api_fail(struct rpc_request *request, int16_t error)
 {
     const struct api_write *kind = api_write_find(request->api->key);
 
-    request->api->response.init(request->response);
-    if (kind != NULL) {
-        kind->fail(request, error);
-    } else {
-        ASSERT(request->api->key == API_DESCRIBE_QUORUM);
-        api_describe_quorum_fail(request, error);
+    /* DescribeQuorum uses the quorum's error codes: Kafka's clients look for another leader on this one. */
+    if (request->api->key == API_DESCRIBE_QUORUM && error == ERROR_NOT_CONTROLLER) {
+        error = ERROR_NOT_LEADER_OR_FOLLOWER;
     }
+    request->api->response.init(request->response);
+    rpc_answer_failure(request, error, kind != NULL ? kind->error_message : NULL);
     rpc_request_complete(request);
 }
 
 /* Once it was sent, whatever happened to the connection says nothing about the request. */
 static void not_passed_on(struct rpc_request *request, enum status why)
 {
-    fail(request, why == STATUS_NOT_LEADER ? ERROR_NOT_CONTROLLER : ERROR_REQUEST_TIMED_OUT);
+    api_fail(request, why == STATUS_NOT_LEADER ? ERROR_NOT_CONTROLLER : ERROR_REQUEST_TIMED_OUT);
 }
 
 void api_pass_on(struct rpc_request *request)
@@ -88,7 +88,7 @@ static void committed(struct machine_write *write, enum status status)
     struct rpc_request *request = pending->request;
 
     if (status != STATUS_OK) {
-        fail(request, error_of(status));
+        api_fail(request, error_of(status));
         return;
     }
     if (write->offset >= 0 && pending->kind->applied != NULL) {
@@ -133,7 +133,7 @@ static void begin(struct api_pending *pending)
 
 static void decide(struct api_pending *pending)
 {
-    pending->kind->decide(api_machine(pending->request), &pending->decision, pending->request);
+    pending->kind->decide(&pending->decision, pending->request);
 }
 
 static void begin_anew(struct api_pending *pending)
@@ -195,7 +195,7 @@ static void deliberate_next(struct machine *machine)
             return;
         }
         list_remove(&pending->link);
-        fail(pending->request, ERROR_NOT_CONTROLLER);
+        api_fail(pending->request, ERROR_NOT_CONTROLLER);
     }
 }
 
@@ -230,7 +230,7 @@ static void deliberated(struct rpc_request *request)
         carry_out(pending);
     } else {
         machine_drop_draft(&pending->write);
-        fail(request, ERROR_NOT_CONTROLLER);
+        api_fail(request, ERROR_NOT_CONTROLLER);
     }
     deliberate_next(machine);
 }
@@ -293,7 +293,7 @@ void api_write_handle(struct rpc_request *request)
     if (machine_is_active(machine)) {
         write_here(request, kind, slow);
     } else if (machine->active || kind->direct) {
-        fail(request, ERROR_NOT_CONTROLLER);
+        api_fail(request, ERROR_NOT_CONTROLLER);
     } else {
         api_pass_on(request);
     }

@@ -1,4 +1,4 @@
-/* An answer that says of everything that was asked: it failed. */
+/* See error_response.h. */
 #include "common/rpc/server/error_response.h"
 
 #include "wire/add_partitions_to_txn.h"
@@ -24,14 +24,21 @@
 #include "wire/fetch_snapshot.h"
 #include "wire/incremental_alter_configs.h"
 #include "wire/list_config_resources.h"
-#include "wire/list_offsets.h"
 #include "wire/list_partition_reassignments.h"
-#include "wire/offset_for_leader_epoch.h"
 #include "wire/unregister_broker.h"
 #include "wire/update_features.h"
 #include "wire/write_txn_markers.h"
 
-static void fail_create_topics(struct rpc_request *request, int16_t error, struct string text)
+static void set_message(struct string *field, struct rpc_error error)
+{
+    if (error.message != NULL) {
+        *field = string_of(error.message);
+    }
+}
+
+/* --- responses with an error for each item of the request --- */
+
+static bool fail_create_topics(struct rpc_request *request, struct rpc_error error)
 {
     const struct create_topics_request *body = request->body;
     struct create_topics_response *response = request->response;
@@ -41,12 +48,15 @@ static void fail_create_topics(struct rpc_request *request, int16_t error, struc
     for (int32_t i = 0; i < body->topics_count; i++) {
         create_topics_response_topics_init(&response->topics[i]);
         response->topics[i].name = body->topics[i].name;
-        response->topics[i].error_code = error;
-        response->topics[i].error_message = text;
+        response->topics[i].error_code = error.code;
+        set_message(&response->topics[i].error_message, error);
+        /* A controller that could not commit sends neither a message nor a list of configs. */
+        response->topics[i].configs_count = error.message == NULL ? -1 : 0;
     }
+    return true;
 }
 
-static void fail_delete_topics(struct rpc_request *request, int16_t error, struct string text)
+static bool fail_delete_topics(struct rpc_request *request, struct rpc_error error)
 {
     const struct delete_topics_request *body = request->body;
     struct delete_topics_response *response = request->response;
@@ -59,12 +69,13 @@ static void fail_delete_topics(struct rpc_request *request, int16_t error, struc
         delete_topics_response_responses_init(&response->responses[i]);
         response->responses[i].name = by_row ? body->topics[i].name : body->topic_names[i];
         response->responses[i].topic_id = by_row ? body->topics[i].topic_id : UUID_ZERO;
-        response->responses[i].error_code = error;
-        response->responses[i].error_message = text;
+        response->responses[i].error_code = error.code;
+        set_message(&response->responses[i].error_message, error);
     }
+    return true;
 }
 
-static void fail_create_partitions(struct rpc_request *request, int16_t error, struct string text)
+static bool fail_create_partitions(struct rpc_request *request, struct rpc_error error)
 {
     const struct create_partitions_request *body = request->body;
     struct create_partitions_response *response = request->response;
@@ -74,66 +85,41 @@ static void fail_create_partitions(struct rpc_request *request, int16_t error, s
     for (int32_t i = 0; i < body->topics_count; i++) {
         create_partitions_response_results_init(&response->results[i]);
         response->results[i].name = body->topics[i].name;
-        response->results[i].error_code = error;
-        response->results[i].error_message = text;
+        response->results[i].error_code = error.code;
+        set_message(&response->results[i].error_message, error);
     }
+    return true;
 }
 
-static void fail_alter_configs(struct rpc_request *request, int16_t error, struct string text)
-{
-    const struct alter_configs_request *body = request->body;
-    struct alter_configs_response *response = request->response;
-
-    response->responses_count = body->resources_count;
-    response->responses = arena_need(&request->arena, (size_t)body->resources_count, sizeof(*response->responses));
-    for (int32_t i = 0; i < body->resources_count; i++) {
-        alter_configs_response_responses_init(&response->responses[i]);
-        response->responses[i].resource_type = body->resources[i].resource_type;
-        response->responses[i].resource_name = body->resources[i].resource_name;
-        response->responses[i].error_code = error;
-        response->responses[i].error_message = text;
+#define FAIL_EACH_RESOURCE(name, api, rows)                                                                            \
+    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    {                                                                                                                  \
+        const struct api##_request *body = request->body;                                                              \
+        struct api##_response *response = request->response;                                                           \
+                                                                                                                       \
+        response->rows##_count = body->resources_count;                                                                \
+        response->rows = arena_need(&request->arena, (size_t)body->resources_count, sizeof(*response->rows));          \
+        for (int32_t i = 0; i < body->resources_count; i++) {                                                          \
+            api##_response_##rows##_init(&response->rows[i]);                                                          \
+            response->rows[i].resource_type = body->resources[i].resource_type;                                        \
+            response->rows[i].resource_name = body->resources[i].resource_name;                                        \
+            response->rows[i].error_code = error.code;                                                                 \
+            set_message(&response->rows[i].error_message, error);                                                      \
+        }                                                                                                              \
+        return true;                                                                                                   \
     }
-}
 
-static void fail_incremental_alter_configs(struct rpc_request *request, int16_t error, struct string text)
-{
-    const struct incremental_alter_configs_request *body = request->body;
-    struct incremental_alter_configs_response *response = request->response;
+FAIL_EACH_RESOURCE(fail_alter_configs, alter_configs, responses)
+FAIL_EACH_RESOURCE(fail_describe_configs, describe_configs, results)
+FAIL_EACH_RESOURCE(fail_incremental_alter_configs, incremental_alter_configs, responses)
 
-    response->responses_count = body->resources_count;
-    response->responses = arena_need(&request->arena, (size_t)body->resources_count, sizeof(*response->responses));
-    for (int32_t i = 0; i < body->resources_count; i++) {
-        incremental_alter_configs_response_responses_init(&response->responses[i]);
-        response->responses[i].resource_type = body->resources[i].resource_type;
-        response->responses[i].resource_name = body->resources[i].resource_name;
-        response->responses[i].error_code = error;
-        response->responses[i].error_message = text;
-    }
-}
-
-static void fail_describe_configs(struct rpc_request *request, int16_t error, struct string text)
-{
-    const struct describe_configs_request *body = request->body;
-    struct describe_configs_response *response = request->response;
-
-    response->results_count = body->resources_count;
-    response->results = arena_need(&request->arena, (size_t)body->resources_count, sizeof(*response->results));
-    for (int32_t i = 0; i < body->resources_count; i++) {
-        describe_configs_response_results_init(&response->results[i]);
-        response->results[i].resource_type = body->resources[i].resource_type;
-        response->results[i].resource_name = body->resources[i].resource_name;
-        response->results[i].error_code = error;
-        response->results[i].error_message = text;
-    }
-}
-
-static void fail_elect_leaders(struct rpc_request *request, int16_t error, struct string text)
+static bool fail_elect_leaders(struct rpc_request *request, struct rpc_error error)
 {
     const struct elect_leaders_request *body = request->body;
     struct elect_leaders_response *response = request->response;
     const int32_t count = body->topic_partitions_count > 0 ? body->topic_partitions_count : 0;
 
-    response->error_code = error;
+    response->error_code = error.code;
     response->replica_election_results_count = count;
     response->replica_election_results =
         arena_need(&request->arena, (size_t)count, sizeof(*response->replica_election_results));
@@ -149,13 +135,14 @@ static void fail_elect_leaders(struct rpc_request *request, int16_t error, struc
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             elect_leaders_response_replica_election_results_partition_result_init(&row->partition_result[j]);
             row->partition_result[j].partition_id = topic->partitions[j];
-            row->partition_result[j].error_code = error;
-            row->partition_result[j].error_message = text;
+            row->partition_result[j].error_code = error.code;
+            set_message(&row->partition_result[j].error_message, error);
         }
     }
+    return true;
 }
 
-static void fail_alter_credentials(struct rpc_request *request, int16_t error, struct string text)
+static bool fail_alter_user_scram_credentials(struct rpc_request *request, struct rpc_error error)
 {
     const struct alter_user_scram_credentials_request *body = request->body;
     struct alter_user_scram_credentials_response *response = request->response;
@@ -167,17 +154,18 @@ static void fail_alter_credentials(struct rpc_request *request, int16_t error, s
         alter_user_scram_credentials_response_results_init(&response->results[i]);
         response->results[i].user = i < body->deletions_count ? body->deletions[i].name
                                                               : body->upsertions[i - body->deletions_count].name;
-        response->results[i].error_code = error;
-        response->results[i].error_message = text;
+        response->results[i].error_code = error.code;
+        set_message(&response->results[i].error_message, error);
     }
+    return true;
 }
 
-static void fail_fetch(struct rpc_request *request, int16_t error)
+static bool fail_fetch(struct rpc_request *request, struct rpc_error error)
 {
     const struct fetch_request *body = request->body;
     struct fetch_response *response = request->response;
 
-    response->error_code = error;
+    response->error_code = error.code;
     response->responses_count = body->topics_count;
     response->responses = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->responses));
     for (int32_t i = 0; i < body->topics_count; i++) {
@@ -192,57 +180,12 @@ static void fail_fetch(struct rpc_request *request, int16_t error)
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             fetch_response_responses_partitions_init(&row->partitions[j]);
             row->partitions[j].partition_index = topic->partitions[j].partition;
-            row->partitions[j].error_code = error;
+            row->partitions[j].error_code = error.code;
             row->partitions[j].high_watermark = -1;
             row->partitions[j].records = RECORDS_EMPTY;
         }
     }
-}
-
-static void fail_list_offsets(struct rpc_request *request, int16_t error)
-{
-    const struct list_offsets_request *body = request->body;
-    struct list_offsets_response *response = request->response;
-
-    response->topics_count = body->topics_count;
-    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
-    for (int32_t i = 0; i < body->topics_count; i++) {
-        const struct list_offsets_request_topics *topic = &body->topics[i];
-        struct list_offsets_response_topics *row = &response->topics[i];
-
-        list_offsets_response_topics_init(row);
-        row->name = topic->name;
-        row->partitions_count = topic->partitions_count;
-        row->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*row->partitions));
-        for (int32_t j = 0; j < topic->partitions_count; j++) {
-            list_offsets_response_topics_partitions_init(&row->partitions[j]);
-            row->partitions[j].partition_index = topic->partitions[j].partition_index;
-            row->partitions[j].error_code = error;
-        }
-    }
-}
-
-static void fail_offset_for_leader_epoch(struct rpc_request *request, int16_t error)
-{
-    const struct offset_for_leader_epoch_request *body = request->body;
-    struct offset_for_leader_epoch_response *response = request->response;
-
-    response->topics_count = body->topics_count;
-    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
-    for (int32_t i = 0; i < body->topics_count; i++) {
-        const struct offset_for_leader_epoch_request_topics *topic = &body->topics[i];
-        struct offset_for_leader_epoch_response_topics *row = &response->topics[i];
-
-        offset_for_leader_epoch_response_topics_init(row);
-        row->topic = topic->topic;
-        row->partitions_count = topic->partitions_count;
-        row->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*row->partitions));
-        for (int32_t j = 0; j < topic->partitions_count; j++) {
-            offset_for_leader_epoch_response_topics_partitions_init(&row->partitions[j]);
-            row->partitions[j].partition = topic->partitions[j].partition;
-            row->partitions[j].error_code = error;
-        }
-    }
+    return true;
 }
 
 static void fail_marker(const struct write_txn_markers_request_markers *marker,
@@ -265,7 +208,7 @@ static void fail_marker(const struct write_txn_markers_request_markers *marker,
     }
 }
 
-static void fail_write_txn_markers(struct rpc_request *request, int16_t error)
+static bool fail_write_txn_markers(struct rpc_request *request, struct rpc_error error)
 {
     const struct write_txn_markers_request *body = request->body;
     struct write_txn_markers_response *response = request->response;
@@ -273,12 +216,13 @@ static void fail_write_txn_markers(struct rpc_request *request, int16_t error)
     response->markers_count = body->markers_count;
     response->markers = arena_need(&request->arena, (size_t)body->markers_count, sizeof(*response->markers));
     for (int32_t i = 0; i < body->markers_count; i++) {
-        fail_marker(&body->markers[i], &response->markers[i], error, &request->arena);
+        fail_marker(&body->markers[i], &response->markers[i], error.code, &request->arena);
     }
+    return true;
 }
 
 /* False if the request is for all topics: the response has errors only for named ones. */
-static bool fail_describe_topic_partitions(struct rpc_request *request, int16_t error)
+static bool fail_describe_topic_partitions(struct rpc_request *request, struct rpc_error error)
 {
     const struct describe_topic_partitions_request *body = request->body;
     struct describe_topic_partitions_response *response = request->response;
@@ -288,119 +232,87 @@ static bool fail_describe_topic_partitions(struct rpc_request *request, int16_t 
     for (int32_t i = 0; i < body->topics_count; i++) {
         describe_topic_partitions_response_topics_init(&response->topics[i]);
         response->topics[i].name = body->topics[i].name;
-        response->topics[i].error_code = error;
+        response->topics[i].error_code = error.code;
     }
     return body->topics_count > 0;
 }
 
-/* For the APIs whose response has one error for the whole request. */
-static bool fail_as_a_whole(struct rpc_request *request, int16_t error, const char *text)
+/* --- responses with one error for the whole request --- */
+
+/* False before version 4, which has only errors for partitions. */
+static bool fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_error error)
 {
-    switch (request->api->key) {
-    case API_DESCRIBE_USER_SCRAM_CREDENTIALS:
-        ((struct describe_user_scram_credentials_response *)request->response)->error_code = error;
-        ((struct describe_user_scram_credentials_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_ALTER_PARTITION_REASSIGNMENTS:
-        ((struct alter_partition_reassignments_response *)request->response)->error_code = error;
-        ((struct alter_partition_reassignments_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_LIST_PARTITION_REASSIGNMENTS:
-        ((struct list_partition_reassignments_response *)request->response)->error_code = error;
-        ((struct list_partition_reassignments_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_DESCRIBE_QUORUM:
-        ((struct describe_quorum_response *)request->response)->error_code = error;
-        ((struct describe_quorum_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_UNREGISTER_BROKER:
-        ((struct unregister_broker_response *)request->response)->error_code = error;
-        ((struct unregister_broker_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_UPDATE_FEATURES:
-        ((struct update_features_response *)request->response)->error_code = error;
-        ((struct update_features_response *)request->response)->error_message = string_of(text);
-        break;
-    case API_LIST_CONFIG_RESOURCES:
-        ((struct list_config_resources_response *)request->response)->error_code = error;
-        break;
-    case API_BROKER_REGISTRATION:
-        ((struct broker_registration_response *)request->response)->error_code = error;
-        break;
-    case API_BROKER_HEARTBEAT:
-        ((struct broker_heartbeat_response *)request->response)->error_code = error;
-        break;
-    case API_ALLOCATE_PRODUCER_IDS:
-        ((struct allocate_producer_ids_response *)request->response)->error_code = error;
-        break;
-    case API_ALTER_PARTITION:
-        ((struct alter_partition_response *)request->response)->error_code = error;
-        break;
-    case API_ASSIGN_REPLICAS_TO_DIRS:
-        ((struct assign_replicas_to_dirs_response *)request->response)->error_code = error;
-        break;
-    case API_FETCH_SNAPSHOT:
-        ((struct fetch_snapshot_response *)request->response)->error_code = error;
-        break;
-    case API_ENVELOPE:
-        ((struct envelope_response *)request->response)->error_code = error;
-        break;
-    case API_ADD_PARTITIONS_TO_TXN:
-        ((struct add_partitions_to_txn_response *)request->response)->error_code = error;
-        return request->version >= 4; /* earlier versions have no error for the whole request */
-    case API_DESCRIBE_CLUSTER:
-        ((struct describe_cluster_response *)request->response)->error_code = error;
-        ((struct describe_cluster_response *)request->response)->error_message = string_of(text);
-        break;
-    default:
-        return false;
-    }
-    return true;
+    struct add_partitions_to_txn_response *response = request->response;
+
+    response->error_code = error.code;
+    return request->version >= 4;
 }
 
-bool rpc_answer_failure(struct rpc_request *request, int16_t error, const char *text)
-{
-    switch (request->api->key) {
-    case API_CREATE_TOPICS:
-        fail_create_topics(request, error, string_of(text));
-        break;
-    case API_DELETE_TOPICS:
-        fail_delete_topics(request, error, string_of(text));
-        break;
-    case API_CREATE_PARTITIONS:
-        fail_create_partitions(request, error, string_of(text));
-        break;
-    case API_ALTER_CONFIGS:
-        fail_alter_configs(request, error, string_of(text));
-        break;
-    case API_INCREMENTAL_ALTER_CONFIGS:
-        fail_incremental_alter_configs(request, error, string_of(text));
-        break;
-    case API_DESCRIBE_CONFIGS:
-        fail_describe_configs(request, error, string_of(text));
-        break;
-    case API_ELECT_LEADERS:
-        fail_elect_leaders(request, error, string_of(text));
-        break;
-    case API_ALTER_USER_SCRAM_CREDENTIALS:
-        fail_alter_credentials(request, error, string_of(text));
-        break;
-    case API_FETCH:
-        fail_fetch(request, error);
-        break;
-    case API_LIST_OFFSETS:
-        fail_list_offsets(request, error);
-        break;
-    case API_OFFSET_FOR_LEADER_EPOCH:
-        fail_offset_for_leader_epoch(request, error);
-        break;
-    case API_WRITE_TXN_MARKERS:
-        fail_write_txn_markers(request, error);
-        break;
-    case API_DESCRIBE_TOPIC_PARTITIONS:
-        return fail_describe_topic_partitions(request, error);
-    default:
-        return fail_as_a_whole(request, error, text);
+#define FAIL_WITH_CODE(name, type)                                                                                     \
+    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    {                                                                                                                  \
+        ((struct type *)request->response)->error_code = error.code;                                                   \
+        return true;                                                                                                   \
     }
-    return true;
+
+FAIL_WITH_CODE(fail_allocate_producer_ids, allocate_producer_ids_response)
+FAIL_WITH_CODE(fail_alter_partition, alter_partition_response)
+FAIL_WITH_CODE(fail_assign_replicas_to_dirs, assign_replicas_to_dirs_response)
+FAIL_WITH_CODE(fail_broker_heartbeat, broker_heartbeat_response)
+FAIL_WITH_CODE(fail_broker_registration, broker_registration_response)
+FAIL_WITH_CODE(fail_envelope, envelope_response)
+FAIL_WITH_CODE(fail_fetch_snapshot, fetch_snapshot_response)
+FAIL_WITH_CODE(fail_list_config_resources, list_config_resources_response)
+
+#define FAIL_WITH_MESSAGE(name, type)                                                                                  \
+    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    {                                                                                                                  \
+        ((struct type *)request->response)->error_code = error.code;                                                   \
+        set_message(&((struct type *)request->response)->error_message, error);                                        \
+        return true;                                                                                                   \
+    }
+
+FAIL_WITH_MESSAGE(fail_alter_partition_reassignments, alter_partition_reassignments_response)
+FAIL_WITH_MESSAGE(fail_describe_cluster, describe_cluster_response)
+FAIL_WITH_MESSAGE(fail_describe_quorum, describe_quorum_response)
+FAIL_WITH_MESSAGE(fail_describe_user_scram_credentials, describe_user_scram_credentials_response)
+FAIL_WITH_MESSAGE(fail_list_partition_reassignments, list_partition_reassignments_response)
+FAIL_WITH_MESSAGE(fail_unregister_broker, unregister_broker_response)
+FAIL_WITH_MESSAGE(fail_update_features, update_features_response)
+
+static rpc_error_builder *const BUILDERS[API_KEY_MAX + 1] = {
+    [API_ADD_PARTITIONS_TO_TXN] = fail_add_partitions_to_txn,
+    [API_ALLOCATE_PRODUCER_IDS] = fail_allocate_producer_ids,
+    [API_ALTER_CONFIGS] = fail_alter_configs,
+    [API_ALTER_PARTITION] = fail_alter_partition,
+    [API_ALTER_PARTITION_REASSIGNMENTS] = fail_alter_partition_reassignments,
+    [API_ALTER_USER_SCRAM_CREDENTIALS] = fail_alter_user_scram_credentials,
+    [API_ASSIGN_REPLICAS_TO_DIRS] = fail_assign_replicas_to_dirs,
+    [API_BROKER_HEARTBEAT] = fail_broker_heartbeat,
+    [API_BROKER_REGISTRATION] = fail_broker_registration,
+    [API_CREATE_PARTITIONS] = fail_create_partitions,
+    [API_CREATE_TOPICS] = fail_create_topics,
+    [API_DELETE_TOPICS] = fail_delete_topics,
+    [API_DESCRIBE_CLUSTER] = fail_describe_cluster,
+    [API_DESCRIBE_CONFIGS] = fail_describe_configs,
+    [API_DESCRIBE_QUORUM] = fail_describe_quorum,
+    [API_DESCRIBE_TOPIC_PARTITIONS] = fail_describe_topic_partitions,
+    [API_DESCRIBE_USER_SCRAM_CREDENTIALS] = fail_describe_user_scram_credentials,
+    [API_ELECT_LEADERS] = fail_elect_leaders,
+    [API_ENVELOPE] = fail_envelope,
+    [API_FETCH] = fail_fetch,
+    [API_FETCH_SNAPSHOT] = fail_fetch_snapshot,
+    [API_INCREMENTAL_ALTER_CONFIGS] = fail_incremental_alter_configs,
+    [API_LIST_CONFIG_RESOURCES] = fail_list_config_resources,
+    [API_LIST_PARTITION_REASSIGNMENTS] = fail_list_partition_reassignments,
+    [API_UNREGISTER_BROKER] = fail_unregister_broker,
+    [API_UPDATE_FEATURES] = fail_update_features,
+    [API_WRITE_TXN_MARKERS] = fail_write_txn_markers,
+};
+
+bool rpc_answer_failure(struct rpc_request *request, int16_t code, const char *message)
+{
+    rpc_error_builder *const fail = BUILDERS[request->api->key];
+
+    return fail != NULL && fail(request, (struct rpc_error){code, message});
 }
