@@ -14,10 +14,8 @@
 #include "common/trace/trace.h"
 #include "storage-node/cluster/directory_assignments.h"
 #include "storage-node/cluster/reconcile.h"
-#include "storage-node/coordinator/transaction/marker_sender.h"
-#include "storage-node/fetcher/replica_fetcher.h"
+#include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
-#include "storage-node/server/produce/produce_relay.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -129,15 +127,13 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
     switch (action->kind) {
     case REPLICA_OPEN:
         shard_open(shard, action, caught_up);
-        replica_fetchers_on_role_change(shard->feeds,
-                                        replica_set_find(&shard->replicas, action->topic_id, action->partition));
+        partition = replica_set_find(&shard->replicas, action->topic_id, action->partition);
+        shard_components_on_partition(shard, partition, PARTITION_EVENT_ADDED);
         return OPEN_COST;
     case REPLICA_ROLE:
         if (partition != NULL) {
             partition_set_role(partition, &action->role);
-            replica_fetchers_on_role_change(shard->feeds, partition);
-            group_service_on_role_change(&shard->groups, partition);
-            transaction_service_on_role_change(&shard->transactions, partition);
+            shard_components_on_partition(shard, partition, PARTITION_EVENT_ROLE_CHANGED);
             shard_tell_end(shard, partition);
         }
         /* A report of lost records can reach the controllers after the log was opened: a retry that was delayed, or
@@ -179,10 +175,7 @@ static void shard_go_on(struct env_step *step)
     if (part->last) {
         image_unref(shard->image);
         shard->image = image_ref(publication->image);
-        replica_fetchers_set_image(shard->feeds, shard->image);
-        marker_sender_set_image(shard->markers, shard->image);
-        transaction_verifier_set_image(&shard->gate);
-        produce_relay_set_image(shard->relay, shard->image);
+        shard_components_on_image(shard);
     }
     round_done(shard, share->round);
 }

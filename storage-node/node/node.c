@@ -16,15 +16,10 @@
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
-#include "storage-node/coordinator/transaction/marker_sender.h"
-#include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/log/directory/log_directory.h"
+#include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/server/admin/features.h"
-#include "storage-node/server/fetch/fetch_session.h"
-#include "storage-node/server/fetch/wakeups.h"
-#include "storage-node/server/produce/conversion.h"
-#include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/route_access.h"
 #include "storage-node/server/routes.h"
@@ -273,7 +268,7 @@ static void node_directory_failed(struct env_message *message)
 static void shard_directory_failed(void *context, uint16_t directory, enum status status)
 {
     struct shard *shard = context;
-    struct node *node = CONTAINER_OF(shard->service, struct node, service);
+    struct node *node = node_of_shard(shard);
     struct directory_failure *failure = memory_alloc_zero(1, sizeof(*failure));
 
     failure->node = node;
@@ -287,8 +282,7 @@ static void shard_partition_opened(void *context, struct partition *partition, e
 {
     struct shard *shard = context;
 
-    group_service_on_role_change(&shard->groups, partition);
-    transaction_service_on_role_change(&shard->transactions, partition);
+    shard_components_on_partition(shard, partition, PARTITION_EVENT_OPENED);
     if (status == STATUS_OK && partition->role.lost) {
         shard_tell_place(shard, partition);
     } else if (status == STATUS_OK) {
@@ -344,7 +338,7 @@ static void node_name_abandoned(struct env_message *message)
 
 static void shard_post_name(struct shard *shard, const char *path, bool late, void (*deliver)(struct env_message *))
 {
-    struct node *node = CONTAINER_OF(shard->service, struct node, service);
+    struct node *node = node_of_shard(shard);
     struct taken_name *taken = memory_alloc_zero(1, sizeof(*taken));
 
     taken->node = node;
@@ -364,26 +358,32 @@ static void shard_name_abandoned(void *context, const char *path)
     shard_post_name(context, path, false, node_name_abandoned);
 }
 
-static struct replica_fetchers *node_create_feeds(const struct node *node, struct shard *shard)
+void shard_create_replicas(struct shard *shard)
 {
+    const struct node *node = node_of_shard(shard);
     const struct config *config = node->options.config;
-    const struct replica_fetchers_options options = {
+    const uint64_t files = node->options.descriptor_limit * NODE_DESCRIPTORS_FOR_FILES_PERCENT / 100;
+    const struct replica_set_options options = {
         .env = shard->env,
-        .replicas = &shard->replicas,
-        .throttle = &shard->service->fetch_throttle,
-        .lost = &shard->service->lost,
+        .index = shard->index,
+        .files_open_max = (size_t)(files / shard->count) + 1,
+        .check_interval_ns = (uint64_t)config_int64(config, "log.retention.check.interval.ms") * NS_PER_MS,
+        .compaction = &shard->service->compaction,
         .node_id = node->id,
-        .incarnation_id = node->incarnation.registration.incarnation_id,
-        .way = node->service.way,
-        .wait_ms = (uint32_t)config_int32(config, "replica.fetch.wait.max.ms"),
-        .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
-        .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
-        .partition_bytes_max = config_int32(config, "replica.fetch.max.bytes"),
-        .response_bytes_max = config_int32(config, "replica.fetch.response.max.bytes"),
-        .batch_bytes_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
+        .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
+        .isr_wished = shard_isr_wished,
+        .records_lost = shard_records_lost,
+        .moved = shard_replica_moved,
+        .move_throttle = &shard->service->move_throttle,
+        .producers_max = replica_producers_max(node->options.memory_limit, shard->count),
+        .directory_failed = shard_directory_failed,
+        .opened = shard_partition_opened,
+        .name_taken = shard_name_taken,
+        .name_abandoned = shard_name_abandoned,
+        .context = shard,
     };
 
-    return replica_fetchers_create(&options);
+    replica_set_init(&shard->replicas, &options);
 }
 
 static const struct image *shard_image(void *service)
@@ -393,73 +393,40 @@ static const struct image *shard_image(void *service)
     return shard->image;
 }
 
-static void node_create_shard(struct node *node, uint32_t index)
+static struct rpc_server *node_create_server(struct node *node, struct shard *shard)
 {
     const struct config *config = node->options.config;
-    struct shard *shard = &node->service.shards[index];
-    const size_t slots = (size_t)config_int64(config, "max.incremental.fetch.session.cache.slots");
     const int64_t idle_ms = config_int64(config, "connections.max.idle.ms");
-    const uint64_t files = node->options.descriptor_limit * NODE_DESCRIPTORS_FOR_FILES_PERCENT / 100;
-    const struct replica_set_options replica_options = {
-        .env = node->options.envs[index],
-        .index = index,
-        .files_open_max = (size_t)(files / node->service.shard_count) + 1,
-        .check_interval_ns = (uint64_t)config_int64(config, "log.retention.check.interval.ms") * NS_PER_MS,
-        .compaction = &node->service.compaction,
-        .node_id = node->id,
-        .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
-        .isr_wished = shard_isr_wished,
-        .records_lost = shard_records_lost,
-        .moved = shard_replica_moved,
-        .move_throttle = &node->service.move_throttle,
-        .producers_max = replica_producers_max(node->options.memory_limit, node->service.shard_count),
-        .directory_failed = shard_directory_failed,
-        .opened = shard_partition_opened,
-        .name_taken = shard_name_taken,
-        .name_abandoned = shard_name_abandoned,
-        .context = shard,
-    };
-    struct rpc_server_options server_options = {
+    struct rpc_server_options options = {
         .service = shard,
+        .members = credentials_members(node->logins),
+        .is_server_certificate = node_is_server_certificate,
+        .logins = credentials_rules(node->logins),
+        .image = shard_image,
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
         .order = node_request_order,
-        .receive_bytes_max = (size_t)config_int64(config, "queued.max.request.bytes") / node->service.shard_count,
+        .receive_bytes_max = (size_t)config_int64(config, "queued.max.request.bytes") / shard->count,
         .idle_ns_max = idle_ms > 0 ? (uint64_t)idle_ms * NS_PER_MS : 0,
     };
 
-    struct marker_sink markers;
+    options.routes = node_routes(&options.route_count);
+    options.protocols = server_config_protocols(config, &node->arena, &options.protocol_count);
+    return rpc_server_create(shard->env, &options);
+}
 
-    server_options.routes = node_routes(&server_options.route_count);
-    server_options.members = credentials_members(node->logins);
-    server_options.is_server_certificate = node_is_server_certificate;
-    server_options.logins = credentials_rules(node->logins);
-    server_options.image = shard_image;
-    server_options.protocols = server_config_protocols(config, &node->arena, &server_options.protocol_count);
+static void node_create_shard(struct node *node, uint32_t index)
+{
+    struct shard *shard = &node->service.shards[index];
+
     *shard = (struct shard){.service = &node->service,
                             .env = node->options.envs[index],
                             .index = index,
                             .count = node->service.shard_count,
                             .node_id = node->id,
                             .image = image_create()};
-    list_init(&shard->producer_ids.waiting);
-    shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
-    conversions_init(shard->conversions, shard->env);
-    shard->wakes = memory_alloc_zero(1, sizeof(*shard->wakes));
-    wakes_init(shard->wakes, shard->env);
-    traffic_init(&shard->traffic);
-    replica_set_init(&shard->replicas, &replica_options);
-    shard->feeds = node_create_feeds(node, shard);
-    shard->server = rpc_server_create(shard->env, &server_options);
-    shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
-    fetch_session_cache_init(shard->sessions, shard->env, slots / node->service.shard_count, env_random(shard->env));
-    group_service_init(&shard->groups, config, shard->env, &shard->replicas, &shard->image);
-    shard->markers = marker_sender_create(shard->env, node->id, &node->service.way);
-    markers = marker_sender_sink(shard->markers);
-    transaction_service_init(&shard->transactions, config, shard->env, &shard->replicas, &markers);
-    transaction_verifier_init(&shard->gate, shard->env, node->id, &node->service.way, &shard->image);
-    shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
-    produce_relay_init(shard->relay, shard->env, node->id, &node->service.way);
+    shard_components_create(shard);
+    shard->server = node_create_server(node, shard);
 }
 
 static enum status node_open_directories(struct node *node, char problem[NODE_PROBLEM_MAX])
@@ -784,8 +751,6 @@ static void node_mark_clean(struct node *node)
     alter_partition_sender_stop(node->alter_partition_sender, node_leave_cluster, node);
 }
 
-static void shard_shut_logs(struct env_job *job);
-
 /* A loop's share of the stop: its server first, then its logs. */
 struct shard_stop {
     struct env_job job;
@@ -816,10 +781,7 @@ static void shard_wait_for_logs(void *context)
 {
     struct shard_stop *stop = context;
 
-    if (!replica_set_settled(&stop->shard->replicas) || !replica_fetchers_idle(stop->shard->feeds) ||
-        !group_service_idle(&stop->shard->groups) || !transaction_service_idle(&stop->shard->transactions) ||
-        !marker_sender_idle(stop->shard->markers) || !transaction_verifier_idle(&stop->shard->gate) ||
-        !produce_relay_idle(stop->shard->relay)) {
+    if (!shard_components_idle(stop->shard)) {
         env_timer_start(stop->shard->env, &stop->timer, 5 * NS_PER_MS);
         return;
     }
@@ -843,14 +805,7 @@ static void shard_stop(struct shard *shard, struct round *round)
 
     stop->shard = shard;
     stop->round = round;
-    replica_fetchers_stop(shard->feeds);
-    replica_set_stop(&shard->replicas);
-    group_service_stop(&shard->groups);
-    transaction_service_stop(&shard->transactions);
-    marker_sender_stop(shard->markers);
-    transaction_verifier_stop(&shard->gate);
-    produce_relay_stop(shard->relay);
-    fetch_session_cache_stop(shard->sessions);
+    shard_components_stop(shard);
     rpc_server_stop(shard->server, shard_server_stopped, stop);
 }
 
@@ -904,11 +859,6 @@ static void node_stop_shards(struct node *node)
     round_start(&node->service, shard_stop, node_shards_stopped, NULL);
 }
 
-static void node_stop_timeout(void *context)
-{
-    node_stop_shards(context);
-}
-
 void node_stop(struct node *node, void (*done)(void *context), void *context)
 {
     ASSERT(node->state == NODE_STARTING || node->state == NODE_RUNNING);
@@ -918,7 +868,7 @@ void node_stop(struct node *node, void (*done)(void *context), void *context)
     node->stopped = done;
     node->stopped_context = context;
     env_timer_stop(node->env, &node->registration_timer);
-    env_timer_init(&node->stop_timer, node_stop_timeout, node);
+    env_timer_init(&node->stop_timer, node_may_stop, node);
     if (!node->ready || !config_boolean(node->options.config, "controlled.shutdown.enable")) {
         node_stop_shards(node);
         return;
@@ -940,21 +890,7 @@ void node_destroy(struct node *node)
         struct shard *shard = &node->service.shards[i];
 
         rpc_server_destroy(shard->server);
-        fetch_session_cache_deinit(shard->sessions);
-        memory_free(shard->sessions);
-        wakes_deinit(shard->wakes);
-        memory_free(shard->wakes);
-        traffic_deinit(&shard->traffic);
-        conversions_deinit(shard->conversions);
-        memory_free(shard->conversions);
-        replica_fetchers_destroy(shard->feeds);
-        group_service_deinit(&shard->groups);
-        transaction_service_deinit(&shard->transactions);
-        marker_sender_destroy(shard->markers);
-        transaction_verifier_deinit(&shard->gate);
-        produce_relay_deinit(shard->relay);
-        memory_free(shard->relay);
-        replica_set_deinit(&shard->replicas);
+        shard_components_destroy(shard);
         image_unref(shard->image);
     }
     memory_free(node->service.shards);

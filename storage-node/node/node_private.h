@@ -64,7 +64,14 @@ struct node {
     void *stopped_context;
 };
 
-/* node.c: every loop serves by this image. The first one that has the node among those that are in service ends the
+static inline struct node *node_of_shard(const struct shard *shard)
+{
+    return CONTAINER_OF(shard->service, struct node, service);
+}
+
+/* node.c: initialises shard->replicas, with callbacks that report to the node. */
+void shard_create_replicas(struct shard *shard);
+/* Every loop serves by this image. The first one that has the node among those that are in service ends the
  * start. */
 void node_published(struct node *node, const struct image *image);
 /* Connections that clients may open from now on, in all and from one address; INT32_MAX: as many as there can be, which

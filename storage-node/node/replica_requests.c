@@ -26,7 +26,7 @@ static void shard_isr_answered(struct env_message *message)
 static void node_isr_answered(struct isr_proposal *report)
 {
     struct shard *shard = report->owner;
-    const struct node *node = CONTAINER_OF(shard->service, struct node, service);
+    const struct node *node = node_of_shard(shard);
 
     if (node->stop_round_started) {
         memory_free(report); /* the partition's loop may end before a message reaches it */
@@ -40,7 +40,7 @@ static void node_isr_wished(struct env_message *message)
 {
     struct isr_proposal *report = CONTAINER_OF(message, struct isr_proposal, message);
     struct shard *shard = report->owner;
-    const struct node *node = CONTAINER_OF(shard->service, struct node, service);
+    const struct node *node = node_of_shard(shard);
 
     if (node->alter_partition_sender == NULL) {
         memory_free(report); /* the sender has been stopped */
@@ -196,7 +196,7 @@ static void shard_report(struct shard *shard, const struct partition *partition,
     struct replica_report *report = memory_alloc(sizeof(*report));
 
     *report = what;
-    report->node = CONTAINER_OF(shard->service, struct node, service);
+    report->node = node_of_shard(shard);
     report->topic_id = partition->topic->id;
     report->partition = partition->index;
     report->directory = partition->directory;
@@ -248,7 +248,7 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
     }
     end = partition_log_written_end(partition->log);
     report = memory_alloc(sizeof(*report));
-    *report = (struct end_report){.node = CONTAINER_OF(shard->service, struct node, service),
+    *report = (struct end_report){.node = node_of_shard(shard),
                                   .end = {.topic_id = partition->topic->id,
                                           .partition = partition->index,
                                           .leader_epoch = partition->role.leader_epoch,

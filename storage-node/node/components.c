@@ -1,0 +1,273 @@
+/* See components.h. */
+#include "storage-node/node/components.h"
+
+#include "common/base/memory.h"
+#include "storage-node/coordinator/transaction/marker_sender.h"
+#include "storage-node/fetcher/replica_fetcher.h"
+#include "storage-node/node/node_private.h"
+#include "storage-node/server/fetch/fetch_session.h"
+#include "storage-node/server/fetch/wakeups.h"
+#include "storage-node/server/produce/conversion.h"
+#include "storage-node/server/produce/produce_relay.h"
+
+/* Each hook has the contract of the function of components.h that calls it. */
+struct component {
+    void (*create)(struct shard *shard);
+    void (*stop)(struct shard *shard);
+    void (*destroy)(struct shard *shard);
+    /* The remaining hooks may be NULL. */
+    bool (*idle)(const struct shard *shard);
+    void (*on_image)(struct shard *shard);
+    void (*on_partition)(struct shard *shard, struct partition *partition, enum partition_event event);
+};
+
+/* --- replication: the hosted replicas, and the fetchers of those that follow --- */
+
+static void replication_create(struct shard *shard)
+{
+    const struct config *config = shard->service->config;
+    const struct replica_fetchers_options options = {
+        .env = shard->env,
+        .replicas = &shard->replicas,
+        .throttle = &shard->service->fetch_throttle,
+        .lost = &shard->service->lost,
+        .node_id = shard->node_id,
+        .incarnation_id = node_of_shard(shard)->incarnation.registration.incarnation_id,
+        .way = shard->service->way,
+        .wait_ms = (uint32_t)config_int32(config, "replica.fetch.wait.max.ms"),
+        .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
+        .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
+        .partition_bytes_max = config_int32(config, "replica.fetch.max.bytes"),
+        .response_bytes_max = config_int32(config, "replica.fetch.response.max.bytes"),
+        .batch_bytes_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
+    };
+
+    shard_create_replicas(shard);
+    shard->feeds = replica_fetchers_create(&options);
+}
+
+static void replication_stop(struct shard *shard)
+{
+    replica_fetchers_stop(shard->feeds);
+    replica_set_stop(&shard->replicas);
+}
+
+static void replication_destroy(struct shard *shard)
+{
+    replica_fetchers_destroy(shard->feeds);
+    replica_set_deinit(&shard->replicas);
+}
+
+static bool replication_idle(const struct shard *shard)
+{
+    return replica_set_settled(&shard->replicas) && replica_fetchers_idle(shard->feeds);
+}
+
+static void replication_on_image(struct shard *shard)
+{
+    replica_fetchers_set_image(shard->feeds, shard->image);
+}
+
+/* A fetcher takes a partition as soon as it is added, and waits for its log itself. */
+static void replication_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
+{
+    if (event != PARTITION_EVENT_OPENED) {
+        replica_fetchers_on_role_change(shard->feeds, partition);
+    }
+}
+
+/* --- the group coordinators --- */
+
+static void groups_create(struct shard *shard)
+{
+    group_service_init(&shard->groups, shard->service->config, shard->env, &shard->replicas, &shard->image);
+}
+
+static void groups_stop(struct shard *shard)
+{
+    group_service_stop(&shard->groups);
+}
+
+static void groups_destroy(struct shard *shard)
+{
+    group_service_deinit(&shard->groups);
+}
+
+static bool groups_idle(const struct shard *shard)
+{
+    return group_service_idle(&shard->groups);
+}
+
+static void groups_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
+{
+    if (event != PARTITION_EVENT_ADDED) {
+        group_service_on_role_change(&shard->groups, partition);
+    }
+}
+
+/* --- transactions: the coordinators, the sender of their markers, and verification for partition leaders --- */
+
+static void transactions_create(struct shard *shard)
+{
+    struct marker_sink markers;
+
+    shard->markers = marker_sender_create(shard->env, shard->node_id, &shard->service->way);
+    markers = marker_sender_sink(shard->markers);
+    transaction_service_init(&shard->transactions, shard->service->config, shard->env, &shard->replicas, &markers);
+    transaction_verifier_init(&shard->gate, shard->env, shard->node_id, &shard->service->way, &shard->image);
+}
+
+static void transactions_stop(struct shard *shard)
+{
+    transaction_service_stop(&shard->transactions);
+    marker_sender_stop(shard->markers);
+    transaction_verifier_stop(&shard->gate);
+}
+
+static void transactions_destroy(struct shard *shard)
+{
+    transaction_service_deinit(&shard->transactions);
+    marker_sender_destroy(shard->markers);
+    transaction_verifier_deinit(&shard->gate);
+}
+
+static bool transactions_idle(const struct shard *shard)
+{
+    return transaction_service_idle(&shard->transactions) && marker_sender_idle(shard->markers) &&
+           transaction_verifier_idle(&shard->gate);
+}
+
+static void transactions_on_image(struct shard *shard)
+{
+    marker_sender_set_image(shard->markers, shard->image);
+    transaction_verifier_set_image(&shard->gate);
+}
+
+static void transactions_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
+{
+    if (event != PARTITION_EVENT_ADDED) {
+        transaction_service_on_role_change(&shard->transactions, partition);
+    }
+}
+
+/* --- produce: producer ids, traffic counters, batch conversion, and the relay to a partition's next leader --- */
+
+static void produce_create(struct shard *shard)
+{
+    list_init(&shard->producer_ids.waiting);
+    traffic_init(&shard->traffic);
+    shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
+    conversions_init(shard->conversions, shard->env);
+    shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
+    produce_relay_init(shard->relay, shard->env, shard->node_id, &shard->service->way);
+}
+
+static void produce_stop(struct shard *shard)
+{
+    produce_relay_stop(shard->relay);
+}
+
+static void produce_destroy(struct shard *shard)
+{
+    produce_relay_deinit(shard->relay);
+    memory_free(shard->relay);
+    conversions_deinit(shard->conversions);
+    memory_free(shard->conversions);
+    traffic_deinit(&shard->traffic);
+}
+
+static bool produce_idle(const struct shard *shard)
+{
+    return produce_relay_idle(shard->relay);
+}
+
+static void produce_on_image(struct shard *shard)
+{
+    produce_relay_set_image(shard->relay, shard->image);
+}
+
+/* --- fetch: fetch sessions, and the wake-ups of requests that wait for records --- */
+
+static void fetch_create(struct shard *shard)
+{
+    const size_t slots = (size_t)config_int64(shard->service->config, "max.incremental.fetch.session.cache.slots");
+
+    shard->wakes = memory_alloc_zero(1, sizeof(*shard->wakes));
+    wakes_init(shard->wakes, shard->env);
+    shard->sessions = memory_alloc_zero(1, sizeof(*shard->sessions));
+    fetch_session_cache_init(shard->sessions, shard->env, slots / shard->count, env_random(shard->env));
+}
+
+static void fetch_stop(struct shard *shard)
+{
+    fetch_session_cache_stop(shard->sessions);
+}
+
+static void fetch_destroy(struct shard *shard)
+{
+    fetch_session_cache_deinit(shard->sessions);
+    memory_free(shard->sessions);
+    wakes_deinit(shard->wakes);
+    memory_free(shard->wakes);
+}
+
+/* --- the table --- */
+
+static const struct component COMPONENTS[] = {
+    {replication_create, replication_stop, replication_destroy, replication_idle, replication_on_image,
+     replication_on_partition},
+    {groups_create, groups_stop, groups_destroy, groups_idle, NULL, groups_on_partition},
+    {transactions_create, transactions_stop, transactions_destroy, transactions_idle, transactions_on_image,
+     transactions_on_partition},
+    {produce_create, produce_stop, produce_destroy, produce_idle, produce_on_image, NULL},
+    {fetch_create, fetch_stop, fetch_destroy, NULL, NULL, NULL},
+};
+
+void shard_components_create(struct shard *shard)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
+        COMPONENTS[i].create(shard);
+    }
+}
+
+void shard_components_stop(struct shard *shard)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
+        COMPONENTS[i].stop(shard);
+    }
+}
+
+bool shard_components_idle(const struct shard *shard)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
+        if (COMPONENTS[i].idle != NULL && !COMPONENTS[i].idle(shard)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void shard_components_destroy(struct shard *shard)
+{
+    for (size_t i = ARRAY_COUNT(COMPONENTS); i > 0; i--) {
+        COMPONENTS[i - 1].destroy(shard);
+    }
+}
+
+void shard_components_on_image(struct shard *shard)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
+        if (COMPONENTS[i].on_image != NULL) {
+            COMPONENTS[i].on_image(shard);
+        }
+    }
+}
+
+void shard_components_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(COMPONENTS); i++) {
+        if (COMPONENTS[i].on_partition != NULL) {
+            COMPONENTS[i].on_partition(shard, partition, event);
+        }
+    }
+}
