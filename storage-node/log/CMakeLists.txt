@@ -6,9 +6,9 @@ millrace_library(partition_log
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
         compaction/transaction_outcomes.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
         directory/join_file.c directory/log_directory.c directory/log_journal.c directory/offset_file.c
-        directory/partition_directory.c directory/partition_metadata.c producers/producer_snapshot.c
-        producers/producer_state.c recovery/offset_list.c recovery/recovery.c recovery/recovery_identity.c
-        recovery/recovery_join.c recovery/recovery_kept.c recovery/recovery_producers.c segment/batch_cursor.c
-        segment/cold_read.c segment/file_cache.c segment/index_file.c segment/index_flush.c segment/offset_index.c
-        segment/segment.c segment/segment_name.c segment/time_index.c segment/txn_index.c
+        directory/offset_list.c directory/partition_directory.c directory/partition_metadata.c
+        producers/producer_snapshot.c producers/producer_state.c recovery/recovery.c recovery/recovery_identity.c
+        recovery/recovery_join.c recovery/recovery_kept.c segment/batch_cursor.c segment/cold_read.c
+        segment/file_cache.c segment/index_file.c segment/index_flush.c segment/offset_index.c segment/segment.c
+        segment/segment_name.c segment/time_index.c segment/txn_index.c
     LINK metadata env batch base)

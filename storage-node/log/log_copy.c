@@ -84,6 +84,7 @@ static const struct copied *copy_find(const struct log_copy *copy, int64_t base_
 
 static void copy_take_extents(struct log_copy *copy, const struct partition_log *log)
 {
+    const int64_t settled_end = log->sync.settled_end;
     struct copied *segments = memory_alloc(log->segment_count * sizeof(*segments));
     size_t from = 0;
 
@@ -93,7 +94,7 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
         segments[i] = (struct copied){.base_offset = segment->base_offset,
                                       .end_offset = segment->end_offset,
                                       .size = segment->size,
-                                      .sealed = segment != log_active(log) && segment->end_offset <= log->settled_end};
+                                      .sealed = segment != log_active(log) && segment->end_offset <= settled_end};
         /* Both lists are in ascending order. */
         while (from < copy->count && copy->segments[from].base_offset < segment->base_offset) {
             from++;
@@ -110,7 +111,7 @@ static void copy_take_extents(struct log_copy *copy, const struct partition_log 
 
 bool log_copy_note(struct log_copy *copy, const struct partition_log *log)
 {
-    if (log->compaction != NULL) {
+    if (log->compaction.job != NULL) {
         return false;
     }
     if (copy->source == NULL) {
@@ -363,20 +364,13 @@ static void copy_drop_name(void *context, const char *name, enum disk_kind kind)
 static enum status copy_note_trimmed(const struct log_copy *copy, const struct partition_log *log)
 {
     char path[DISK_PATH_MAX];
-    struct file *file;
     enum status status;
 
     if (log->config.durability != DURABILITY_FSYNC || log->head_doubtful || log->segments[0]->base_offset == 0) {
         return STATUS_OK;
     }
     status = copy_path(copy->making, TRIMMED_FILE_NAME, path);
-    if (status == STATUS_OK) {
-        status = disk_open(copy->disk, path, FILE_WRITE | FILE_CREATE, &file);
-    }
-    if (status == STATUS_OK) {
-        file_unref(file);
-    }
-    return status;
+    return status == STATUS_OK ? path_probe(copy->disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
 
 static enum status copy_rest(struct log_copy *copy, const struct partition_log *log)
@@ -443,9 +437,9 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
         log->segments[i]->pinned = NULL;
     }
     log_spare_drop(log, 0);
-    log->deleted_count = 0;
-    log->identity_dirty = log->identity_dirty || copy->name_unsynced;
-    log->saved_offset = OFFSET_NONE; /* the log journal belongs to the old log directory */
+    log_deleted_clear(log);
+    log_mark_dirty(log, copy->name_unsynced ? DIRTY_IDENTITY : 0);
+    log_forget_journal(log); /* the log journal belongs to the old log directory */
     memory_free(log->files.directory);
     log->files.directory = memory_copy_text(copy->directory, strlen(copy->directory));
 }
@@ -466,17 +460,15 @@ static enum status copy_finish(struct log_copy *copy, struct partition_log *log)
 
 enum status log_copy_finish(struct log_copy *copy, struct partition_log *log)
 {
-    struct file_cache *private = file_cache_create(copy->disk, COPY_OPEN_MAX);
     enum status status = STATUS_OK;
 
-    log->files.cache = private;
-    if (log->directory_made) {
+    log->files.cache = file_cache_create(copy->disk, COPY_OPEN_MAX);
+    if (log->made.directory) {
         status = copy_finish(copy, log);
     } else {
         copy->finished = true; /* the log has no files to copy */
     }
-    log_leave_cache(log);
-    file_cache_destroy(private);
+    log_destroy_cache(log);
     if (copy->finished) {
         copy_adopt(copy, log);
     }

@@ -22,24 +22,32 @@ static enum status log_make_directory(struct partition_log *log)
     return status == STATUS_EXISTS ? STATUS_BUSY : status;
 }
 
+void log_preallocate(struct partition_log *log, struct file *file)
+{
+    if (log->config.preallocate) {
+        /* Only a help against fragmentation: blocks are reserved, the size stays what was written. */
+        (void)!file_allocate(file, 0, log->config.segment_bytes);
+    }
+}
+
 enum status log_make(struct partition_log *log)
 {
     struct file *file;
     enum status status;
 
-    if (log->made) {
+    if (log->made.segment) {
         return STATUS_OK;
     }
-    if (!log->directory_made) {
+    if (!log->made.directory) {
         status = log_make_directory(log);
         if (status != STATUS_OK) {
             return status;
         }
-        log->directory_made = true;
+        log->made.directory = true;
     }
     /* Also what was there: a process that was killed may not have come to sync it. */
-    log->identity_dirty = true;
-    if (!log->identity_made && !uuid_is_zero(log->topic_id)) {
+    log_mark_dirty(log, DIRTY_IDENTITY);
+    if (!log->made.identity && !uuid_is_zero(log->topic_id)) {
         char path[DISK_PATH_MAX];
 
         log_file_path(&log->files, PARTITION_METADATA_NAME, path);
@@ -47,12 +55,12 @@ enum status log_make(struct partition_log *log)
         if (status != STATUS_OK) {
             return status;
         }
-        log->identity_made = true;
+        log->made.identity = true;
     }
     status = segment_open(&log->files, log_active(log), FILE_WRITE | FILE_CREATE, &file);
     if (status == STATUS_OK) {
-        log->made = true;
-        log->directory_dirty = true;
+        log->made.segment = true;
+        log_mark_dirty(log, DIRTY_NAMES);
         log_preallocate(log, file);
     }
     return status;

@@ -2,6 +2,7 @@
 #include "storage-node/log/log_state.h"
 
 #include "common/env/disk.h"
+#include "storage-node/log/directory/join_file.h"
 
 /* Makes `state` the log's, durably. */
 static enum status log_store_compaction(struct partition_log *log, const struct compaction_state *state)
@@ -9,7 +10,7 @@ static enum status log_store_compaction(struct partition_log *log, const struct 
     const enum status status = compaction_file_write(&log->files, state);
 
     if (status == STATUS_OK) {
-        log->cleaned = *state;
+        log->compacted.state = *state;
     }
     return status;
 }
@@ -17,7 +18,7 @@ static enum status log_store_compaction(struct partition_log *log, const struct 
 enum status log_load_compaction(struct partition_log *log, int64_t now_ms)
 {
     const int32_t epoch = epoch_cache_latest(&log->epochs);
-    struct compaction_state *state = &log->cleaned;
+    struct compaction_state *state = &log->compacted.state;
     enum compaction_file_kind kind;
     const enum status status = compaction_file_read(&log->files, state, &kind);
 
@@ -33,10 +34,28 @@ enum status log_load_compaction(struct partition_log *log, int64_t now_ms)
     return state->compacted_end > log->log_end ? log_uncompact_from(log, 0) : STATUS_OK;
 }
 
+void log_note_compacted(struct partition_log *log, const struct compaction_state *state, bool joined)
+{
+    log->compacted.state = *state;
+    log->compacted.joined = joined;
+}
+
+void log_note_empty_batches(struct partition_log *log, int64_t end)
+{
+    log->compacted.empty_batches_end = end > log->compacted.empty_batches_end ? end : log->compacted.empty_batches_end;
+}
+
+enum status log_end_join(struct partition_log *log)
+{
+    const enum status status = log->compacted.joined ? join_file_end(&log->files, NULL, 0) : STATUS_OK;
+
+    log->compacted.joined = status != STATUS_OK;
+    return status;
+}
+
 enum status log_uncompact_from(struct partition_log *log, int64_t offset)
 {
-    struct compaction_state state = log->cleaned;
-    char path[DISK_PATH_MAX];
+    struct compaction_state state = log->compacted.state;
     enum status status;
 
     if (state.compacted_end <= offset) {
@@ -49,20 +68,16 @@ enum status log_uncompact_from(struct partition_log *log, int64_t offset)
         return status;
     }
     /* A full disk must not prevent a truncation. Without the file, the next start compacts the whole log again. */
-    log->cleaned = state;
-    log_file_path(&log->files, COMPACTED_FILE_NAME, path);
-    status = disk_remove(log->files.disk, path);
-    if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-        return status;
-    }
-    return disk_sync_directory(log->files.disk, log->files.directory);
+    log->compacted.state = state;
+    status = log_file_remove(&log->files, COMPACTED_FILE_NAME);
+    return status == STATUS_OK ? disk_sync_directory(log->files.disk, log->files.directory) : status;
 }
 
 /* After an unclean election, a later epoch can begin below the recorded offset. Nothing was purged from that epoch, and
  * followers that are in sync with it must not be told otherwise. */
 int64_t partition_log_purged_end(const struct partition_log *log)
 {
-    const struct compaction_state *state = &log->cleaned;
+    const struct compaction_state *state = &log->compacted.state;
     struct epoch_start end;
 
     if (state->purged_end > 0 && epoch_cache_latest(&log->epochs) > state->purged_epoch &&
@@ -75,7 +90,7 @@ int64_t partition_log_purged_end(const struct partition_log *log)
 
 enum status partition_log_inherit_purge(struct partition_log *log, int64_t purged_end, int32_t leader_epoch)
 {
-    struct compaction_state state = log->cleaned;
+    struct compaction_state state = log->compacted.state;
     enum status status;
 
     state.purged_end = purged_end;

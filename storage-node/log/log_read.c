@@ -13,6 +13,39 @@
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 
+/* Where one of the last batches of the active segment lies; offsets relative to its base. */
+struct tail_batch {
+    int32_t base_offset;
+    int32_t last_offset;
+    uint32_t position;
+};
+#define TAIL_BATCHES_MIN 4
+#define TAIL_BATCHES_MAX THRESHOLD("log.tail_batches", 128, 4, 16)
+
+/* The newest batches of the active segment without a gap, so that consumers at the end need no read to find their
+ * slice. */
+struct log_tail {
+    uint32_t first; /* place of the oldest in the ring */
+    uint32_t count;
+    uint32_t capacity; /* grows with the segment's batches */
+    struct tail_batch batches[];
+};
+
+/* Where a reader will go on: one for each of the last few. */
+struct read_hint {
+    int64_t segment;         /* base offset; -1: unused */
+    int64_t offset;          /* of the batch there, or behind a gap in front of it */
+    struct batch_place next; /* that batch; if nobody looked at it only its position, and its size 0 */
+    uint32_t near;           /* where the offset index was looked at last */
+};
+#define READ_HINTS 8
+
+/* Of a log that is read; NULL at rest. */
+struct read_hints {
+    struct read_hint hints[READ_HINTS];
+    uint32_t oldest;
+};
+
 /* What a slice may hold. */
 struct slice_limits {
     int64_t offset_max; /* exclusive */
@@ -30,6 +63,54 @@ struct slice_draft {
     struct read_hint *hint;   /* what told the start; NULL: none did */
     uint32_t near;            /* where the offset index was looked at */
 };
+
+/* The tail with more room, in order from place 0 on. */
+static struct log_tail *log_tail_grow(struct log_tail *tail)
+{
+    const uint32_t capacity = tail != NULL ? tail->capacity * 2 : TAIL_BATCHES_MIN;
+    struct log_tail *grown = memory_alloc(sizeof(*grown) + capacity * sizeof(grown->batches[0]));
+
+    grown->first = 0;
+    grown->count = tail != NULL ? tail->count : 0;
+    grown->capacity = capacity;
+    for (uint32_t i = 0; i < grown->count; i++) {
+        grown->batches[i] = tail->batches[(tail->first + i) % tail->capacity];
+    }
+    memory_free(tail);
+    return grown;
+}
+
+void log_tail_push(struct partition_log *log, const struct segment *segment, const struct batch_place *place)
+{
+    struct log_tail *tail = log->positions.tail;
+
+    if (tail == NULL || (tail->count == tail->capacity && tail->capacity < TAIL_BATCHES_MAX)) {
+        tail = log_tail_grow(tail);
+        log->positions.tail = tail;
+    }
+    if (tail->count == tail->capacity) {
+        tail->first = (tail->first + 1) % tail->capacity;
+        tail->count--;
+    }
+    tail->batches[(tail->first + tail->count) % tail->capacity] =
+        (struct tail_batch){.base_offset = (int32_t)(place->base_offset - segment->base_offset),
+                            .last_offset = (int32_t)(place->last_offset - segment->base_offset),
+                            .position = place->position};
+    tail->count++;
+}
+
+void log_tail_clear(struct partition_log *log)
+{
+    memory_free(log->positions.tail);
+    log->positions.tail = NULL;
+}
+
+void log_forget_positions(struct partition_log *log)
+{
+    log_tail_clear(log);
+    memory_free(log->positions.hints);
+    log->positions.hints = NULL;
+}
 
 static const struct tail_batch *tail_at(const struct log_tail *tail, uint32_t i)
 {
@@ -80,7 +161,7 @@ static bool slice_from_tail(const struct partition_log *log, int64_t offset, con
                             struct slice_draft *draft)
 {
     const struct segment *segment = log_active(log);
-    const struct log_tail *tail = log->tail;
+    const struct log_tail *tail = log->positions.tail;
     uint32_t i;
 
     if (tail == NULL || tail->count == 0 || offset < segment->base_offset + tail_at(tail, 0)->base_offset) {
@@ -110,8 +191,8 @@ static bool slice_from_tail(const struct partition_log *log, int64_t offset, con
 
 static struct read_hint *log_find_hint(const struct partition_log *log, const struct segment *segment, int64_t offset)
 {
-    for (size_t i = 0; log->hints != NULL && i < READ_HINTS; i++) {
-        struct read_hint *hint = &log->hints->hints[i];
+    for (size_t i = 0; log->positions.hints != NULL && i < READ_HINTS; i++) {
+        struct read_hint *hint = &log->positions.hints->hints[i];
 
         if (hint->segment == segment->base_offset && hint->offset == offset && hint->next.position < segment->size) {
             return hint;
@@ -128,15 +209,15 @@ static void log_remember(struct partition_log *log, const struct segment *segmen
     if (draft->end >= segment->size) {
         return;
     }
-    if (log->hints == NULL) {
-        log->hints = memory_alloc_zero(1, sizeof(*log->hints));
+    if (log->positions.hints == NULL) {
+        log->positions.hints = memory_alloc_zero(1, sizeof(*log->positions.hints));
         for (size_t i = 0; i < READ_HINTS; i++) {
-            log->hints->hints[i].segment = -1;
+            log->positions.hints->hints[i].segment = -1;
         }
     }
     if (hint == NULL) {
-        hint = &log->hints->hints[log->hints->oldest];
-        log->hints->oldest = (log->hints->oldest + 1) % READ_HINTS;
+        hint = &log->positions.hints->hints[log->positions.hints->oldest];
+        log->positions.hints->oldest = (log->positions.hints->oldest + 1) % READ_HINTS;
     }
     *hint = (struct read_hint){.segment = segment->base_offset,
                                .offset = draft->next_offset,
@@ -354,7 +435,7 @@ void partition_log_take_back(struct partition_log *log, int64_t first_offset)
 /* The position at or before `offset` in its segment that is known without reading. */
 static uint32_t log_position_below(const struct partition_log *log, const struct segment *segment, int64_t offset)
 {
-    const struct log_tail *tail = log->tail;
+    const struct log_tail *tail = log->positions.tail;
     uint32_t position = 0;
 
     if (offset >= segment->end_offset) {
@@ -367,8 +448,8 @@ static uint32_t log_position_below(const struct partition_log *log, const struct
             return tail_at(tail, i)->position;
         }
     }
-    for (size_t i = 0; log->hints != NULL && i < READ_HINTS; i++) {
-        const struct read_hint *hint = &log->hints->hints[i];
+    for (size_t i = 0; log->positions.hints != NULL && i < READ_HINTS; i++) {
+        const struct read_hint *hint = &log->positions.hints->hints[i];
 
         if (hint->segment == segment->base_offset && hint->offset <= offset && hint->next.position > position) {
             position = hint->next.position;
@@ -380,7 +461,7 @@ static uint32_t log_position_below(const struct partition_log *log, const struct
 /* The position at or behind the batch of `offset`. */
 static uint32_t log_position_above(const struct partition_log *log, const struct segment *segment, int64_t offset)
 {
-    const struct log_tail *tail = log->tail;
+    const struct log_tail *tail = log->positions.tail;
 
     if (offset <= segment->base_offset) {
         return 0;

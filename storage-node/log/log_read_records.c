@@ -49,7 +49,7 @@ static enum status log_read_narrowed(struct partition_log *log, int64_t offset, 
 {
     enum status status = partition_log_read(log, offset, offset_max, size_max, true, slice);
 
-    if (status != STATUS_OK || slice->size == 0 || slice->first_offset >= log->empty_batches_end) {
+    if (status != STATUS_OK || slice->size == 0 || slice->first_offset >= log->compacted.empty_batches_end) {
         *found = true;
         return status;
     }

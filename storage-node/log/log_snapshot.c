@@ -1,14 +1,17 @@
-/* Writing down the idempotent producers: in OFFSET.snapshot at every roll; in between and at a clean stop, together
- * with the epochs, in the journal of the log directory, which costs no file of its own. Both save a start from looking
- * at the batches in front of them; none is needed. */
+/* Saves and loads the producer state. It is saved in OFFSET.snapshot at every roll. In between and at a clean stop it
+ * goes, with the epochs, into the journal of the log directory, which costs no file of its own. Recovery and truncation
+ * load the newest usable copy and replay the batches after it, so a copy only saves time. */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
 #include "common/base/buffer.h"
+#include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
+#include "storage-node/log/directory/offset_list.h"
 #include "storage-node/log/producers/producer_snapshot.h"
+#include "storage-node/log/segment/batch_cursor.h"
 
 /* The journal hears of a log when so many index entries' bytes, ... */
 #define UNSAVED_ENTRIES THRESHOLD("journal.unsaved_entries", 16, 0, 2)
@@ -20,17 +23,21 @@
 #define SNAPSHOT_PRODUCERS_FEW THRESHOLD("producers.snapshot_few", 256, 0, 2)
 #define SNAPSHOT_PAUSE_MS 60000
 
+#define SNAPSHOTS_SPARE 4
+/* Enough for the headers of a few small batches: what walks headers only must not read what lies between them. */
+#define HEADER_BUFFER_SIZE 4096
+
 /* Clients make up as many producers as they like, and the times and offsets that have a log roll: going through all of
  * them again and again would hold up the loop. The next start looks at the batches of a minute more. */
 static bool log_snapshot_may_wait(const struct partition_log *log)
 {
     int64_t age_ms;
 
-    if (log->producers.producers.count <= SNAPSHOT_PRODUCERS_FEW || log->snapshot_offset == OFFSET_NONE) {
+    if (log->producers.producers.count <= SNAPSHOT_PRODUCERS_FEW || log->saved.snapshot_offset == OFFSET_NONE) {
         return false;
     }
     /* A segment began with it. */
-    age_ms = log_now(log) - log->segments[log_segment_at(log, log->snapshot_offset)]->created_ms;
+    age_ms = log_now(log) - log->segments[log_segment_at(log, log->saved.snapshot_offset)]->created_ms;
     return age_ms >= 0 && age_ms < SNAPSHOT_PAUSE_MS;
 }
 
@@ -49,29 +56,25 @@ enum status log_write_snapshot(struct partition_log *log, int64_t offset)
     status = disk_write_file(log->files.disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, buffer_bytes(&contents));
     buffer_deinit(&contents);
     if (status == STATUS_OK) {
-        log->snapshot_offset = offset;
-        log->unsaved = 0;
-        log->directory_dirty = true;
+        log->saved.snapshot_offset = offset;
+        log->saved.bytes_since = 0;
+        log_mark_dirty(log, DIRTY_NAMES);
     }
     return status;
 }
 
-enum status log_remove_snapshot(struct partition_log *log, int64_t offset)
+void log_note_unsaved(struct partition_log *log, uint64_t size)
 {
-    char path[DISK_PATH_MAX];
-    enum status status;
-
-    segment_path(&log->files, offset, SEGMENT_SNAPSHOT, "", path);
-    status = disk_remove(log->files.disk, path);
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    log->saved.bytes_since += size;
 }
 
 bool partition_log_unsaved(const struct partition_log *log)
 {
     const uint64_t size = (uint64_t)log->producers.producers.count * PRODUCER_SAVED_SIZE;
+    const uint64_t unsaved = log->saved.bytes_since;
 
-    return log->failure == STATUS_OK && log->made && log->unsaved > 0 &&
-           log->unsaved >= UNSAVED_ENTRIES * (uint64_t)log->config.index_interval_bytes + UNSAVED_FACTOR * size;
+    return log->failure == STATUS_OK && log->made.segment && unsaved > 0 &&
+           unsaved >= UNSAVED_ENTRIES * (uint64_t)log->config.index_interval_bytes + UNSAVED_FACTOR * size;
 }
 
 static void log_save(struct partition_log *log, const struct segment_rest *last, struct buffer *out)
@@ -83,16 +86,16 @@ static void log_save(struct partition_log *log, const struct segment_rest *last,
                                                    .offset = log->written_end,
                                                    .last = *last},
                        &log->epochs, &log->producers, out);
-    log->saved_offset = log->written_end;
-    log->unsaved = 0;
+    log->saved.journal_offset = log->written_end;
+    log->saved.bytes_since = 0;
 }
 
 void partition_log_save_producers(struct partition_log *log, bool again, struct buffer *out)
 {
     static const struct segment_rest grows = {.base_offset = OFFSET_NONE};
-    const bool saved = log->saved_offset != OFFSET_NONE && log->saved_offset > log->snapshot_offset;
+    const bool saved = log->saved.journal_offset > log->saved.snapshot_offset; /* OFFSET_NONE is below all */
 
-    if (log->queued_count == 0 && log->writer == NULL &&
+    if (log->queue.count == 0 && log->offload.writer == NULL &&
         (partition_log_unsaved(log) || (again && saved && log->failure == STATUS_OK))) {
         log_save(log, &grows, out);
     }
@@ -100,7 +103,7 @@ void partition_log_save_producers(struct partition_log *log, bool again, struct 
 
 bool partition_log_ends_unsaved(const struct partition_log *log)
 {
-    return partition_log_unsettled(log) && log->queued_count == 0;
+    return partition_log_unsettled(log) && log->queue.count == 0;
 }
 
 void partition_log_save_end(struct partition_log *log, struct buffer *out)
@@ -123,10 +126,213 @@ void partition_log_save_end(struct partition_log *log, struct buffer *out)
     log_save(log, &last, out);
 }
 
+void log_forget_journal(struct partition_log *log)
+{
+    log->saved.journal_offset = OFFSET_NONE;
+}
+
 enum status log_disown_producers(struct partition_log *log)
 {
+    const char *slash = strrchr(log->files.directory, '/');
+    const size_t size = slash != NULL ? (size_t)(slash - log->files.directory) : 0;
     char directory[DISK_PATH_MAX];
 
-    log->saved_offset = OFFSET_NONE;
-    return log_directory_around(log, directory) ? log_journal_remove(log->files.disk, directory) : STATUS_OK;
+    log_forget_journal(log);
+    if (size == 0 || size >= DISK_PATH_MAX) {
+        return STATUS_OK; /* the partition's directory lies in no log directory */
+    }
+    memcpy(directory, log->files.directory, size);
+    directory[size] = '\0';
+    return log_journal_remove(log->files.disk, directory);
+}
+
+/* Loads the producers as they were at `offset`. Not every roll leaves a snapshot, so compaction may have purged markers
+ * after the newest one, and no batch would end a transaction that is open in it. Such a snapshot counts as corrupt. */
+static enum status log_decode_snapshot(struct partition_log *log, struct bytes contents, int64_t offset)
+{
+    const enum status status = producer_snapshot_decode(contents, offset, &log->producers);
+
+    if (status == STATUS_OK && offset < log->compacted.state.purged_end &&
+        producer_state_first_open(&log->producers) != OFFSET_NONE) {
+        producer_state_clear(&log->producers);
+        return STATUS_CORRUPT;
+    }
+    return status;
+}
+
+static enum status log_read_snapshot(struct partition_log *log, int64_t offset)
+{
+    char path[DISK_PATH_MAX];
+    uint8_t *contents;
+    size_t size;
+    enum status status;
+
+    segment_path(&log->files, offset, SEGMENT_SNAPSHOT, "", path);
+    status = disk_read_file(log->files.disk, path, PRODUCER_SNAPSHOT_SIZE_MAX, &contents, &size);
+    if (status == STATUS_OK) {
+        status = log_decode_snapshot(log, bytes_of(contents, size), offset);
+        memory_free(contents);
+    }
+    return status;
+}
+
+/* Notes the producers of all batches at and behind `offset`. */
+static enum status log_scan_producers(struct partition_log *log, int64_t offset, struct space buffer)
+{
+    for (size_t i = log_segment_at(log, offset); i < log->segment_count; i++) {
+        struct segment *segment = log->segments[i];
+        struct batch_cursor cursor;
+        struct batch_header header;
+        struct file *file;
+        uint32_t position = 0;
+        enum status status;
+
+        if (segment->size == 0 || segment->end_offset <= offset) {
+            continue;
+        }
+        status = offset > segment->base_offset
+                     ? segment_seek(&log->files, segment, offset, segment->size, &position)
+                     : STATUS_OK;
+        if (status == STATUS_OK) {
+            status = segment_open(&log->files, segment, FILE_READ, &file);
+        }
+        if (status != STATUS_OK) {
+            return status;
+        }
+        log->saved.bytes_since += segment->size - position;
+        batch_cursor_init_sparse(&cursor, file, buffer, position, segment->size);
+        while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
+            struct bytes batch = BYTES_NULL;
+
+            if (batch_last_offset(&header) < offset || !batch_has_producer(&header)) {
+                continue;
+            }
+            if (header.control && batch_cursor_bytes(&cursor, &batch) == STATUS_IO) {
+                return STATUS_IO;
+            }
+            log_note_producer(log, &header, batch, header.base_offset, PRODUCER_UNSEEN);
+        }
+        /* What is damaged in a segment that is trusted is left out, as for epochs. */
+        if (status != STATUS_END && status != STATUS_CORRUPT && status != STATUS_TRUNCATED) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
+static void snapshots_name(void *context, const char *name, enum disk_kind kind)
+{
+    enum segment_part part;
+    int64_t offset;
+
+    if (kind == DISK_FILE && segment_name_parse(name, &offset, &part) && part == SEGMENT_SNAPSHOT) {
+        offset_list_add(context, offset);
+    }
+}
+
+enum status log_remove_snapshots(struct partition_log *log)
+{
+    struct offset_list snapshots = {0};
+    enum status status = disk_list(log->files.disk, log->files.directory, snapshots_name, &snapshots);
+
+    for (size_t i = 0; i < snapshots.count && status == STATUS_OK; i++) {
+        status = segment_remove_part(&log->files, snapshots.offsets[i], SEGMENT_SNAPSHOT, "");
+    }
+    offset_list_free(&snapshots);
+    return status;
+}
+
+/* Keeps the newest snapshot and those where a segment begins; of others a few, since removing takes time. */
+static enum status log_thin_snapshots(struct partition_log *log, const struct offset_list *snapshots)
+{
+    const bool many = snapshots->count > log->segment_count + SNAPSHOTS_SPARE;
+
+    for (size_t i = 0; i < snapshots->count; i++) {
+        const int64_t offset = snapshots->offsets[i];
+        const bool segment_start = log->segments[log_segment_at(log, offset)]->base_offset == offset;
+        const bool stray = offset < log->segments[0]->base_offset || offset > log->log_end;
+        enum status status = STATUS_OK;
+
+        if (stray || (many && !segment_start && offset < log->saved.snapshot_offset)) {
+            status = segment_remove_part(&log->files, offset, SEGMENT_SNAPSHOT, "");
+        }
+        if (status != STATUS_OK) {
+            return status;
+        }
+    }
+    return STATUS_OK;
+}
+
+/* The newest of the snapshots in the list that can be used; *from is where batches tell more. */
+static enum status log_load_snapshot(struct partition_log *log, int64_t snapshot_max,
+                                     const struct offset_list *snapshots, int64_t *from)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = snapshots->count; i > 0 && status == STATUS_OK && log->saved.snapshot_offset == OFFSET_NONE; i--) {
+        const int64_t offset = snapshots->offsets[i - 1];
+
+        if (offset > snapshot_max || offset > log->log_end) {
+            continue;
+        }
+        if (offset < log->segments[0]->base_offset) {
+            break; /* batches behind it were deleted: it would know too little of its producers */
+        }
+        if (offset <= log->saved.journal_offset) {
+            log->saved.snapshot_offset = offset;
+            break; /* the journal knows more */
+        }
+        producer_state_clear(&log->producers);
+        log->saved.journal_offset = OFFSET_NONE;
+        status = log_read_snapshot(log, offset);
+        if (status == STATUS_OK) {
+            log->saved.snapshot_offset = offset;
+            *from = offset;
+        } else if (status == STATUS_CORRUPT || status == STATUS_NOT_FOUND || status == STATUS_TOO_LARGE) {
+            status = segment_remove_part(&log->files, offset, SEGMENT_SNAPSHOT, "");
+        }
+    }
+    return status;
+}
+
+enum status log_load_producers_from(struct partition_log *log, const struct log_journal_entry *entry,
+                                    int64_t snapshot_max, struct offset_list *snapshots)
+{
+    uint8_t headers[HEADER_BUFFER_SIZE];
+    /* Also what DeleteRecords has hidden: its producers may have had no answer, and send it again. */
+    int64_t from = log->segments[0]->base_offset;
+    enum status status;
+
+    log->saved = (struct log_saved){.snapshot_offset = OFFSET_NONE, .journal_offset = OFFSET_NONE};
+    if (entry != NULL && log_decode_snapshot(log, entry->snapshot, entry->offset) == STATUS_OK) {
+        log->saved.journal_offset = entry->offset;
+    }
+    offset_list_sort(snapshots);
+    status = log_load_snapshot(log, snapshot_max, snapshots, &from);
+    if (log->saved.journal_offset != OFFSET_NONE) {
+        from = log->saved.journal_offset;
+    }
+    if (status == STATUS_OK) {
+        status = log_thin_snapshots(log, snapshots);
+    }
+    if (status != STATUS_OK || from >= log->log_end) {
+        return status;
+    }
+    log_transactions_cut(log, from);
+    status = log_scan_producers(log, from, (struct space){headers, sizeof(headers)});
+    producer_state_commit(&log->producers);
+    return status;
+}
+
+enum status log_load_producers(struct partition_log *log, int64_t snapshot_max)
+{
+    struct offset_list snapshots = {0};
+    enum status status = disk_list(log->files.disk, log->files.directory, snapshots_name, &snapshots);
+
+    if (status == STATUS_OK) {
+        producer_state_clear(&log->producers);
+        status = log_load_producers_from(log, NULL, snapshot_max, &snapshots);
+    }
+    offset_list_free(&snapshots);
+    return status;
 }

@@ -9,7 +9,6 @@
 #include "common/base/assert.h"
 #include "common/batch/batch_builder.h"
 #include "common/env/disk.h"
-#include "storage-node/log/directory/join_file.h"
 #include "storage-node/log/directory/offset_file.h"
 
 /* Says that a cut has begun, until it is durable. If the process is killed in between, the next start finds a log in
@@ -17,33 +16,14 @@
 static enum status log_begin_cut(struct partition_log *log)
 {
     /* Segments that became one must not come back from behind it when it has been cut. */
-    enum status status = log->joined ? join_file_end(&log->files, NULL, 0) : STATUS_OK;
+    enum status status = log_end_join(log);
     char path[DISK_PATH_MAX];
-    struct file *file;
 
     if (status == STATUS_OK) {
-        log->joined = false;
         status = log_disown_producers(log);
     }
-
-    if (status == STATUS_OK) {
-        log_file_path(&log->files, CUT_FILE_NAME, path);
-        status = disk_open(log->files.disk, path, FILE_WRITE | FILE_CREATE, &file);
-    }
-    if (status == STATUS_OK) {
-        file_unref(file);
-    }
-    return status;
-}
-
-/* The checkpoints on the disk call durable what lies behind the end now: a start has to look at what took its place. */
-static enum status log_mark_cut(struct partition_log *log)
-{
-    const enum status status = offset_file_write(&log->files, CUT_FILE_NAME, log->log_end);
-
-    log->cut_marked = status == STATUS_OK;
-    log->cut_checkpoint = 0;
-    return status;
+    log_file_path(&log->files, CUT_FILE_NAME, path);
+    return status == STATUS_OK ? path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
 
 int64_t log_cut_point(struct partition_log *log)
@@ -55,30 +35,40 @@ int64_t log_cut_point(struct partition_log *log)
 
 int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uint64_t written)
 {
-    if (log->cut_marked && log->cut_checkpoint > 0 && written >= log->cut_checkpoint) {
-        log->checkpointed_end = log->durable_end;
-        log->cut_marked = log_end_cut(log) != STATUS_OK; /* else the next one tries again */
-    } else if (!log->cut_marked) {
-        log->checkpointed_end = log->durable_end;
-    } else if (log->cut_checkpoint == 0) {
-        log->cut_checkpoint = number;
+    if (log->cut.marked && log->cut.checkpoint > 0 && written >= log->cut.checkpoint) {
+        log->cut.checkpointed_end = log->sync.durable_end;
+        log->cut.marked = log_end_cut(log) != STATUS_OK; /* else the next one tries again */
+    } else if (!log->cut.marked) {
+        log->cut.checkpointed_end = log->sync.durable_end;
+    } else if (log->cut.checkpoint == 0) {
+        log->cut.checkpoint = number;
     }
-    return log->durable_end;
+    return log->sync.durable_end;
 }
 
 enum status log_end_cut(struct partition_log *log)
 {
-    char path[DISK_PATH_MAX];
-    enum status status;
+    if (log->cut.checkpointed_end > log->log_end) {
+        /* The checkpoints call offsets durable that lie after the new end: a start must check what replaces them. */
+        const enum status status = offset_file_write(&log->files, CUT_FILE_NAME, log->log_end);
 
-    log_file_path(&log->files, CUT_FILE_NAME, path);
-    if (log->checkpointed_end > log->log_end) {
-        return log_mark_cut(log);
+        log->cut.marked = status == STATUS_OK;
+        log->cut.checkpoint = 0;
+        return status;
     }
-    log->cut_marked = false;
-    status = disk_remove(log->files.disk, path);
-    /* A cut that has become a restart ends twice. */
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    log->cut.marked = false;
+    return log_file_remove(&log->files, CUT_FILE_NAME); /* may be missing: a cut that has become a restart ends twice */
+}
+
+/* Ends a truncation whose steps gave `status`. After any failure the state of the files is unknown, so the log goes
+ * offline. */
+static enum status log_finish_cut(struct partition_log *log, enum status status)
+{
+    status = status == STATUS_OK ? log_end_cut(log) : status;
+    if (status != STATUS_OK) {
+        log_fail(log, STATUS_IO);
+    }
+    return status;
 }
 
 /* Where the log is to end: at a batch's start. */
@@ -110,9 +100,8 @@ static enum status log_set_end(struct partition_log *log, int64_t offset)
     log->log_end = offset;
     log->written_end = offset;
     log_sync_cut(log, offset);
-    log_forget_places(log);
+    log_forget_positions(log);
     log_transactions_cut(log, offset);
-    log->changed = true;
     return log_load_producers(log, offset);
 }
 
@@ -175,7 +164,7 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
         status = log_uncompact_from(log, cut.offset);
     }
     if (status == STATUS_OK && cut.segment + 1 < log->segment_count) {
-        status = log_delete_segments(log, cut.segment + 1, log->segment_count - cut.segment - 1, log_now(log));
+        status = log_delete_segments(log, cut.segment + 1, log->segment_count - cut.segment - 1, log_now(log), false);
         /* Else a power cut could bring them back behind a segment that was cut already: a log with a hole. */
         if (status == STATUS_OK) {
             status = disk_sync_directory(log->files.disk, log->files.directory);
@@ -195,7 +184,7 @@ static enum status log_cut(struct partition_log *log, int64_t offset)
         return partition_log_restart(log, cut.offset); /* the start lies in a gap, and nothing behind it stays */
     }
     if (status == STATUS_OK) {
-        log->epochs_dirty = epoch_cache_truncate(&log->epochs, cut.offset) || log->epochs_dirty;
+        log_truncate_epochs(log, cut.offset);
         status = log_set_end(log, segment->end_offset);
     }
     if (status == STATUS_OK) {
@@ -213,26 +202,14 @@ enum status partition_log_truncate(struct partition_log *log, int64_t offset)
 
     ASSERT(offset >= 0);
     status = partition_log_flush(log);
-    if (status != STATUS_OK) {
+    if (status != STATUS_OK || offset >= log->log_end) {
         return status;
-    }
-    if (offset >= log->log_end) {
-        return STATUS_OK;
     }
     if (offset < log->log_start) {
         return partition_log_restart(log, offset);
     }
     status = log_begin_cut(log);
-    if (status == STATUS_OK) {
-        status = log_cut(log, offset);
-    }
-    if (status == STATUS_OK) {
-        status = log_end_cut(log);
-    }
-    if (status != STATUS_OK) {
-        log_fail(log, STATUS_IO);
-    }
-    return status;
+    return log_finish_cut(log, status == STATUS_OK ? log_cut(log, offset) : status);
 }
 
 enum status partition_log_restart(struct partition_log *log, int64_t offset)
@@ -244,24 +221,22 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
         return STATUS_OUT_OF_RANGE;
     }
     status = partition_log_flush(log);
-    if (status != STATUS_OK) {
-        return status;
+    if (status == STATUS_OK) {
+        status = log_make(log);
     }
-    status = log_make(log);
-    if (status != STATUS_OK) {
-        return status;
+    if (status == STATUS_OK) {
+        status = log_begin_cut(log);
     }
-    status = log_begin_cut(log);
     if (status != STATUS_OK) {
         return status;
     }
     log_spare_drop(log, log_now(log));
     status = log_uncompact_from(log, offset);
     if (status == STATUS_OK) {
-        status = log_delete_segments(log, 0, log->segment_count, log_now(log));
+        status = log_delete_segments(log, 0, log->segment_count, log_now(log), false);
     }
     if (status == STATUS_OK) {
-        status = log_remove_snapshots(log, -1);
+        status = log_remove_snapshots(log);
     }
     if (status == STATUS_OK) {
         status = disk_sync_directory(log->files.disk, log->files.directory);
@@ -271,13 +246,12 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
     }
     if (status == STATUS_OK) {
         log->log_start = offset;
-        log->head_doubtful = false;
+        partition_log_trust_head(log);
         epoch_cache_clear(&log->epochs);
-        log->epochs_dirty = true;
+        log_mark_dirty(log, DIRTY_EPOCHS);
         log_transactions_cut(log, 0);
         status = log_set_end(log, offset);
-        log->durable_end = offset;
-        log->settled_end = offset;
+        log_sync_reset(log);
     }
     if (status == STATUS_OK) {
         status = log_write_epochs(log);
@@ -285,15 +259,9 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
     }
     if (status == STATUS_OK) {
         status = disk_sync_directory(log->files.disk, log->files.directory);
-        log->directory_dirty = false;
+        log_mark_clean(log, DIRTY_NAMES);
     }
-    if (status == STATUS_OK) {
-        status = log_end_cut(log);
-    }
-    if (status != STATUS_OK) {
-        log_fail(log, STATUS_IO);
-    }
-    return status;
+    return log_finish_cut(log, status);
 }
 
 /* Files that a cut may hold open: of two segments. */
@@ -301,20 +269,18 @@ enum status partition_log_restart(struct partition_log *log, int64_t offset)
 
 enum status partition_log_cut(struct partition_log *log, int64_t offset, bool restart, int64_t now_ms)
 {
-    struct file_cache *private = file_cache_create(log->files.disk, CUT_OPEN_MAX);
     enum status status;
 
     ASSERT(log->env == NULL);
-    log->away_ms = now_ms;
-    log->files.cache = private;
+    log->cut.now_ms = now_ms;
+    log->files.cache = file_cache_create(log->files.disk, CUT_OPEN_MAX);
     status = restart ? partition_log_restart(log, offset) : partition_log_truncate(log, offset);
-    log_leave_cache(log);
-    file_cache_destroy(private);
-    log->away_ms = 0;
+    log_destroy_cache(log);
+    log->cut.now_ms = 0;
     return status;
 }
 
 void partition_log_drop_empty_epoch(struct partition_log *log)
 {
-    log->epochs_dirty = epoch_cache_truncate(&log->epochs, log->log_end) || log->epochs_dirty;
+    log_truncate_epochs(log, log->log_end);
 }

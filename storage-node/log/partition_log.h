@@ -217,7 +217,6 @@ uint64_t partition_log_size(const struct partition_log *log);          /* bytes 
 /* The path of the partition's directory, for the caller to free with memory_free. */
 char *partition_log_copy_directory(const struct partition_log *log);
 size_t partition_log_segment_count(const struct partition_log *log);
-struct uuid partition_log_topic_id(const struct partition_log *log);
 
 /* Moves the log start forward (DeleteRecords, retention). STATUS_OUT_OF_RANGE behind `high_watermark`. Segments wholly
  * below are deleted (renamed to .deleted, removed after file_delete_delay_ms). The owner checkpoints the new start. */

@@ -49,64 +49,55 @@ bool log_spare_candidate(const struct partition_log *log, const struct segment *
 
 static size_t log_spares_max(const struct partition_log *log)
 {
-    return log->config.durability != DURABILITY_MEMORY ? 0 : log->spare_missed ? SPARES_MAX : 1;
+    return log->config.durability != DURABILITY_MEMORY ? 0 : log->spares.missed ? SPARES_MAX : 1;
 }
 
 bool log_spare_wanted(const struct partition_log *log)
 {
-    return log->spare_job == NULL && log->spare_count < log_spares_max(log);
+    return log->deleted.spare_job == NULL && log->spares.count < log_spares_max(log);
 }
 
 bool log_spare_wanted_later(const struct partition_log *log)
 {
-    return log->spare_job != NULL && log->spare_count + 1U < log_spares_max(log);
+    return log->deleted.spare_job != NULL && log->spares.count + 1U < log_spares_max(log);
 }
 
 void log_spare_put(struct partition_log *log, struct file *file, int64_t base_offset)
 {
-    ASSERT(log->spare_count < SPARES_MAX);
-    if (log->spares == NULL) {
-        log->spares = memory_alloc(SPARES_MAX * sizeof(*log->spares));
+    ASSERT(log->spares.count < SPARES_MAX);
+    if (log->spares.files == NULL) {
+        log->spares.files = memory_alloc(SPARES_MAX * sizeof(*log->spares.files));
     }
-    log->spares[log->spare_count++] =
+    log->spares.files[log->spares.count++] =
         (struct spare){.file = file, .base_offset = base_offset, .since_ms = log_now(log)};
 }
 
-static void log_spare_unref_all(struct partition_log *log)
+void log_spare_release(struct partition_log *log)
 {
-    for (size_t i = 0; i < log->spare_count; i++) {
-        file_unref(log->spares[i].file);
+    for (size_t i = 0; i < log->spares.count; i++) {
+        file_unref(log->spares.files[i].file);
     }
-    log->spare_count = 0;
-    memory_free(log->spares);
-    log->spares = NULL;
-    for (size_t i = 0; i < log->deleted_count; i++) {
-        log->deleted[i].reusable = false;
-    }
-}
-
-void log_spare_forget(struct partition_log *log)
-{
-    log_spare_unref_all(log);
-    log_spare_job_refuse(log, true);
+    log->spares.count = 0;
+    memory_free(log->spares.files);
+    log->spares.files = NULL;
 }
 
 void log_spare_drop(struct partition_log *log, int64_t now_ms)
 {
-    for (size_t i = 0; i < log->spare_count; i++) {
-        log_deleted_push(log, log->spares[i].base_offset, now_ms, false);
+    for (size_t i = 0; i < log->spares.count; i++) {
+        log_deleted_push(log, log->spares.files[i].base_offset, now_ms, false);
     }
-    log_spare_unref_all(log);
-    log_spare_job_refuse(log, false);
-    log->spare_missed = false;
+    log_spare_release(log);
+    log_deleted_forbid_reuse(log);
+    log->spares.missed = false;
 }
 
 void log_spare_expire(struct partition_log *log, int64_t now_ms)
 {
-    if (log->spare_count > 0 && now_ms < log->spares[0].since_ms) {
-        log->spares[0].since_ms = now_ms; /* the clock was put back */
+    if (log->spares.count > 0 && now_ms < log->spares.files[0].since_ms) {
+        log->spares.files[0].since_ms = now_ms; /* the clock was put back */
     }
-    if (log->spare_count > 0 && (now_ms - log->spares[0].since_ms > SPARE_AGE_MAX_MS ||
+    if (log->spares.count > 0 && (now_ms - log->spares.files[0].since_ms > SPARE_AGE_MAX_MS ||
                                  log->config.durability != DURABILITY_MEMORY)) {
         log_spare_drop(log, now_ms);
     }
@@ -126,20 +117,20 @@ static enum status spare_rename(struct partition_log *log, const struct spare *s
 /* The sync of the directory that makes a spare may take longer than the log takes to fill a segment. */
 static void log_note_miss(struct partition_log *log)
 {
-    bool under_way = log->spare_job != NULL;
+    bool under_way = log->deleted.spare_job != NULL;
 
-    for (size_t i = 0; i < log->deleted_count && !under_way; i++) {
-        under_way = log->deleted[i].reusable;
+    for (size_t i = 0; i < log->deleted.count && !under_way; i++) {
+        under_way = log->deleted.segments[i].reusable;
     }
-    log->spare_missed = log->spare_missed || under_way;
+    log->spares.missed = log->spares.missed || under_way;
 }
 
 bool log_spare_take(struct partition_log *log, struct segment *segment)
 {
-    struct spare *spare = log->spares;
+    struct spare *spare = log->spares.files;
     uint64_t size;
 
-    if (log->spare_count == 0) {
+    if (log->spares.count == 0) {
         log_note_miss(log);
         return false;
     }
@@ -152,10 +143,10 @@ bool log_spare_take(struct partition_log *log, struct segment *segment)
         return false;
     }
     file_unref(spare->file);
-    log->spare_count--;
-    memmove(log->spares, log->spares + 1, log->spare_count * sizeof(log->spares[0]));
+    log->spares.count--;
+    memmove(log->spares.files, log->spares.files + 1, log->spares.count * sizeof(log->spares.files[0]));
     segment->file_end = (uint32_t)size;
     segment->zeros = false;
-    log->changed = true;
+    log_mark_dirty(log, DIRTY_SINCE_OPEN);
     return true;
 }

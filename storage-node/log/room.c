@@ -41,12 +41,11 @@ static const uint8_t zeros[ZEROS_SIZE];
 /* The zeros to write behind a write that ends at `end`. */
 static uint32_t room_size(const struct partition_log *log, const struct segment *segment, uint64_t end)
 {
-    const uint64_t size_max =
-        log->config.segment_bytes < SEGMENT_SIZE_MAX ? log->config.segment_bytes : SEGMENT_SIZE_MAX;
+    const uint64_t size_max = log_segment_size_max(log);
     uint64_t room_end = end + (end / 2 < ROOM_MAX ? end / 2 : ROOM_MAX);
 
     if (log->config.durability != DURABILITY_FSYNC || segment->narrow || end <= segment->file_end ||
-        log->queued_size > ROOM_WRITE_MAX) {
+        log->queue.size > ROOM_WRITE_MAX) {
         return 0;
     }
     room_end = (room_end + ROOM_BLOCK - 1) / ROOM_BLOCK * ROOM_BLOCK;
@@ -55,34 +54,35 @@ static uint32_t room_size(const struct partition_log *log, const struct segment 
 }
 
 /* Adds parts of `size` zeros behind those of the queue; returns how many parts there are. */
-static size_t room_parts(struct partition_log *log, uint32_t size)
+static size_t room_parts(const struct partition_log *log, struct bytes *parts, uint32_t size)
 {
-    size_t count = log->queued_count;
+    size_t count = log->queue.count;
 
     while (size > 0) {
         const uint32_t step = size < ZEROS_SIZE ? size : ZEROS_SIZE;
 
-        ASSERT(count < log->queued_count + LOG_ROOM_PARTS);
-        log->parts[count++] = bytes_of(zeros, step);
+        ASSERT(count < log->queue.count + LOG_ROOM_PARTS);
+        parts[count++] = bytes_of(zeros, step);
         size -= step;
     }
     return count;
 }
 
-enum status log_write_with_room(struct partition_log *log, struct segment *segment, struct file *file)
+enum status log_write_with_room(struct partition_log *log, struct segment *segment, struct file *file,
+                                struct bytes *parts)
 {
-    const uint64_t end = segment->size + log->queued_size;
+    const uint64_t end = segment->size + log->queue.size;
     const uint32_t room = room_size(log, segment, end);
     const bool marked = segment->file_end > end && !segment->zeros;
-    enum status status =
-        file_write(file, segment->size, log->parts, room_parts(log, marked ? SEGMENT_MARK_SIZE : room));
+    const size_t count = room_parts(log, parts, marked ? SEGMENT_MARK_SIZE : room);
+    enum status status = file_write(file, segment->size, parts, count);
 
     if (status == STATUS_NO_SPACE && room > 0) {
         segment->narrow = true;
         if (file_truncate(file, segment->size) != STATUS_OK) {
             return STATUS_IO;
         }
-        status = file_write(file, segment->size, log->parts, log->queued_count);
+        status = file_write(file, segment->size, parts, log->queue.count);
     }
     if (status != STATUS_OK) {
         return status;

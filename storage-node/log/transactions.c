@@ -6,26 +6,70 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/batch/control_record.h"
 #include "storage-node/log/markers.h"
 
-void log_transaction_completed(struct partition_log *log, const struct completed_transaction *completed)
+/* A marker that is written now ended this transaction. */
+static void log_transaction_completed(struct partition_log *log, const struct completed_transaction *completed)
 {
     const int64_t first_open = producer_state_first_open(&log->producers);
+    struct log_transactions *list = &log->transactions;
 
-    if (log->completed_count == log->completed_capacity) {
-        log->completed_capacity = log->completed_capacity > 0 ? log->completed_capacity * 2 : 4;
-        log->completed = memory_resize(log->completed, log->completed_capacity, sizeof(*log->completed));
+    if (list->count == list->capacity) {
+        list->capacity = list->capacity > 0 ? list->capacity * 2 : 4;
+        list->completed = memory_resize(list->completed, list->capacity, sizeof(*list->completed));
     }
-    log->completed[log->completed_count] = *completed;
-    log->completed[log->completed_count].last_stable_offset =
+    list->completed[list->count] = *completed;
+    list->completed[list->count].last_stable_offset =
         first_open != OFFSET_NONE ? first_open : completed->marker_offset + 1;
-    log->completed_count++;
+    list->count++;
+}
+
+void log_note_producer(struct partition_log *log, const struct batch_header *header, struct bytes batch,
+                       int64_t base_offset, int64_t clock_ms)
+{
+    struct completed_transaction completed;
+    struct record_iterator iterator;
+    struct control_record control;
+    struct record record;
+
+    if (!batch_has_producer(header)) {
+        return;
+    }
+    if (!header->control) {
+        producer_state_note(&log->producers, header, base_offset, clock_ms);
+        return;
+    }
+    if (header->compression != COMPRESSION_NONE || batch.size < RECORD_BATCH_HEADER_SIZE) {
+        return;
+    }
+    record_iterator_init(&iterator, header,
+                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
+    if (record_next(&iterator, &record) != STATUS_OK || control_record_read(&record, &control) != STATUS_OK ||
+        (control.type != CONTROL_ABORT && control.type != CONTROL_COMMIT)) {
+        return;
+    }
+    if (producer_state_note_marker(&log->producers, header, base_offset,
+                                   control.type == CONTROL_COMMIT ? MARKER_COMMIT : MARKER_ABORT,
+                                   control.coordinator_epoch, clock_ms, &completed)) {
+        log_transaction_completed(log, &completed);
+    }
+}
+
+void log_transactions_release(struct partition_log *log)
+{
+    if (log->transactions.count == 0) {
+        memory_free(log->transactions.completed);
+        log->transactions.completed = NULL;
+        log->transactions.capacity = 0;
+    }
 }
 
 void log_transactions_cut(struct partition_log *log, int64_t offset)
 {
-    while (log->completed_count > 0 && log->completed[log->completed_count - 1].marker_offset >= offset) {
-        log->completed_count--;
+    while (log->transactions.count > 0 &&
+           log->transactions.completed[log->transactions.count - 1].marker_offset >= offset) {
+        log->transactions.count--;
     }
 }
 
@@ -34,20 +78,20 @@ static struct txn_index_entry *log_aborted_entries(const struct partition_log *l
                                                    size_t *count)
 {
     struct txn_index_entry *entries = NULL;
-    size_t first = log->completed_count;
+    size_t first = log->transactions.count;
 
     *count = 0;
-    while (first > 0 && log->completed[first - 1].marker_offset >= from) {
+    while (first > 0 && log->transactions.completed[first - 1].marker_offset >= from) {
         first--;
     }
-    for (size_t i = first; i < log->completed_count && log->completed[i].marker_offset < to; i++) {
-        const struct completed_transaction *completed = &log->completed[i];
+    for (size_t i = first; i < log->transactions.count && log->transactions.completed[i].marker_offset < to; i++) {
+        const struct completed_transaction *completed = &log->transactions.completed[i];
 
         if (!completed->aborted) {
             continue;
         }
         if (entries == NULL) {
-            entries = memory_resize(NULL, log->completed_count - i, sizeof(*entries));
+            entries = memory_resize(NULL, log->transactions.count - i, sizeof(*entries));
         }
         entries[(*count)++] = (struct txn_index_entry){.producer_id = completed->producer_id,
                                                        .first_offset = completed->first_offset,
@@ -57,16 +101,16 @@ static struct txn_index_entry *log_aborted_entries(const struct partition_log *l
     return entries;
 }
 
-enum status log_write_aborted(struct partition_log *log, int64_t base_offset, int64_t from, int64_t to)
+enum status log_write_aborted(struct partition_log *log, int64_t end)
 {
     size_t count;
-    struct txn_index_entry *entries = log_aborted_entries(log, from, to, &count);
-    enum status status = STATUS_OK;
+    struct txn_index_entry *entries = log_aborted_entries(log, log->written_end, end, &count);
+    enum status status = log_fit_aborted(log);
 
-    if (count > 0) {
-        status = txn_index_append(&log->files, base_offset, entries, count);
-        log->segments[log_segment_at(log, base_offset)]->aborted = TXN_INDEX_THERE;
-        log->directory_dirty = true;
+    if (status == STATUS_OK && count > 0) {
+        status = txn_index_append(&log->files, log_active(log)->base_offset, entries, count);
+        log_active(log)->aborted = TXN_INDEX_THERE;
+        log_mark_dirty(log, DIRTY_NAMES);
     }
     memory_free(entries);
     return status;
@@ -80,33 +124,39 @@ enum status log_renew_aborted(struct partition_log *log, struct segment *segment
 
     if (count > 0) {
         segment->aborted = TXN_INDEX_THERE;
-        log->directory_dirty = true;
+        log_mark_dirty(log, DIRTY_NAMES);
     }
     memory_free(entries);
     return status;
+}
+
+void log_doubt_aborted(struct partition_log *log, bool has_index)
+{
+    log->transactions.index_ahead = log->transactions.index_ahead || has_index;
 }
 
 enum status log_fit_aborted(struct partition_log *log)
 {
     enum status status = STATUS_OK;
 
-    if (log->aborted_ahead) {
+    if (log->transactions.index_ahead) {
         status = txn_index_truncate(&log->files, log_active(log)->base_offset, log->written_end);
-        log->aborted_ahead = status != STATUS_OK;
+        log->transactions.index_ahead = status != STATUS_OK;
     }
     return status;
 }
 
 void partition_log_settle_transactions(struct partition_log *log, int64_t high_watermark)
 {
+    struct log_transactions *list = &log->transactions;
     size_t decided = 0;
 
-    while (decided < log->completed_count && log->completed[decided].marker_offset < high_watermark) {
+    while (decided < list->count && list->completed[decided].marker_offset < high_watermark) {
         decided++;
     }
     if (decided > 0) {
-        log->completed_count -= decided;
-        memmove(log->completed, log->completed + decided, log->completed_count * sizeof(*log->completed));
+        list->count -= decided;
+        memmove(list->completed, list->completed + decided, list->count * sizeof(*list->completed));
     }
 }
 
@@ -114,10 +164,10 @@ int64_t partition_log_first_unstable(const struct partition_log *log, int64_t hi
 {
     int64_t first = producer_state_first_open(&log->producers);
 
-    for (size_t i = 0; i < log->completed_count; i++) {
-        if (log->completed[i].marker_offset >= high_watermark &&
-            (first == OFFSET_NONE || log->completed[i].first_offset < first)) {
-            first = log->completed[i].first_offset;
+    for (size_t i = 0; i < log->transactions.count; i++) {
+        if (log->transactions.completed[i].marker_offset >= high_watermark &&
+            (first == OFFSET_NONE || log->transactions.completed[i].first_offset < first)) {
+            first = log->transactions.completed[i].first_offset;
         }
     }
     return first;

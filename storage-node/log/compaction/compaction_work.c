@@ -42,7 +42,8 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
 {
     struct compaction_job *job = memory_alloc_zero(1, sizeof(*job));
     const int64_t first = log->segments[0]->base_offset;
-    const int64_t compacted_end = log->cleaned.compacted_end > first ? log->cleaned.compacted_end : first;
+    const struct compaction_state *state = &log->compacted.state;
+    const int64_t compacted_end = state->compacted_end > first ? state->compacted_end : first;
     const int32_t epoch = epoch_cache_latest(&log->epochs);
 
     job->log = log;
@@ -51,13 +52,13 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     job->files.directory = memory_copy_text(log->files.directory, strlen(log->files.directory));
     job->index_interval = log->config.index_interval_bytes;
     job->size_max = log_segment_size_max(log);
-    job->joined = log->joined;
-    job->state = log->cleaned;
+    job->joined = log->compacted.joined;
+    job->state = *state;
     job->state.purged_end = partition_log_purged_end(log);
-    job->state.purged_epoch = epoch > log->cleaned.purged_epoch ? epoch : log->cleaned.purged_epoch;
+    job->state.purged_epoch = epoch > state->purged_epoch ? epoch : state->purged_epoch;
     job->reach_end = log->segments[count - 1]->end_offset;
     job->rules = (struct compact_rules){.compacted_end = compacted_end,
-                                        .replicated_end = log->replicated_end,
+                                        .replicated_end = log->compaction.replicated_end,
                                         .now_ms = now_ms,
                                         .delete_retention_ms = log->config.delete_retention_ms};
     job->learning = true;

@@ -43,18 +43,13 @@ enum status join_file_hide(const struct log_files *files, int64_t base_offset)
 {
     enum status status = STATUS_OK;
 
-    for (int part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT && status == STATUS_OK; part++) {
-        UNINITIALIZED char from[DISK_PATH_MAX];
-        UNINITIALIZED char to[DISK_PATH_MAX];
-
-        segment_path(files, base_offset, (enum segment_part)part, "", from);
-        segment_path(files, base_offset, (enum segment_part)part, SEGMENT_JOINED, to);
-        status = disk_rename(files->disk, from, to);
+    for (enum segment_part part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT && status == STATUS_OK; part++) {
+        status = segment_rename_part(files, base_offset, part, "", SEGMENT_JOINED);
         if (status == STATUS_NO_SPACE) {
             /* The longer name needs another directory block. Deleting the file instead is safe once the rename of the
              * joined segment is durable, so sync first. Blocking the loop is acceptable on a full disk. */
             status = disk_sync_directory(files->disk, files->directory);
-            status = status == STATUS_OK ? disk_remove(files->disk, from) : status;
+            status = status == STATUS_OK ? segment_remove_part(files, base_offset, part, "") : status;
         }
         status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
@@ -63,7 +58,6 @@ enum status join_file_hide(const struct log_files *files, int64_t base_offset)
 
 enum status join_file_end(const struct log_files *files, const int64_t *others, size_t count)
 {
-    char path[DISK_PATH_MAX];
     enum status status = disk_sync_directory(files->disk, files->directory);
 
     if (status != STATUS_OK) {
@@ -71,14 +65,12 @@ enum status join_file_end(const struct log_files *files, const int64_t *others, 
     }
     for (size_t i = 0; i < count; i++) {
         for (int part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT; part++) {
-            segment_path(files, others[i], (enum segment_part)part, SEGMENT_JOINED, path);
-            (void)!disk_remove(files->disk, path); /* a file that remains is deleted at the next start */
+            /* A file that remains is deleted at the next start. */
+            (void)!segment_remove_part(files, others[i], (enum segment_part)part, SEGMENT_JOINED);
         }
     }
-    log_file_path(files, JOINED_FILE_NAME, path);
-    status = disk_remove(files->disk, path);
+    status = log_file_remove(files, JOINED_FILE_NAME);
     /* Sync the removal: recovery would misread the file if it reappeared after the segment was truncated or
      * rewritten. */
-    return status == STATUS_OK || status == STATUS_NOT_FOUND ? disk_sync_directory(files->disk, files->directory)
-                                                             : status;
+    return status == STATUS_OK ? disk_sync_directory(files->disk, files->directory) : status;
 }

@@ -25,6 +25,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
+#include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
 
@@ -83,14 +84,10 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
     }
     for (size_t at = 0; status == STATUS_OK && at < recovery->leftovers.size;) {
         const char *name = (const char *)recovery->leftovers.data + at;
-        char path[DISK_PATH_MAX];
 
         at += strlen(name) + 1;
         if (strlen(name) < SEGMENT_NAME_ROOM) {
-            log_file_path(files, name, path);
-            status = disk_remove(files->disk, path);
-            /* One of these was written again since. */
-            status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
+            status = log_file_remove(files, name); /* may be missing: one of these was written again since */
         }
     }
     buffer_deinit(&recovery->leftovers);
@@ -101,46 +98,33 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
 static enum status recovery_remove_dropped(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
+    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < log->deleted_count; i++) {
-        for (int part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT; part++) {
-            char path[DISK_PATH_MAX];
-            enum status status;
+    for (size_t i = 0; i < log->deleted.count; i++) {
+        const int64_t offset = log->deleted.segments[i].base_offset;
 
-            segment_path(&log->files, log->deleted[i].base_offset, (enum segment_part)part, SEGMENT_DELETED, path);
-            status = disk_remove(log->files.disk, path);
-            if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-                return status;
-            }
+        for (int part = SEGMENT_LOG; part <= SEGMENT_SNAPSHOT && status == STATUS_OK; part++) {
+            status = segment_remove_part(&log->files, offset, (enum segment_part)part, SEGMENT_DELETED);
         }
     }
-    memory_free(log->deleted);
-    log->deleted = NULL;
-    log->deleted_count = 0;
-    return STATUS_OK;
+    log_deleted_clear(log);
+    return status;
 }
 
 /* Index files without their segment. */
 static enum status recovery_remove_strays(struct recovery *recovery)
 {
-    const struct log_files *files = &recovery->log->files;
+    enum status status = STATUS_OK;
 
     for (size_t i = 0; i < recovery->others.count; i++) {
-        for (int part = SEGMENT_OFFSET_INDEX; part <= SEGMENT_TXN_INDEX; part++) {
-            char path[DISK_PATH_MAX];
-            enum status status;
+        const int64_t offset = recovery->others.offsets[i];
+        const bool stray = !offset_list_has(&recovery->segments, offset);
 
-            if (offset_list_has(&recovery->segments, recovery->others.offsets[i])) {
-                break;
-            }
-            segment_path(files, recovery->others.offsets[i], (enum segment_part)part, "", path);
-            status = disk_remove(files->disk, path);
-            if (status != STATUS_OK && status != STATUS_NOT_FOUND) {
-                return status;
-            }
+        for (int part = SEGMENT_OFFSET_INDEX; stray && part <= SEGMENT_TXN_INDEX && status == STATUS_OK; part++) {
+            status = segment_remove_part(&recovery->log->files, offset, (enum segment_part)part, "");
         }
     }
-    return STATUS_OK;
+    return status;
 }
 
 /* Makes segment objects for the files, nothing of them read but the size. */
@@ -177,7 +161,7 @@ void log_note_epoch(struct partition_log *log, const struct batch_header *header
 
     if (epoch >= 0 && epoch_cache_of(&log->epochs, header->base_offset) != epoch &&
         epoch_cache_start(&log->epochs, epoch, header->base_offset)) {
-        log->epochs_dirty = true;
+        log_mark_dirty(log, DIRTY_EPOCHS);
     }
 }
 
@@ -218,11 +202,7 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
     /* Before anything of it is touched. */
     status = batch_cursor_at_old_message(&cursor) ? STATUS_UNSUPPORTED : segment_reset(&log->files, segment);
     while (status == STATUS_OK && (status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-        const struct batch_place place = {.base_offset = header.base_offset,
-                                          .last_offset = batch_last_offset(&header),
-                                          .max_timestamp = header.max_timestamp,
-                                          .position = (uint32_t)cursor.position,
-                                          .size = (uint32_t)batch_size(&header)};
+        const struct batch_place place = batch_place_of(&cursor, &header);
 
         if (place.base_offset < segment->end_offset || place.last_offset - segment->base_offset > INT32_MAX ||
             (segment->end_offset < check_from && place.last_offset >= end_max)) {
@@ -278,7 +258,6 @@ static enum status recovery_write_again(struct recovery *recovery, struct segmen
 static enum status recovery_repair(struct recovery *recovery, struct segment *segment, int64_t check_from, bool *cut)
 {
     struct partition_log *log = recovery->log;
-    struct file *file;
     struct extent extent = {0};
     enum status status = recovery_walk(recovery, segment, check_from, &extent);
 
@@ -291,12 +270,9 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
         if (!segment_is_marked(&log->files, segment, extent.sound)) {
             log->cut_bytes += segment->size - extent.sound;
         }
-        status = segment_open(&log->files, segment, FILE_WRITE, &file);
-        if (status == STATUS_OK) {
-            status = file_truncate(file, extent.sound);
-        }
+        segment->size = extent.sound;
+        status = segment_cut(&log->files, segment);
     }
-    segment->size = extent.sound;
     if (status == STATUS_OK) {
         status = recovery_write_again(recovery, segment, &extent);
     }
@@ -324,7 +300,7 @@ static enum status recovery_drop_behind(struct recovery *recovery, size_t first)
         log->cut_bytes += log->segments[i]->size;
     }
     recovery->repaired = true;
-    return log_delete_segments(log, first, log->segment_count - first, 0);
+    return log_delete_segments(log, first, log->segment_count - first, 0, false);
 }
 
 /* Loads what lies below the recovery point, or everything after a clean stop. */
@@ -436,13 +412,11 @@ static void log_begin(struct partition_log *log, int64_t start, int64_t now_ms)
     segment->offsets.file.stored = 0;
     segment->times.file.stored = 0;
     log_segments_push(log, segment);
-    log->made = false;
+    log->made.segment = false;
     log->log_start = start;
     log->log_end = start;
     log->written_end = start;
-    log->durable_end = start;
-    log->settled_end = start;
-    log->sync_wanted = start;
+    log_sync_reset(log);
 }
 
 /* Whether the log may end in front of what was promised of it: only if a power cut could take what was not synced. */
@@ -499,17 +473,16 @@ static enum status recovery_set_bounds(struct recovery *recovery)
     log->head_doubtful = recovery_may_lack_head(recovery, start);
     log->log_end = log_active(log)->end_offset;
     log->written_end = log->log_end;
-    log->durable_end = log->log_end;
-    log->settled_end = log_active(log)->base_offset;
-    log->sync_wanted = log->log_end;
     if (recovery->resumed) {
-        recovery_resume_bounds(recovery);
+        log_sync_resume(log, recovery->options->recovery_point, recovery->options->now_ms);
+    } else {
+        log_sync_reset(log);
     }
     if (recovery->compacted || log->config.compact) {
-        log->empty_batches_end = log->log_end;
+        log_note_empty_batches(log, log->log_end);
     }
     /* The process may have ended between an entry and its marker. */
-    log->aborted_ahead = recovery->last_aborted == log_active(log)->base_offset;
+    log_doubt_aborted(log, recovery->last_aborted == log_active(log)->base_offset);
     return log_fit_aborted(log);
 }
 
@@ -519,7 +492,7 @@ static enum status recovery_rebuild_epochs(struct recovery *recovery)
     struct partition_log *log = recovery->log;
 
     epoch_cache_clear(&log->epochs);
-    log->epochs_dirty = true;
+    log_mark_dirty(log, DIRTY_EPOCHS);
     for (size_t i = 0; i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         struct batch_cursor cursor;
@@ -559,11 +532,31 @@ static enum status recovery_fit_epochs(struct recovery *recovery)
     } else if (recovery->epochs_lost || late) {
         status = recovery_rebuild_epochs(recovery);
     }
-    if (epoch_cache_truncate(&log->epochs, log->log_end + 1)) {
-        log->epochs_dirty = true;
+    log_truncate_epochs(log, log->log_end + 1);
+    log_trim_epochs(log);
+    return status;
+}
+
+/* Rebuilds the producer state, and the aborted transaction indexes of the segments that were walked. */
+static enum status recovery_producers(struct recovery *recovery)
+{
+    const struct log_journal_entry *entry = recovery->options->producers;
+    struct partition_log *log = recovery->log;
+    int64_t snapshot_max = log->log_end;
+    enum status status = STATUS_OK;
+
+    if (recovery->first_walked < log->segment_count) {
+        snapshot_max = log->segments[recovery->first_walked]->base_offset;
     }
-    if (epoch_cache_delete_before(&log->epochs, log->log_start)) {
-        log->epochs_dirty = true;
+    /* A journal entry that covers more than the log holds would describe other batches once the log has grown again. */
+    if (entry != NULL && (!(recovery->resumed || recovery->options->clean) || entry->offset > log->log_end)) {
+        status = log_disown_producers(log);
+    }
+    if (status == STATUS_OK) {
+        status = log_load_producers_from(log, recovery->saved ? entry : NULL, snapshot_max, &recovery->snapshots);
+    }
+    for (size_t i = recovery->first_walked; i < log->segment_count && status == STATUS_OK; i++) {
+        status = log_renew_aborted(log, log->segments[i]);
     }
     return status;
 }
@@ -593,15 +586,7 @@ static enum status recovery_settle(struct recovery *recovery)
     if (recovery->repaired) {
         status = log_write_epochs(log);
     }
-    if (status == STATUS_OK && recovery->repaired) {
-        status = disk_sync_directory(log->files.disk, log->files.directory);
-    }
-    if (status == STATUS_OK && log->made && log->identity_dirty) {
-        status = log_sync_identity(&log->files);
-        log->identity_dirty = status != STATUS_OK;
-    }
-    log->directory_dirty = log->directory_dirty && status != STATUS_OK;
-    return status;
+    return status == STATUS_OK ? log_sync_complete(log, recovery->repaired) : status;
 }
 
 /* The steps of an open, in order. */
@@ -610,12 +595,10 @@ static enum status recovery_run(struct recovery *recovery)
     struct partition_log *log = recovery->log;
     enum status status = disk_list(log->files.disk, log->files.directory, recovery_name, recovery);
 
-    if (status == STATUS_NOT_FOUND) {
-        log->directory_made = false;
-        status = STATUS_OK;
-    }
-    log->made = recovery->segments.count > 0;
-    if (status == STATUS_OK && log->directory_made) {
+    log->made.directory = status != STATUS_NOT_FOUND;
+    status = log->made.directory ? status : STATUS_OK;
+    log->made.segment = recovery->segments.count > 0;
+    if (status == STATUS_OK && log->made.directory) {
         status = recovery_check_identity(recovery);
     }
     if (status == STATUS_OK && recovery->joined) {
@@ -661,32 +644,6 @@ static enum status recovery_run(struct recovery *recovery)
     return status == STATUS_OK && recovery->cutting ? log_end_cut(log) : status;
 }
 
-static struct partition_log *log_create(struct disk *disk, const struct partition_log_options *options)
-{
-    struct partition_log *log = memory_alloc_zero(1, sizeof(*log));
-
-    log->files.disk = disk;
-    log->files.directory = memory_copy_text(options->directory, strlen(options->directory));
-    log->config = options->config;
-    log->checkpointed_end = options->recovery_point;
-    log->topic_id = options->topic_id;
-    log->partition = options->partition;
-    log->made = !options->fresh;
-    log->directory_made = !options->fresh;
-    log->snapshot_offset = OFFSET_NONE;
-    log->saved_offset = OFFSET_NONE;
-    log->replicated_end = INT64_MAX;
-    list_init(&log->waiters);
-    list_init(&log->finished);
-    env_hook_init(&log->hook, log_hook_run, log);
-    list_init(&log->front_step.link);
-    log->front_step.run = log_front_step;
-    epoch_cache_init(&log->epochs);
-    producer_state_init(&log->producers);
-    log_forget_places(log);
-    return log;
-}
-
 enum status partition_log_open(struct disk *disk, const struct partition_log_options *options,
                                struct partition_log **result)
 {
@@ -715,8 +672,7 @@ enum status partition_log_open(struct disk *disk, const struct partition_log_opt
     offset_list_free(&recovery.others);
     offset_list_free(&recovery.snapshots);
     buffer_deinit(&recovery.leftovers);
-    file_cache_destroy(log->files.cache);
-    log->files.cache = NULL;
+    log_destroy_cache(log);
     if (status != STATUS_OK) {
         log_free(log);
         return status;

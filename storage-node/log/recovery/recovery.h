@@ -1,13 +1,12 @@
 /* What the parts of opening a log share: recovery_identity.c for whose it is, recovery.c for what a clean stop or a
  * power cut has left, recovery_join.c for segments that were being made one,
- * recovery_kept.c for what a killed process has left in a page cache that is still there,
- * recovery_producers.c for who wrote it. */
+ * recovery_kept.c for what a killed process has left in a page cache that is still there. */
 #ifndef LOG_RECOVERY_H
 #define LOG_RECOVERY_H
 
 #include "common/base/buffer.h"
+#include "storage-node/log/directory/offset_list.h"
 #include "storage-node/log/log_state.h"
-#include "storage-node/log/recovery/offset_list.h"
 
 struct recovery {
     struct partition_log *log;
@@ -49,17 +48,12 @@ MUST_USE enum status recovery_renew_identity(struct recovery *recovery);
  * names back. */
 MUST_USE enum status recovery_end_join(struct recovery *recovery);
 
-/* recovery_producers.c: producers, and the aborted transactions of walked segments, whose indexes were dropped. */
-MUST_USE enum status recovery_producers(struct recovery *recovery);
-
 /* recovery_kept.c: adopts the last segment. CORRUPT: it is not as a killed process, or a clean stop, leaves it; nothing
  * was changed. */
 MUST_USE enum status recovery_resume_active(struct recovery *recovery);
 /* Adopts all segments. CORRUPT: they are not as a killed process leaves them, nothing was changed. */
 MUST_USE enum status recovery_resume(struct recovery *recovery);
-/* ... then how much of it is durable, ... */
-void recovery_resume_bounds(struct recovery *recovery);
-/* ... the epochs, those in front of the journal's entry from there, ... */
+/* ... then the epochs, those in front of the journal's entry from there, ... */
 MUST_USE enum status recovery_resume_epochs(struct recovery *recovery);
 /* ... and in the end what has to be durable before the log is used. */
 MUST_USE enum status recovery_resume_sync(struct recovery *recovery);

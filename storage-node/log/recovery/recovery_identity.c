@@ -16,18 +16,18 @@ static enum status recovery_claim(struct recovery *recovery, const char *path)
     if (recovery->options->taken) {
         return STATUS_EXISTS;
     }
-    if (log->made) {
+    if (log->made.segment) {
         status = partition_directory_has_records(log->files.disk, log->files.directory, &records);
     }
     if (status != STATUS_OK || records) {
         return status != STATUS_OK ? status : STATUS_EXISTS;
     }
-    log->identity_dirty = true;
-    if (uuid_is_zero(log->topic_id) || !log->made) {
+    log_mark_dirty(log, DIRTY_IDENTITY);
+    if (uuid_is_zero(log->topic_id) || !log->made.segment) {
         return STATUS_OK;
     }
     recovery->repaired = true;
-    log->identity_made = true;
+    log->made.identity = true;
     return partition_metadata_write(log->files.disk, path, log->topic_id);
 }
 
@@ -55,7 +55,7 @@ enum status recovery_check_identity(struct recovery *recovery)
         return STATUS_EXISTS;
     }
     log->topic_id = found.topic_id;
-    log->identity_made = true;
+    log->made.identity = true;
     return found.damaged ? partition_metadata_replace(log->files.disk, path, log->topic_id) : STATUS_OK;
 }
 
@@ -65,10 +65,10 @@ enum status recovery_renew_identity(struct recovery *recovery)
     struct partition_log *log = recovery->log;
     char path[DISK_PATH_MAX];
 
-    if (options->clean || options->recovery_point > options->log_start_offset || !log->identity_made) {
+    if (options->clean || options->recovery_point > options->log_start_offset || !log->made.identity) {
         return STATUS_OK;
     }
     log_file_path(&log->files, PARTITION_METADATA_NAME, path);
-    log->identity_dirty = true;
+    log_mark_dirty(log, DIRTY_IDENTITY);
     return partition_metadata_replace(log->files.disk, path, log->topic_id);
 }

@@ -123,11 +123,7 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
     file = file_ref(file);
     batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, segment->size, size);
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-        const struct batch_place place = {.base_offset = header.base_offset,
-                                          .last_offset = batch_last_offset(&header),
-                                          .max_timestamp = header.max_timestamp,
-                                          .position = (uint32_t)cursor.position,
-                                          .size = (uint32_t)batch_size(&header)};
+        const struct batch_place place = batch_place_of(&cursor, &header);
 
         if (place.base_offset < segment->end_offset || place.last_offset - segment->base_offset > INT32_MAX) {
             status = STATUS_CORRUPT;
@@ -151,12 +147,8 @@ static enum status resume_cut(struct recovery *recovery, struct segment *segment
 {
     struct partition_log *log = recovery->log;
     const bool marked = segment_is_marked(&log->files, segment, segment->size);
-    struct file *file;
-    enum status status = segment_open(&log->files, segment, FILE_WRITE, &file);
+    const enum status status = segment_cut(&log->files, segment);
 
-    if (status == STATUS_OK) {
-        status = file_truncate(file, segment->size);
-    }
     if (status == STATUS_OK) {
         log->cut_bytes += marked ? 0 : size - segment->size;
     }
@@ -266,35 +258,6 @@ enum status recovery_resume(struct recovery *recovery)
     }
     recovery->resumed = status == STATUS_OK;
     return status;
-}
-
-void recovery_resume_bounds(struct recovery *recovery)
-{
-    struct partition_log *log = recovery->log;
-    int64_t point = recovery->options->recovery_point;
-
-    point = point > log->log_end ? log->log_end : point;
-    point = point < log->log_start ? log->log_start : point;
-    log->durable_end = point;
-    log->sync_wanted = point;
-    log->settled_end = log->segments[0]->base_offset;
-    /* What was durable up to a segment's end may have been so before it was sealed, without its indexes. */
-    for (size_t i = 0; i + 1 < log->segment_count && log->segments[i]->end_offset < point; i++) {
-        log->settled_end = log->segments[i + 1]->base_offset;
-    }
-    if (point < log->log_end) {
-        log->dirty_since_ms = recovery->options->now_ms;
-    }
-    if (point < log_active(log)->base_offset) {
-        log->rolled_ms = recovery->options->now_ms; /* as if the process had gone on */
-    }
-    /* Also where all records are durable: a segment that was begun last may have no durable name. Whose the records are
-     * was synced before the first of them was. */
-    log->directory_dirty = true;
-    log->newest_dirty = true;
-    log->identity_dirty = point == log->log_start;
-    /* What a clean stop completes, the killed process has not. */
-    log->changed = true;
 }
 
 /* The epoch of a segment's last batch. */
@@ -458,7 +421,7 @@ static enum status resume_take_epochs(struct recovery *recovery)
         epochs.starts[epochs.count - 1].offset < saved->offset) {
         epoch_cache_deinit(&log->epochs);
         log->epochs = epochs;
-        log->epochs_dirty = true;
+        log_mark_dirty(log, DIRTY_EPOCHS);
         recovery->saved = true;
     } else {
         epoch_cache_deinit(&epochs);
@@ -527,10 +490,10 @@ static enum status resume_sync_segments(struct partition_log *log)
         struct file *file;
 
         if (segment != log_active(log)) {
-            status = segment->end_offset > log->settled_end ? resume_sync_sealed(log, segment) : STATUS_OK;
+            status = segment->end_offset > log->sync.settled_end ? resume_sync_sealed(log, segment) : STATUS_OK;
             continue;
         }
-        if (segment->end_offset <= log->durable_end) {
+        if (segment->end_offset <= log->sync.durable_end) {
             continue;
         }
         status = segment_open(&log->files, segment, FILE_READ, &file);
@@ -538,7 +501,7 @@ static enum status resume_sync_segments(struct partition_log *log)
             status = segment_sync_file(file);
         }
     }
-    if (status == STATUS_OK && log->settled_end < log_active(log)->base_offset) {
+    if (status == STATUS_OK && log->sync.settled_end < log_active(log)->base_offset) {
         status = log_write_epochs(log);
     }
     return status;
@@ -549,23 +512,9 @@ enum status recovery_resume_sync(struct recovery *recovery)
     struct partition_log *log = recovery->log;
     enum status status;
 
-    if (!log->made || log->config.durability != DURABILITY_FSYNC || log->durable_end >= log->log_end) {
+    if (!log->made.segment || log->config.durability != DURABILITY_FSYNC || log->sync.durable_end >= log->log_end) {
         return STATUS_OK;
     }
     status = resume_sync_segments(log);
-    if (status == STATUS_OK) {
-        status = disk_sync_directory(log->files.disk, log->files.directory);
-    }
-    if (status == STATUS_OK && log->identity_dirty) {
-        status = log_sync_identity(&log->files);
-    }
-    if (status == STATUS_OK) {
-        log->durable_end = log->log_end;
-        log->settled_end = log_active(log)->base_offset;
-        log->sync_wanted = log->log_end;
-        log->dirty_since_ms = 0;
-        log->directory_dirty = false;
-        log->identity_dirty = false;
-    }
-    return status;
+    return status == STATUS_OK ? log_sync_complete(log, true) : status;
 }

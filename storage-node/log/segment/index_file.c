@@ -155,27 +155,21 @@ enum status index_file_renew(struct log_files *files, struct index_file *index)
 
 enum status index_file_replace(struct log_files *files, struct index_file *index)
 {
-    UNINITIALIZED char from[DISK_PATH_MAX];
-    UNINITIALIZED char to[DISK_PATH_MAX];
     enum status status;
 
     if (!index->renewed) {
         return STATUS_OK;
     }
-    segment_path(files, index->base_offset, (enum segment_part)index->part, RENEWED_ENDING, from);
-    segment_path(files, index->base_offset, (enum segment_part)index->part, "", to);
-    status = disk_rename(files->disk, from, to);
+    status = segment_rename_part(files, index->base_offset, (enum segment_part)index->part, RENEWED_ENDING, "");
     index->renewed = status != STATUS_OK;
     return status;
 }
 
 void index_file_drop_renewed(struct log_files *files, struct index_file *index)
 {
-    UNINITIALIZED char path[DISK_PATH_MAX];
-
     if (index->renewed) {
-        segment_path(files, index->base_offset, (enum segment_part)index->part, RENEWED_ENDING, path);
-        (void)!disk_remove(files->disk, path); /* else the next start does */
+        /* After a failure the next start removes it. */
+        (void)!segment_remove_part(files, index->base_offset, (enum segment_part)index->part, RENEWED_ENDING);
     }
 }
 

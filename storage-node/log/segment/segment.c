@@ -92,10 +92,7 @@ enum status segment_begin_beside(struct log_files *files, struct segment *segmen
 
 void segment_drop_beside(struct log_files *files, struct segment *segment, const char *ending)
 {
-    UNINITIALIZED char path[DISK_PATH_MAX];
-
-    segment_path(files, segment->base_offset, SEGMENT_LOG, ending, path);
-    (void)!disk_remove(files->disk, path); /* else the next start does */
+    (void)!segment_remove_part(files, segment->base_offset, SEGMENT_LOG, ending); /* else the next start does */
     index_file_drop_renewed(files, &segment->times.file);
     index_file_drop_renewed(files, &segment->offsets.file);
     segment_destroy(files, segment);
@@ -662,14 +659,12 @@ static enum status segment_copy_prefix(struct log_files *files, struct segment *
 enum status segment_replace_with_prefix(struct log_files *files, struct segment *segment, uint32_t size)
 {
     UNINITIALIZED char copy[DISK_PATH_MAX];
-    UNINITIALIZED char path[DISK_PATH_MAX];
     enum status status;
 
     segment_path(files, segment->base_offset, SEGMENT_LOG, PREFIX_ENDING, copy);
-    segment_path(files, segment->base_offset, SEGMENT_LOG, "", path);
     status = segment_copy_prefix(files, segment, size, copy);
     if (status == STATUS_OK) {
-        status = disk_rename(files->disk, copy, path);
+        status = segment_rename_part(files, segment->base_offset, SEGMENT_LOG, PREFIX_ENDING, "");
     }
     if (status != STATUS_OK) {
         (void)!disk_remove(files->disk, copy); /* otherwise recovery removes it */
@@ -687,18 +682,12 @@ enum status segment_replace_with_prefix(struct log_files *files, struct segment 
 /* The times first: offsets without them are not taken for whole. */
 static enum status segment_remove_indexes(struct log_files *files, struct segment *segment)
 {
-    UNINITIALIZED char path[DISK_PATH_MAX];
     enum status status;
 
     file_cache_drop(files->cache, &segment->times.file.slot);
     file_cache_drop(files->cache, &segment->offsets.file.slot);
-    segment_path(files, segment->base_offset, SEGMENT_TIME_INDEX, "", path);
-    status = disk_remove(files->disk, path);
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        segment_path(files, segment->base_offset, SEGMENT_OFFSET_INDEX, "", path);
-        status = disk_remove(files->disk, path);
-    }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    status = segment_remove_part(files, segment->base_offset, SEGMENT_TIME_INDEX, "");
+    return status == STATUS_OK ? segment_remove_part(files, segment->base_offset, SEGMENT_OFFSET_INDEX, "") : status;
 }
 
 enum status segment_reset(struct log_files *files, struct segment *segment)

@@ -56,3 +56,49 @@ bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *pa
     }
     return false;
 }
+
+static enum status path_remove(struct disk *disk, const char *path)
+{
+    const enum status status = disk_remove(disk, path);
+
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status log_file_remove(const struct log_files *files, const char *name)
+{
+    UNINITIALIZED char path[DISK_PATH_MAX];
+
+    log_file_path(files, name, path);
+    return path_remove(files->disk, path);
+}
+
+enum status segment_remove_part(const struct log_files *files, int64_t offset, enum segment_part part,
+                                const char *ending)
+{
+    UNINITIALIZED char path[DISK_PATH_MAX];
+
+    segment_path(files, offset, part, ending, path);
+    return path_remove(files->disk, path);
+}
+
+enum status segment_rename_part(const struct log_files *files, int64_t offset, enum segment_part part,
+                                const char *from_ending, const char *to_ending)
+{
+    UNINITIALIZED char from[DISK_PATH_MAX];
+    UNINITIALIZED char to[DISK_PATH_MAX];
+
+    segment_path(files, offset, part, from_ending, from);
+    segment_path(files, offset, part, to_ending, to);
+    return disk_rename(files->disk, from, to);
+}
+
+enum status path_probe(struct disk *disk, const char *path, unsigned flags)
+{
+    struct file *file;
+    const enum status status = disk_open(disk, path, flags, &file);
+
+    if (status == STATUS_OK) {
+        file_unref(file);
+    }
+    return status;
+}

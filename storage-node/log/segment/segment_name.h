@@ -1,4 +1,4 @@
-/* Names of a partition's files: twenty digits of an offset and a suffix, as Kafka has them. */
+/* Names of a partition's files: twenty digits of an offset and a suffix, as Kafka has them. And operations by name. */
 #ifndef LOG_SEGMENT_NAME_H
 #define LOG_SEGMENT_NAME_H
 
@@ -51,5 +51,14 @@ void segment_path(const struct log_files *files, int64_t offset, enum segment_pa
 void log_file_path(const struct log_files *files, const char *name, char path[DISK_PATH_MAX]);
 /* False if `name` is not exactly one of ours. */
 bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part);
+
+/* These block. A file that is missing is no failure for a removal, but NOT_FOUND for a rename. */
+MUST_USE enum status log_file_remove(const struct log_files *files, const char *name);
+MUST_USE enum status segment_remove_part(const struct log_files *files, int64_t offset, enum segment_part part,
+                                         const char *ending);
+MUST_USE enum status segment_rename_part(const struct log_files *files, int64_t offset, enum segment_part part,
+                                         const char *from_ending, const char *to_ending);
+/* Opens a file and closes it again: tests whether it exists or, with FILE_CREATE, makes it exist. */
+MUST_USE enum status path_probe(struct disk *disk, const char *path, unsigned flags);
 
 #endif

@@ -68,18 +68,14 @@ enum status txn_index_write_beside(const struct log_files *files, int64_t base_o
 enum status txn_index_replace(const struct log_files *files, int64_t base_offset, const struct txn_index_entry *entries,
                               size_t count)
 {
-    char from[DISK_PATH_MAX];
-    char to[DISK_PATH_MAX];
     enum status status;
 
-    segment_path(files, base_offset, SEGMENT_TXN_INDEX, "", to);
     if (count == 0) {
-        status = disk_remove(files->disk, to);
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        return segment_remove_part(files, base_offset, SEGMENT_TXN_INDEX, "");
     }
-    segment_path(files, base_offset, SEGMENT_TXN_INDEX, RENEWED_ENDING, from);
     status = txn_index_write_beside(files, base_offset, RENEWED_ENDING, entries, count);
-    return status == STATUS_OK ? disk_rename(files->disk, from, to) : status;
+    return status == STATUS_OK ? segment_rename_part(files, base_offset, SEGMENT_TXN_INDEX, RENEWED_ENDING, "")
+                               : status;
 }
 
 /* False: it is damaged. */
@@ -217,11 +213,10 @@ enum status txn_index_truncate(const struct log_files *files, int64_t base_offse
     if (status != STATUS_OK) {
         return status;
     }
-    segment_path(files, base_offset, SEGMENT_TXN_INDEX, "", path);
     if (kept == 0) {
-        status = disk_remove(files->disk, path);
-        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+        return segment_remove_part(files, base_offset, SEGMENT_TXN_INDEX, "");
     }
+    segment_path(files, base_offset, SEGMENT_TXN_INDEX, "", path);
     status = disk_open(files->disk, path, FILE_WRITE, &file);
     if (status == STATUS_OK) {
         status = file_truncate(file, kept * TXN_INDEX_ENTRY_SIZE);

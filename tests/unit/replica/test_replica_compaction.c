@@ -65,7 +65,7 @@ static void every_busy_log_gets_its_turn(void **state)
         world_sleep(&fixture->world, NS_PER_SECOND);
     }
     for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
-        assert_true(partitions[i]->log->cleaned.compacted_end >= 6);
+        assert_true(partitions[i]->log->compacted.state.compacted_end >= 6);
     }
 }
 
@@ -87,7 +87,7 @@ static void a_queued_partition_may_be_deleted(void **state)
     replica_set_close(&fixture->set, partitions[1], true);
     fixture->world.hold_jobs = false;
     world_run(&fixture->world);
-    assert_int_equal(partitions[2]->log->cleaned.compacted_end, 2);
+    assert_int_equal(partitions[2]->log->compacted.state.compacted_end, 2);
 }
 
 static void assert_compacted_within_the_lag(struct fixture *fixture, bool restart)
@@ -102,7 +102,7 @@ static void assert_compacted_within_the_lag(struct fixture *fixture, bool restar
     world_sleep(&fixture->world, 9 * NS_PER_SECOND);
     assert_int_equal(partition_log_segment_count(partition_of(fixture, 1)->log), 1);
     world_sleep(&fixture->world, 4 * NS_PER_SECOND);
-    assert_int_equal(partition_of(fixture, 1)->log->cleaned.compacted_end, 2);
+    assert_int_equal(partition_of(fixture, 1)->log->compacted.state.compacted_end, 2);
 }
 
 static void the_maximum_lag_holds_on_an_idle_log_after_a_restart(void **state)
@@ -160,7 +160,7 @@ static void the_replicated_end_follows_the_slowest_assigned_replica(void **state
     settle(fixture);
     partition_follower_gone(partition, 3, REPLICAS);
     (void)replica_set_compact(&fixture->set, partition, env_wall_ms(fixture->set.env));
-    assert_int_equal(partition->log->replicated_end, 2);
+    assert_int_equal(partition->log->compaction.replicated_end, 2);
     assign(partition, 6, 2);
     assert_int_equal(partition->replicated_end, 0);
     fetched(partition, 2, 4);

@@ -1,5 +1,5 @@
 /* See offset_list.h. */
-#include "storage-node/log/recovery/offset_list.h"
+#include "storage-node/log/directory/offset_list.h"
 
 #include "common/base/memory.h"
 
