@@ -98,7 +98,7 @@ int move_plan_command(struct cli *cli)
         cluster != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
 
     if (topics != NULL) {
-        reassignment_plan_init(&plan, cluster, topics);
+        reassignments_init_plan(&plan, cluster, topics);
         if (reassignments_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;

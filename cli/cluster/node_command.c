@@ -125,7 +125,7 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
     bool begun = false;
 
     if (topics != NULL) {
-        reassignment_plan_init(&plan, cluster, topics);
+        reassignments_init_plan(&plan, cluster, topics);
         if (!reassignment_plan_knows(&plan, id)) {
             cli_error("the cluster has no node %d", id);
             cli_hint("list the nodes: millrace node ls");

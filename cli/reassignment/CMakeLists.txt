@@ -1,2 +1,2 @@
-# Partition reassignments: planning, applying, progress.
-millrace_library(cli_reassignment SOURCES apply.c log_dirs.c plan.c progress.c LINK cli_client wire base)
+# Partition reassignments: the input of plans, applying, progress.
+millrace_library(cli_reassignment SOURCES apply.c log_dirs.c progress.c LINK cli_client balance wire base)

@@ -126,6 +126,49 @@ const struct list_partition_reassignments_response *reassignments_list(const str
     return body;
 }
 
+void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
+                             const struct metadata_response *topics)
+{
+    size_t partitions = 0;
+
+    for (int32_t i = 0; i < topics->topics_count; i++) {
+        partitions += (size_t)topics->topics[i].partitions_count;
+    }
+    reassignment_plan_init(plan, (size_t)cluster->brokers_count, partitions);
+    for (int32_t i = 0; i < cluster->brokers_count; i++) {
+        const struct describe_cluster_response_brokers *node = &cluster->brokers[i];
+
+        reassignment_plan_add_node(plan, node->broker_id, node->rack, !node->is_fenced);
+    }
+    for (int32_t i = 0; i < topics->topics_count; i++) {
+        for (int32_t j = 0; j < topics->topics[i].partitions_count; j++) {
+            const struct metadata_response_topics_partitions *partition = &topics->topics[i].partitions[j];
+
+            reassignment_plan_add_partition(plan, topics->topics[i].name, partition->partition_index,
+                                            partition->replica_nodes, partition->replica_nodes_count);
+        }
+    }
+}
+
+static void assume_finished(struct reassignment_plan *plan, const struct list_partition_reassignments_response *body)
+{
+    struct buffer list;
+
+    buffer_init(&list);
+    for (int32_t i = 0; i < body->topics_count; i++) {
+        for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
+            const struct list_partition_reassignments_response_topics_partitions *row = &body->topics[i].partitions[j];
+            const struct reassignment_in_progress running = {body->topics[i].name, row->partition_index,
+                                                             row->removing_replicas, row->removing_replicas_count};
+
+            buffer_append(&list, &running, sizeof(running));
+        }
+    }
+    reassignment_plan_assume_finished(plan, (const void *)list.data,
+                                      list.size / sizeof(struct reassignment_in_progress));
+    buffer_deinit(&list);
+}
+
 /* False after an error line. */
 static bool exclude_drained(struct server *server, struct reassignment_plan *plan)
 {
@@ -155,7 +198,7 @@ bool reassignments_prepare_plan(const struct cli *cli, struct server *server, st
     const struct list_partition_reassignments_response *moves = reassignments_list(cli, server, &reply);
 
     if (moves != NULL) {
-        reassignment_plan_assume_finished(plan, moves);
+        assume_finished(plan, moves);
     }
     reply_deinit(&reply);
     /* Only nodes describe the settings of nodes. */

@@ -18,6 +18,7 @@ FILE_LINES_MAX = 1000
 # trees that may not include each other.
 LAYERS = {
     "common/base": 0,
+    "common/balance": 1,
     "common/batch": 1,
     "common/env": 1,
     "common/json": 1,
@@ -95,9 +96,9 @@ LIBRARY_HEADERS = {
 RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
-PURE = ("cli/text", "common/base", "common/batch", "common/config", "common/env", "common/json", "common/metadata",
-        "common/metrics", "common/rpc", "common/sasl", "common/security", "common/wire", "controller/api",
-        "controller/machine", "controller/quorum", "controller/state", "storage-node/cluster",
+PURE = ("cli/text", "common/balance", "common/base", "common/batch", "common/config", "common/env", "common/json",
+        "common/metadata", "common/metrics", "common/rpc", "common/sasl", "common/security", "common/wire",
+        "controller/api", "controller/machine", "controller/quorum", "controller/state", "storage-node/cluster",
         "storage-node/coordinator", "storage-node/fetcher", "storage-node/log", "storage-node/log_dirs",
         "storage-node/peer", "storage-node/replica", "storage-node/server")
 IMPURE_HEADERS = {"time.h", "unistd.h", "pthread.h", "fcntl.h", "poll.h", "threads.h", "signal.h", "netdb.h",

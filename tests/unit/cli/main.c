@@ -16,7 +16,6 @@ int main(void)
     failed += test_format();
     failed += test_given();
     failed += test_json();
-    failed += test_move_plan();
     failed += test_position();
     failed += test_produce_input();
     failed += test_producer();

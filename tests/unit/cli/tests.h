@@ -24,7 +24,6 @@ int test_dev_process(void);
 int test_format(void);
 int test_given(void);
 int test_json(void);
-int test_move_plan(void);
 int test_position(void);
 int test_produce_input(void);
 int test_producer(void);

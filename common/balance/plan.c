@@ -1,5 +1,5 @@
-/* Planning moves. */
-#include "cli/reassignment/plan.h"
+/* Planning of reassignments: see plan.h. */
+#include "common/balance/plan.h"
 
 #include "common/base/memory.h"
 
@@ -25,42 +25,30 @@ static bool row_has(const struct reassignment_row *row, int32_t id)
     return false;
 }
 
-static void add_row(struct reassignment_plan *plan, const struct metadata_response_topics *topic,
-                    const struct metadata_response_topics_partitions *partition)
+void reassignment_plan_init(struct reassignment_plan *plan, size_t nodes_max, size_t partitions_max)
+{
+    *plan = (struct reassignment_plan){.nodes = memory_alloc_zero(nodes_max + 1, sizeof(*plan->nodes)),
+                                       .rows = memory_alloc_zero(partitions_max + 1, sizeof(*plan->rows))};
+}
+
+void reassignment_plan_add_node(struct reassignment_plan *plan, int32_t id, struct string rack, bool usable)
+{
+    plan->nodes[plan->node_count++] = (struct reassignment_node){.id = id, .rack = rack, .usable = usable};
+}
+
+void reassignment_plan_add_partition(struct reassignment_plan *plan, struct string topic, int32_t partition,
+                                     const int32_t *replicas, int32_t count)
 {
     struct reassignment_row *row = &plan->rows[plan->row_count++];
 
-    row->topic = topic->name;
-    row->partition = partition->partition_index;
-    for (int32_t i = 0; i < partition->replica_nodes_count && i < REASSIGNMENT_REPLICAS_MAX; i++) {
-        struct reassignment_node *node = find_node(plan, partition->replica_nodes[i]);
+    row->topic = topic;
+    row->partition = partition;
+    for (int32_t i = 0; i < count && i < REASSIGNMENT_REPLICAS_MAX; i++) {
+        struct reassignment_node *node = find_node(plan, replicas[i]);
 
-        row->replicas[row->count++] = partition->replica_nodes[i];
+        row->replicas[row->count++] = replicas[i];
         if (node != NULL) {
             node->replicas++;
-        }
-    }
-}
-
-void reassignment_plan_init(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
-                            const struct metadata_response *topics)
-{
-    size_t rows = 0;
-
-    *plan = (struct reassignment_plan){.nodes =
-                                           memory_alloc_zero((size_t)cluster->brokers_count + 1, sizeof(*plan->nodes))};
-    for (int32_t i = 0; i < cluster->brokers_count; i++) {
-        plan->nodes[plan->node_count++] = (struct reassignment_node){.id = cluster->brokers[i].broker_id,
-                                                                     .rack = cluster->brokers[i].rack,
-                                                                     .usable = !cluster->brokers[i].is_fenced};
-    }
-    for (int32_t i = 0; i < topics->topics_count; i++) {
-        rows += (size_t)topics->topics[i].partitions_count;
-    }
-    plan->rows = memory_alloc_zero(rows + 1, sizeof(*plan->rows));
-    for (int32_t i = 0; i < topics->topics_count; i++) {
-        for (int32_t j = 0; j < topics->topics[i].partitions_count; j++) {
-            add_row(plan, &topics->topics[i], &topics->topics[i].partitions[j]);
         }
     }
 }
@@ -187,11 +175,11 @@ static void drop(const struct reassignment_plan *plan, struct reassignment_row *
 }
 
 static void drop_leaving(const struct reassignment_plan *plan, struct reassignment_row *row,
-                         const struct list_partition_reassignments_response_topics_partitions *move)
+                         const struct reassignment_in_progress *running)
 {
-    for (int32_t i = 0; i < move->removing_replicas_count; i++) {
+    for (int32_t i = 0; i < running->removing_count; i++) {
         for (int32_t at = row->count - 1; at >= 0 && row->count > 1; at--) {
-            if (row->replicas[at] == move->removing_replicas[i]) {
+            if (row->replicas[at] == running->removing[i]) {
                 drop(plan, row, at);
             }
         }
@@ -210,8 +198,8 @@ static int compare_rows(const void *left, const void *right)
     return string_compare(a->topic, b->topic);
 }
 
-void reassignment_plan_assume_finished(struct reassignment_plan *plan,
-                                       const struct list_partition_reassignments_response *moves)
+void reassignment_plan_assume_finished(struct reassignment_plan *plan, const struct reassignment_in_progress *running,
+                                       size_t count)
 {
     struct reassignment_row **sorted = memory_alloc_zero(plan->row_count + 1, sizeof(struct reassignment_row *));
 
@@ -219,19 +207,14 @@ void reassignment_plan_assume_finished(struct reassignment_plan *plan,
         sorted[i] = &plan->rows[i];
     }
     qsort(sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
-    for (int32_t i = 0; i < moves->topics_count; i++) {
-        const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
+    for (size_t i = 0; i < count; i++) {
+        const struct reassignment_row wanted = {.topic = running[i].topic, .partition = running[i].partition};
+        const struct reassignment_row *key = &wanted;
+        struct reassignment_row **found =
+            bsearch(&key, sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
 
-        for (int32_t j = 0; j < topic->partitions_count; j++) {
-            const struct reassignment_row wanted = {.topic = topic->name,
-                                                    .partition = topic->partitions[j].partition_index};
-            const struct reassignment_row *key = &wanted;
-            struct reassignment_row **found =
-                bsearch(&key, sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
-
-            if (found != NULL) {
-                drop_leaving(plan, *found, &topic->partitions[j]);
-            }
+        if (found != NULL) {
+            drop_leaving(plan, *found, &running[i]);
         }
     }
     memory_free(sorted);

@@ -1,0 +1,2 @@
+# Planning of partition reassignments.
+millrace_library(balance SOURCES plan.c LINK base)

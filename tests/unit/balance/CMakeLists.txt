@@ -1,0 +1,1 @@
+millrace_test(test_balance SOURCES test_plan.c LINK balance base)
