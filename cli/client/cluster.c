@@ -2,6 +2,7 @@
 #include "cli/client/cluster.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/records.h"
 #include "common/wire/error.h"
 
 #include <stdio.h>
@@ -9,6 +10,13 @@
 #define SETTLE_MS 2000
 #define SETTLE_POLL_MS 20
 #define SETTLE_CONNECT_MS 200
+
+static const struct describe_quorum_request_topics_partitions quorum_partition = {.partition_index = 0};
+static const struct describe_quorum_request_topics quorum_topic = {
+    .topic_name = {CLUSTER_METADATA_TOPIC, sizeof(CLUSTER_METADATA_TOPIC) - 1},
+    .partitions_count = 1,
+    .partitions = (void *)&quorum_partition};
+const struct describe_quorum_request cluster_quorum_request = {.topics_count = 1, .topics = (void *)&quorum_topic};
 
 const struct describe_cluster_response *cluster_describe(struct server *server, int8_t endpoint_type,
                                                          struct reply *reply)

@@ -4,7 +4,11 @@
 
 #include "cli/client/session.h"
 #include "wire/describe_cluster.h"
+#include "wire/describe_quorum.h"
 #include "wire/metadata.h"
+
+/* The DescribeQuorum request for the controllers' quorum. A node forwards it; the response lists the controllers. */
+extern const struct describe_quorum_request cluster_quorum_request;
 
 /* Asks `server` who is in the cluster. endpoint_type: 1 nodes (fenced ones included where that can be asked), 2
  * controllers. The reply is for reply_deinit in any case; the body is NULL if there is none, and nothing is printed. */

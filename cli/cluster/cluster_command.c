@@ -3,11 +3,9 @@
 #include "cli/client/drained.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/memory.h"
-#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/describe_log_dirs.h"
-#include "wire/describe_quorum.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -232,17 +230,14 @@ int quorum_command(struct cli *cli)
 {
     struct session *session = cli_session(cli);
     struct server *server = session != NULL ? session_admin(session) : NULL;
-    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
-    struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
     struct reply reply;
     int code = EXIT_FAILED;
 
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    if (server_call_or_complain(server, "describe the quorum", API_DESCRIBE_QUORUM, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "describe the quorum", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply) ==
+        STATUS_OK) {
         const struct describe_quorum_response *body = reply_body(&reply);
         const struct describe_quorum_response_topics_partitions *quorum =
             body->topics_count == 1 && body->topics[0].partitions_count == 1 ? &body->topics[0].partitions[0] : NULL;

@@ -6,10 +6,8 @@
 #include "cli/cluster/status_problems.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
-#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/describe_log_dirs.h"
-#include "wire/describe_quorum.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -193,16 +191,12 @@ static void look_at_topics(struct server *server, struct health *health)
  * controllers, or none. */
 static void look_at_quorum(struct server *server, struct health *health)
 {
-    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
-    struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
     struct reply reply;
 
     if (server_version(server, API_DESCRIBE_QUORUM) < 1) {
         return;
     }
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
+    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
         quorum_reasons(reply_body(&reply), &health->reasons);
     } else {
         reason(health, "%s did not describe the controller quorum (%s)", server->name, status_text(reply.call.status));

@@ -4,10 +4,8 @@
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/version.h"
-#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
-#include "wire/describe_quorum.h"
 #include "wire/update_features.h"
 
 #include <stdio.h>
@@ -113,16 +111,13 @@ static bool ask_all(struct cli *cli, struct server *server, int8_t type, const c
  * but it forwards DescribeQuorum, whose response has their addresses. */
 static bool ask_controllers(struct cli *cli, struct server *server, struct features *features)
 {
-    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
-    const struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
     struct reply reply;
 
     if (server_is_controller(server)) {
         return ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
     }
-    if (server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &request, &reply) != STATUS_OK) {
+    if (server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply) !=
+        STATUS_OK) {
         reply_deinit(&reply);
         return false;
     }

@@ -1,14 +1,12 @@
 /* Members of a local cluster, started, watched and stopped: see dev_control.h. */
 #include "cli/dev/dev_control.h"
 
-#include "cli/client/session.h"
+#include "cli/client/cluster.h"
 #include "cli/dev/dev_secure.h"
 #include "common/base/memory.h"
-#include "common/metadata/records.h"
 #include "common/wire/error.h"
 #include "wire/create_topics.h"
 #include "wire/describe_cluster.h"
-#include "wire/describe_quorum.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -233,17 +231,13 @@ static bool controller_ready(struct session *session, const struct dev_member *m
 {
     const struct address address = {.host = DEV_HOST, .port = member->port};
     struct server *server = server_at(session, &address);
-    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = STRING(CLUSTER_METADATA_TOPIC), .partitions_count = 1, .partitions = &partition};
-    struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
     struct reply reply;
     bool ready = false;
 
     if (!server_wait(server, 1000) || !majority) {
         return server_wait(server, 1000);
     }
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
+    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
         const struct describe_quorum_response *body = reply_body(&reply);
 
         ready = body->error_code == ERROR_NONE && body->topics_count == 1 && body->topics[0].partitions_count == 1 &&

@@ -5,7 +5,6 @@
 #include "cli/tools/tools_commands.h"
 #include "common/wire/error.h"
 #include "wire/describe_configs.h"
-#include "wire/describe_quorum.h"
 
 #include <stdio.h>
 
@@ -156,14 +155,10 @@ static void write_nodes(struct session *session, const struct describe_cluster_r
 static void write_controllers(struct server *server, const struct describe_cluster_response *nodes,
                               const struct output *out)
 {
-    struct describe_quorum_request_topics_partitions partition = {.partition_index = 0};
-    struct describe_quorum_request_topics topic = {
-        .topic_name = STRING("__cluster_metadata"), .partitions_count = 1, .partitions = &partition};
-    const struct describe_quorum_request request = {.topics_count = 1, .topics = &topic};
     const struct describe_quorum_response *body = NULL;
     struct reply reply;
 
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &request, &reply) == STATUS_OK) {
+    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
         body = reply_body(&reply);
     }
     if (body == NULL || body->nodes_count <= 0) {
