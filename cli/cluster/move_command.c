@@ -30,12 +30,7 @@ static void print_plan(struct cli *cli, const struct reassignment_plan *plan)
             json_begin_object(json);
             json_member_string(json, "topic", row->topic);
             json_member_number(json, "partition", row->partition);
-            json_name(json, "replicas");
-            json_begin_array(json);
-            for (int32_t j = 0; j < row->count; j++) {
-                json_number(json, row->replicas[j]);
-            }
-            json_end_array(json);
+            id_list_json(json, "replicas", row->replicas, row->count);
             json_end_object(json);
         }
     }
