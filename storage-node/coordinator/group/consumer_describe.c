@@ -73,12 +73,12 @@ static void show_member(const struct description *description, const struct cons
     struct arena *arena = description->arena;
 
     consumer_group_describe_response_groups_members_init(row);
-    row->member_id = arena_copy_string(arena, member->id);
+    row->member_id = arena_copy_string(arena, member->base.id);
     row->instance_id = arena_copy_string(arena, member->instance_id);
-    row->rack_id = arena_copy_string(arena, member->rack_id);
-    row->member_epoch = member->epoch;
-    row->client_id = arena_copy_string(arena, member->client_id);
-    row->client_host = arena_copy_string(arena, member->client_host);
+    row->rack_id = arena_copy_string(arena, member->base.rack_id);
+    row->member_epoch = member->base.epoch;
+    row->client_id = arena_copy_string(arena, member->base.client_id);
+    row->client_host = arena_copy_string(arena, member->base.client_host);
     row->subscribed_topic_names_count = member->topic_count;
     row->subscribed_topic_names = arena_need(arena, (size_t)member->topic_count, sizeof(struct string));
     for (int32_t i = 0; i < member->topic_count; i++) {
@@ -94,7 +94,7 @@ void group_coordinator_describe_consumers(struct group_coordinator *groups, stru
                                           struct consumer_group_describe_response_groups *answer, struct arena *arena)
 {
     const struct group *group = group_table_find(&groups->table, group_id);
-    const struct consumer_group *consumer = group != NULL ? group->consumer : NULL;
+    const struct consumer_group *consumer = group_as(group, &CONSUMER_GROUP_OPS);
     const struct description description = {.image = *groups->service->image, .arena = arena};
 
     if (consumer == NULL) {
@@ -103,14 +103,14 @@ void group_coordinator_describe_consumers(struct group_coordinator *groups, stru
         return;
     }
     answer->group_state = string_of(group_state_name(group));
-    answer->group_epoch = consumer->epoch;
-    answer->assignment_epoch = consumer->assignment_epoch;
+    answer->group_epoch = consumer->base.epoch;
+    answer->assignment_epoch = consumer->base.assignment_epoch;
     answer->assignor_name =
         string_of(consumer_assignor_name(consumer_group_assignor(consumer, groups->service->consumer.assignor)));
-    answer->members = arena_need(arena, (size_t)consumer->member_count, sizeof(*answer->members));
-    LIST_EACH(link, &consumer->members)
+    answer->members = arena_need(arena, (size_t)consumer->base.member_count, sizeof(*answer->members));
+    LIST_EACH(link, &consumer->base.members)
     {
-        show_member(&description, LIST_ENTRY(link, struct consumer_member, link),
+        show_member(&description, LIST_ENTRY(link, struct consumer_member, base.link),
                     &answer->members[answer->members_count++]);
     }
 }

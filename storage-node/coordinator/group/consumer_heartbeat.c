@@ -95,19 +95,6 @@ static bool assignor_is_there(const struct group_service *service, struct string
     return name.data == NULL;
 }
 
-static int16_t heartbeat_error(const struct group *group, const struct consumer_group_heartbeat_request *request)
-{
-    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
-    }
-    if (group != NULL && group->streams != NULL && !group_is_empty(group)) {
-        return ERROR_GROUP_ID_NOT_FOUND;
-    }
-    return request->member_epoch != MEMBER_EPOCH_JOIN && (group == NULL || group->consumer == NULL)
-               ? ERROR_GROUP_ID_NOT_FOUND
-               : ERROR_NONE;
-}
-
 void group_consumer_heartbeat(struct group_coordinator *groups, const struct consumer_group_heartbeat_request *request,
                               const struct classic_client *client, struct group_wait *wait,
                               const struct pattern_job *matched)
@@ -118,7 +105,8 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
     struct group_step step;
 
     group_step_begin(groups, &step);
-    response->error_code = heartbeat_error(group, request);
+    response->error_code = group_check_heartbeat(group, &CONSUMER_GROUP_OPS, request->member_epoch,
+                                                 group_as(group, &CLASSIC_GROUP_OPS) != NULL);
     response->error_message =
         response->error_code != ERROR_NONE
             ? arena_format(wait->arena, "Consumer group %.*s not found.", STRING_ARGS(request->group_id))
@@ -135,26 +123,22 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
         return;
     }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);
-    if (group->consumer == NULL && group_is_empty(group)) {
-        group_forget(groups, group, step.wall_ms);
-        group->consumer = consumer_group_create();
-        /* The old records were tombstoned. Write the group's record even if the heartbeat is rejected, so that its
-         * timestamp preserves membership_ms for the next coordinator. */
-        group->consumer->epoch_changed = group->membership_ms >= 0;
-    } else if (group->consumer == NULL && !group_upgrade(groups, group, &step)) {
+    if (group->ops != &CONSUMER_GROUP_OPS && group_status(group).empty) {
+        group_convert_empty(groups, group, &CONSUMER_GROUP_OPS, step.wall_ms);
+    } else if (group->ops != &CONSUMER_GROUP_OPS && !group_upgrade(groups, group, &step)) {
         response->error_code = ERROR_GROUP_ID_NOT_FOUND;
         response->error_message =
             STRING("The group has classic members and cannot be migrated to the consumer protocol.");
         group_respond_later(groups->service, &step.answered);
         return;
     }
-    if (matched != NULL && group_patterns_take(matched, group->consumer, step.wall_ms)) {
-        consumer_group_changed(group->consumer, &step);
+    if (matched != NULL && group_patterns_take(matched, group->state, step.wall_ms)) {
+        consumer_group_changed(group->state, &step);
     }
     group_consumer_limits(groups, group->id, &limits);
     step.consumer = &limits;
     wait->error_code = &response->error_code;
-    consumer_group_heartbeat(group->consumer, request, client, response, wait->arena, &step);
+    consumer_group_heartbeat(group->state, request, client, response, wait->arena, &step);
     group_step_end(groups, group, &step);
 }
 
@@ -164,7 +148,7 @@ void group_coordinator_consumer_heartbeat(struct group_coordinator *groups,
 {
     const struct group *group = group_table_find(&groups->table, request->group_id);
 
-    if (!group_pattern_wait(groups, group != NULL ? group->consumer : NULL, request, client, wait)) {
+    if (!group_pattern_wait(groups, group_as(group, &CONSUMER_GROUP_OPS), request, client, wait)) {
         group_consumer_heartbeat(groups, request, client, wait, NULL);
     }
 }

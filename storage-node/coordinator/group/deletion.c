@@ -6,7 +6,6 @@
 #include "common/metadata/removals.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/group/group_write.h"
 
@@ -45,12 +44,8 @@ struct group_deletion {
 static void deletion_end(struct group_deletion *deletion, int16_t error)
 {
     if (deletion->wait != NULL) {
-        struct list answered;
-
         *(int16_t *)deletion->wait->response = error;
-        list_init(&answered);
-        list_append(&answered, &deletion->wait->link);
-        group_respond_later(deletion->groups->service, &answered);
+        group_respond(deletion->groups->service, deletion->wait);
     }
     memory_free((char *)(uintptr_t)deletion->group_id.data);
     memory_free(deletion);
@@ -66,12 +61,12 @@ static void deletion_written(void *context, int16_t error)
 
     /* If the group is no longer dead, its tombstone has been replayed, and offsets from a write that had timed out were
      * committed meanwhile. They count as a new group, which this deletion must leave alone. */
-    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+    if (group != NULL && group->dead) {
         if (error == ERROR_NONE) {
             deletion_go_on(deletion, group);
             return;
         }
-        classic_group_set_dead(&group->classic, false);
+        group->dead = false;
     }
     deletion_end(deletion, error);
 }
@@ -127,7 +122,7 @@ static void delete_group(struct group_coordinator *groups, struct group *group, 
     *deletion = (struct group_deletion){.groups = groups,
                                         .group_id = {memory_copy_text(group->id.data, group->id.size), group->id.size},
                                         .wait = wait};
-    classic_group_set_dead(&group->classic, true);
+    group->dead = true;
     deletion_go_on(deletion, group);
 }
 
@@ -144,20 +139,20 @@ static struct group *group_to_erase(struct group_coordinator *groups, struct str
 void group_coordinator_delete(struct group_coordinator *groups, struct string group_id, struct group_wait *wait)
 {
     struct group *group = group_to_erase(groups, group_id);
-    int16_t error = group != NULL ? group_check_delete(group) : ERROR_GROUP_ID_NOT_FOUND;
-    struct list answered;
+    int16_t error;
 
-    if (error == ERROR_NONE && group->commits > 0) {
+    if (group == NULL || group->dead) {
+        error = ERROR_GROUP_ID_NOT_FOUND;
+    } else if (!group_status(group).empty) {
+        error = ERROR_NON_EMPTY_GROUP;
+    } else if (group->commits > 0) {
         error = ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* retriable: an offset commit is in flight */
-    }
-    if (error == ERROR_NONE) {
+    } else {
         delete_group(groups, group, wait);
         return;
     }
     *(int16_t *)wait->response = error;
-    list_init(&answered);
-    list_append(&answered, &wait->link);
-    group_respond_later(groups->service, &answered);
+    group_respond(groups->service, wait);
 }
 
 /* --- OffsetDelete --- */
@@ -170,13 +165,10 @@ struct offsets_deletion {
 static void offsets_deletion_end(struct group_coordinator *groups, struct group_wait *wait, int16_t error)
 {
     struct offset_delete_response *response = wait->response;
-    struct list answered;
 
     response->error_code = error;
     response->topics_count = error == ERROR_NONE ? response->topics_count : 0;
-    list_init(&answered);
-    list_append(&answered, &wait->link);
-    group_respond_later(groups->service, &answered);
+    group_respond(groups->service, wait);
 }
 
 static void offsets_deletion_written(void *context, int16_t error)
@@ -192,7 +184,7 @@ static void delete_topic_offsets(const struct group_coordinator *groups, const s
                                  struct offset_delete_response_topics *answer, struct coordinator_write **write)
 {
     const struct committed_topic *committed = group_offsets_topic(&group->offsets, topic->name);
-    const bool reads = group_reads(group, topic->name);
+    const bool reads = group->ops->subscribes(group->state, topic->name);
 
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const int32_t partition = topic->partitions[i].partition_index;
@@ -215,13 +207,10 @@ static void delete_topic_offsets(const struct group_coordinator *groups, const s
  * may not delete any offset. */
 static int16_t offsets_deletion_error(const struct group *group)
 {
-    if (group == NULL || group->classic.state == CLASSIC_DEAD) {
+    if (group == NULL || group->dead) {
         return ERROR_GROUP_ID_NOT_FOUND;
     }
-    return group_is_empty(group) || group->consumer != NULL || group->streams != NULL ||
-                   string_is(group->classic.protocol_type, SUBSCRIPTION_CONSUMER)
-               ? ERROR_NONE
-               : ERROR_NON_EMPTY_GROUP;
+    return group_status(group).subscriptions_opaque ? ERROR_NON_EMPTY_GROUP : ERROR_NONE;
 }
 
 void group_coordinator_delete_offsets(struct group_coordinator *groups, const struct offset_delete_request *request,
@@ -314,7 +303,9 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
 /* Whether the group can be deleted as unused: it has no members and no offsets, not even pending ones. */
 static bool group_is_spent(const struct group_coordinator *groups, const struct group *group)
 {
-    return group->offsets.count == 0 && group_is_empty(group) && list_empty(&group->classic.pending) &&
+    const struct group_status status = group_status(group);
+
+    return group->offsets.count == 0 && status.empty && !status.pending_members &&
            !pending_offsets_has_group(&groups->pending, group->id);
 }
 
@@ -334,7 +325,7 @@ static void expiry_go_on(struct env_step *step)
     struct group *group;
 
     while ((group = map_next(&groups->table.groups, &groups->expiry_at)) != NULL) {
-        const bool busy = group->commits > 0 || group->classic.state == CLASSIC_DEAD;
+        const bool busy = group->commits > 0 || group->dead;
         size_t looked = 0;
 
         groups->gone.again = groups->gone.again || busy;

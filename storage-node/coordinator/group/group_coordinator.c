@@ -6,7 +6,6 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/consumer/consumer_classic.h"
 #include "storage-node/coordinator/group/group_write.h"
 
 /* --- callbacks of the coordinator runtime --- */
@@ -84,7 +83,8 @@ void group_step_begin(const struct group_coordinator *groups, struct group_step 
     *step = (struct group_step){.now_ms = (int64_t)(env_now_ns(env) / NS_PER_MS),
                                 .wall_ms = env_wall_ms(env),
                                 .image = *groups->service->image,
-                                .consumer = &groups->service->consumer};
+                                .consumer = &groups->service->consumer,
+                                .streams = &groups->service->streams};
     memcpy(step->unique.data, unique, sizeof(step->unique.data));
     list_init(&step->answered);
 }
@@ -109,6 +109,12 @@ void group_respond_later(struct group_service *service, struct list *answered)
     }
 }
 
+void group_respond(struct group_service *service, struct group_wait *wait)
+{
+    list_append(&service->answered, &wait->link);
+    env_at_turn_end(service->env, &service->response_hook);
+}
+
 static void groups_leave(void *machine)
 {
     struct group_coordinator *groups = machine;
@@ -121,7 +127,9 @@ static void groups_leave(void *machine)
     env_timer_stop(groups->service->env, &groups->timer);
     group_step_begin(groups, &step);
     while ((group = map_next(&groups->table.groups, &at)) != NULL) {
-        classic_group_abandon(&group->classic, ERROR_NOT_COORDINATOR, &step);
+        if (group->ops->abandon != NULL) {
+            group->ops->abandon(group->state, ERROR_NOT_COORDINATOR, &step);
+        }
     }
     group_respond_later(groups->service, &step.answered);
 }
@@ -156,7 +164,9 @@ static void group_stored(void *context, int16_t error)
 
     if (group != NULL) {
         group_step_begin(groups, &step);
-        classic_group_stored(&group->classic, store->number, error, &step);
+        if (group->ops == &CLASSIC_GROUP_OPS) { /* it may have been converted while the write was in flight */
+            classic_group_stored(group->state, store->number, error, &step);
+        }
         group_step_end(groups, group, &step);
     }
     memory_free((char *)(uintptr_t)store->group_id.data);
@@ -167,39 +177,33 @@ static void group_store_begin(struct group_coordinator *groups, struct group *gr
 {
     struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
     struct group_store *store = memory_alloc_zero(1, sizeof(*store));
+    const struct classic_group *classic = group->state;
     struct group_metadata_value value;
-    struct buffer key;
-    struct buffer body;
     struct arena arena;
 
     store->groups = groups;
     store->group_id = (struct string){memory_copy_text(group->id.data, group->id.size), group->id.size};
-    store->number = group->classic.store;
+    store->number = classic->store;
     arena_init(&arena, SIZE_MAX / 2);
-    buffer_init(&key);
-    buffer_init(&body);
-    classic_group_record(&group->classic, &arena, &value);
-    group_record_of_metadata(group->id, &value, &key, &body);
-    group_write_add(write, buffer_bytes(&key), buffer_bytes(&body));
+    classic_group_record(classic, &arena, &value);
+    group_write_classic(write, &value);
     group_write_commit(write, group_stored, store);
-    buffer_deinit(&key);
-    buffer_deinit(&body);
     arena_deinit(&arena);
 }
 
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step)
 {
-    if (step->store) {
-        group_store_begin(groups, group);
-    }
-    if (group->consumer != NULL) {
+    if (group != NULL) {
+        if (step->store) {
+            group_store_begin(groups, group);
+        }
         group_maybe_downgrade(groups, group, step);
+        if (group->ops->write != NULL) {
+            group_store_changes(groups, group, &step->answered);
+        }
+        group_table_schedule(&groups->table, group);
+        groups_arm(groups);
     }
-    if (group->consumer != NULL || group->streams != NULL) {
-        group_modern_store(groups, group, &step->answered);
-    }
-    group_table_schedule(&groups->table, group);
-    groups_arm(groups);
     group_respond_later(groups->service, &step->answered);
 }
 
@@ -219,14 +223,8 @@ static void groups_tick(void *context)
         if (group == NULL || at_ms > step.now_ms) {
             break;
         }
-        if (group->classic.next_ms <= step.now_ms) {
-            classic_group_tick(&group->classic, &step);
-        }
-        if (group->consumer != NULL && group->consumer->next_ms <= step.now_ms) {
-            consumer_group_tick(group->consumer, &step);
-        }
-        if (group->streams != NULL && group->streams->next_ms <= step.now_ms) {
-            streams_group_tick(group->streams, &step);
+        if (group_status(group).next_ms <= step.now_ms) {
+            group->ops->tick(group->state, &step);
         }
         group_step_end(groups, group, &step);
     }
@@ -235,76 +233,88 @@ static void groups_tick(void *context)
 
 /* --- requests --- */
 
-static void refuse_join(struct group_coordinator *groups, struct string member_id, int16_t error,
-                        struct group_wait *wait)
+int16_t group_check_heartbeat(const struct group *group, const struct group_ops *ops, int32_t member_epoch,
+                              bool upgradable)
 {
-    struct join_group_response *response = wait->response;
+    if (group != NULL && group->dead) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    if (group_as(group, ops) != NULL) {
+        return ERROR_NONE;
+    }
+    return member_epoch == MEMBER_EPOCH_JOIN && (group == NULL || upgradable || group_status(group).empty)
+               ? ERROR_NONE
+               : ERROR_GROUP_ID_NOT_FOUND;
+}
 
-    response->error_code = error;
-    response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
-    response->member_id = member_id;
-    list_append(&groups->service->answered, &wait->link);
-    env_at_turn_end(groups->service->env, &groups->service->response_hook);
+/* The error for a JoinGroup that does not reach the rules of a group. `group` may be NULL. */
+static int16_t join_error(const struct group_service *service, const struct group *group,
+                          const struct join_group_request *request)
+{
+    if (request->session_timeout_ms < service->limits.session_timeout_min_ms ||
+        request->session_timeout_ms > service->limits.session_timeout_max_ms) {
+        return ERROR_INVALID_SESSION_TIMEOUT;
+    }
+    if (group == NULL) {
+        return request->member_id.size > 0 ? ERROR_UNKNOWN_MEMBER_ID : ERROR_NONE;
+    }
+    if (group->ops == &CLASSIC_GROUP_OPS || group_status(group).empty) {
+        return ERROR_NONE;
+    }
+    /* A classic member among members of another protocol needs a migration policy that allows mixed groups. */
+    return group->ops->join != NULL && (service->upgrades || service->downgrades) ? ERROR_NONE
+                                                                                  : ERROR_INCONSISTENT_GROUP_PROTOCOL;
 }
 
 void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
                             const struct classic_client *client, struct group_wait *wait)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
+    const int16_t error = join_error(groups->service, group, request);
     struct group_step step;
 
-    if (request->session_timeout_ms < groups->service->limits.session_timeout_min_ms ||
-        request->session_timeout_ms > groups->service->limits.session_timeout_max_ms) {
-        refuse_join(groups, request->member_id, ERROR_INVALID_SESSION_TIMEOUT, wait);
-        return;
-    }
-    if (group == NULL && request->member_id.size > 0) {
-        refuse_join(groups, request->member_id, ERROR_UNKNOWN_MEMBER_ID, wait);
-        return;
-    }
-    if (group != NULL && group->streams != NULL && !group_is_empty(group)) {
-        refuse_join(groups, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, wait);
-        return;
-    }
-    if (group != NULL && group->consumer != NULL && !group_is_empty(group)) {
-        if (!groups->service->upgrades && !groups->service->downgrades) {
-            refuse_join(groups, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, wait);
-            return;
-        }
-        group_step_begin(groups, &step);
-        wait->error_code = &((struct join_group_response *)wait->response)->error_code;
-        consumer_group_join_classic(group->consumer, request, client, wait, &step);
-        group_step_end(groups, group, &step);
+    if (error != ERROR_NONE) {
+        list_init(&step.answered);
+        classic_refuse_join(wait, request->member_id, error, &step);
+        group_respond_later(groups->service, &step.answered);
         return;
     }
     group_step_begin(groups, &step);
-    if (group != NULL && (group->consumer != NULL || group->streams != NULL) && group->classic.state != CLASSIC_DEAD) {
-        group_forget(groups, group, step.wall_ms);
-        group_store_placeholder(groups, group);
-    }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);
-    classic_group_join(&group->classic, request, client, wait, &step);
+    if (group->dead) {
+        classic_refuse_join(wait, request->member_id, ERROR_COORDINATOR_NOT_AVAILABLE, &step);
+    } else {
+        if (group->ops != &CLASSIC_GROUP_OPS && group_status(group).empty) {
+            group_convert_empty(groups, group, &CLASSIC_GROUP_OPS, step.wall_ms);
+        }
+        group->ops->join(group->state, request, client, wait, &step);
+    }
     group_step_end(groups, group, &step);
+}
+
+/* The error for a SyncGroup, Heartbeat or LeaveGroup that does not reach the rules of a group. `group` may be NULL. A
+ * consumer group that is being deleted responds by its rules, as any empty one does: the member is unknown. */
+static int16_t member_request_error(const struct group *group)
+{
+    if (group != NULL && group->dead && group->ops != &CONSUMER_GROUP_OPS) {
+        return ERROR_COORDINATOR_NOT_AVAILABLE;
+    }
+    return group != NULL && group->ops->join != NULL ? ERROR_NONE : ERROR_UNKNOWN_MEMBER_ID;
 }
 
 void group_coordinator_sync(struct group_coordinator *groups, const struct sync_group_request *request,
                             struct group_wait *wait)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
+    const int16_t error = member_request_error(group);
     struct group_step step;
 
     group_step_begin(groups, &step);
-    if (group == NULL) {
-        ((struct sync_group_response *)wait->response)->error_code = ERROR_UNKNOWN_MEMBER_ID;
-        group_step_respond(&step, wait);
-        group_respond_later(groups->service, &step.answered);
-        return;
-    }
-    if (group->consumer != NULL) {
-        wait->error_code = &((struct sync_group_response *)wait->response)->error_code;
-        consumer_group_sync_classic(group->consumer, request, wait, &step);
+    if (error == ERROR_NONE) {
+        group->ops->sync(group->state, request, wait, &step);
     } else {
-        classic_group_sync(&group->classic, request, wait, &step);
+        ((struct sync_group_response *)wait->response)->error_code = error;
+        group_step_respond(&step, wait);
     }
     group_step_end(groups, group, &step);
 }
@@ -313,12 +323,10 @@ int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const stru
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
     const struct group_step step = {.now_ms = (int64_t)(env_now_ns(groups->service->env) / NS_PER_MS)};
+    const int16_t error = member_request_error(group);
 
-    if (group != NULL && group->consumer != NULL) {
-        return consumer_group_heartbeat_classic(group->consumer, request, &step);
-    }
     /* A heartbeat only postpones the member's deadline, so there are no effects for group_step_end. */
-    return group != NULL ? classic_group_heartbeat(&group->classic, request, &step) : ERROR_UNKNOWN_MEMBER_ID;
+    return error == ERROR_NONE ? group->ops->heartbeat(group->state, request, &step) : error;
 }
 
 static void leave_nothing(const struct leave_group_request *request, struct leave_group_response *response,
@@ -338,20 +346,19 @@ void group_coordinator_leave(struct group_coordinator *groups, const struct leav
                              struct group_wait *wait)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
+    struct leave_group_response *response = wait->response;
+    const int16_t error = member_request_error(group);
     struct group_step step;
 
     group_step_begin(groups, &step);
     group_step_respond(&step, wait);
-    if (group == NULL) {
-        leave_nothing(request, wait->response, wait->arena);
-        group_respond_later(groups->service, &step.answered);
-        return;
-    }
-    if (group->consumer != NULL) {
-        wait->error_code = &((struct leave_group_response *)wait->response)->error_code;
-        consumer_group_leave_classic(group->consumer, request, wait->response, wait->arena, &step);
+    if (error == ERROR_NONE) {
+        wait->error_code = &response->error_code;
+        group->ops->leave(group->state, request, response, wait->arena, &step);
+    } else if (error == ERROR_UNKNOWN_MEMBER_ID) {
+        leave_nothing(request, response, wait->arena);
     } else {
-        classic_group_leave(&group->classic, request, wait->response, wait->arena, &step);
+        response->error_code = error;
     }
     group_step_end(groups, group, &step);
 }

@@ -2,7 +2,8 @@
  * __consumer_offsets. It is a state machine of ../runtime/coordinator.h and runs on the loop that owns the partition.
  * The request handlers in server/group call this interface.
  *
- * There are three kinds of group, each with a folder of pure rules (no I/O; see base/group_step.h):
+ * There are three kinds of group, each with a folder of pure rules (no I/O; see base/group_step.h) and a table of
+ * operations (base/group_ops.h). Consumer and streams groups are built on base/epoch_group.h.
  *
  *               decides                       builds the records     replays them
  *     classic   classic/classic_group.h       classic_group_record   classic_group_restore
@@ -18,7 +19,7 @@
  *     offset_commits.c          validates and writes offset commits; OffsetFetch
  *     transactional_offsets.c   replays offsets committed in transactions, which wait in pending_offsets.h
  *     deletion.c                writes the tombstones of deleted groups and of deleted or expired offsets
- *     persistence.c             writes the changes of consumer and streams groups, through group_write.h
+ *     persistence.c             writes the changes of epoch-based groups, through group_write.h
  *     group_table.c             holds the groups, and replays or dispatches every record
  *     *_describe.c              the Describe and List requests; offset_scan.c serves the lag metrics
  *

@@ -25,7 +25,7 @@ struct group_coordinator {
 };
 
 /* Carries out the effects of a step on `group`: writes its changes, downgrades it if possible, reschedules its timer
- * and queues the responses. */
+ * and queues the responses. `group` is NULL if the step has touched none. */
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step);
 /* consumer_heartbeat.c: reads the node's group.consumer.* settings. */
 void group_service_init_consumers(struct group_service *service, const struct config *config);
@@ -33,7 +33,7 @@ void group_service_init_consumers(struct group_service *service, const struct co
 void group_service_init_streams(struct group_service *service, const struct config *config);
 /* The node's lower and upper bound for the group config `name`. */
 struct group_limits group_limits_read(const struct config *config, const char *name);
-/* Reads an assignment interval in the form that group_interval_ms takes: negated if it is only the default. */
+/* Reads an assignment interval in the form that epoch_group_may_assign takes: negated if it is only the default. */
 int32_t group_interval_setting(const struct config *config, const char *name);
 /* The group's override of the config `name`, clamped to `limits`; `value` if it has no override. */
 int32_t group_setting(const struct image *image, struct string group_id, const char *name,
@@ -41,18 +41,24 @@ int32_t group_setting(const struct image *image, struct string group_id, const c
 /* The effective settings of a consumer group: the node's, with the group's overrides. */
 void group_consumer_limits(const struct group_coordinator *groups, struct string group_id,
                            struct consumer_limits *limits);
-/* persistence.c: writes the changes of a consumer or streams group, and moves the requests in `answered` to that write.
- * If nothing has changed they wait for the group's last write in flight, because their responses may show its state;
+/* Whether a heartbeat of the kind `ops` may go to `group`, which may be NULL; returns the error code. Only a joining
+ * member may create a group or convert one of another kind, which must be empty or `upgradable`. */
+int16_t group_check_heartbeat(const struct group *group, const struct group_ops *ops, int32_t member_epoch,
+                              bool upgradable);
+/* persistence.c: writes the changes of an epoch-based group, and moves the requests in `answered` to that write. If
+ * nothing has changed they wait for the group's last write in flight, because their responses may show its state;
  * without such a write they stay in `answered`. */
-void group_modern_store(struct group_coordinator *groups, struct group *group, struct list *answered);
-/* Writes tombstones for the records of the group's current kind and resets it to a classic group that has never had
- * members. The offsets and membership_ms are kept. No request may be waiting in the group, and none waits for the
- * write. */
-void group_forget(struct group_coordinator *groups, struct group *group, int64_t wall_ms);
-/* After group_forget, for a group that stays classic: writes the record of an empty group, which holds the time when
- * the last member left. A classic group has no other record before its first assignment, which may never come, and
- * without one the next coordinator would count the retention of its offsets from their commits. */
-void group_store_placeholder(struct group_coordinator *groups, struct group *group);
+void group_store_changes(struct group_coordinator *groups, struct group *group, struct list *answered);
+struct group_write;
+/* Commits `write`, and takes the requests from `answered`: they complete with it, and get its error if it fails. */
+void group_commit_and_respond(struct group_coordinator *groups, struct group *group, struct group_write *write,
+                              struct list *answered);
+/* Writes tombstones for the records of the group's current kind, then calls group_set_kind. The offsets and
+ * membership_ms are kept. No request may be waiting in the group, and none waits for the write. */
+void group_convert(struct group_coordinator *groups, struct group *group, const struct group_ops *ops, void *state);
+/* Converts an empty group to an empty one of the kind `ops`. */
+void group_convert_empty(struct group_coordinator *groups, struct group *group, const struct group_ops *ops,
+                         int64_t wall_ms);
 struct pattern_job;
 
 /* Handles a ConsumerGroupHeartbeat whose regular expression, if any, is resolved. `matched` is the job that the
@@ -83,5 +89,7 @@ void groups_replay_pending(void *machine, int64_t producer_id, const struct reco
 void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live);
 /* Takes all requests from `answered` and completes them at the end of the loop iteration. */
 void group_respond_later(struct group_service *service, struct list *answered);
+/* Completes one request, which is in no list, at the end of the loop iteration. */
+void group_respond(struct group_service *service, struct group_wait *wait);
 
 #endif

@@ -1,7 +1,6 @@
 /* DescribeGroups for classic groups, and ListGroups for groups of all kinds. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
-#include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
 static struct bytes copy_bytes(struct arena *arena, struct bytes value)
@@ -14,16 +13,15 @@ void group_coordinator_describe(struct group_coordinator *groups, struct string 
                                 struct describe_groups_response_groups *answer, struct arena *arena)
 {
     const struct group *group = group_table_find(&groups->table, group_id);
-    const struct classic_group *classic;
+    const struct classic_group *classic = group_as(group, &CLASSIC_GROUP_OPS);
     bool stable;
 
-    if (group == NULL || group->consumer != NULL || group->streams != NULL) {
+    if (classic == NULL) {
         answer->error_code = ERROR_GROUP_ID_NOT_FOUND;
         return;
     }
-    classic = &group->classic;
     stable = classic->state == CLASSIC_STABLE;
-    answer->group_state = string_of(classic_group_state_name(classic));
+    answer->group_state = string_of(group_state_name(group));
     answer->protocol_type = arena_copy_string(arena, classic->protocol_type);
     answer->protocol_data = stable ? arena_copy_string(arena, classic->protocol) : STRING("");
     answer->members = arena_need(arena, (size_t)classic->member_count, sizeof(*answer->members));
@@ -42,24 +40,6 @@ void group_coordinator_describe(struct group_coordinator *groups, struct string 
             row->member_assignment = copy_bytes(arena, member->assignment);
         }
     }
-}
-
-static const char *group_type(const struct group *group)
-{
-    if (group->streams != NULL) {
-        return "streams";
-    }
-    return group->consumer != NULL ? "consumer" : "classic";
-}
-
-/* The protocol type that ListGroups reports. */
-static struct string group_protocol(const struct group *group, struct arena *arena)
-{
-    if (group->streams != NULL) {
-        return STRING("streams");
-    }
-    return group->consumer != NULL ? STRING(SUBSCRIPTION_CONSUMER)
-                                   : arena_copy_string(arena, group->classic.protocol_type);
 }
 
 static bool filter_has(const struct string *filter, int32_t count, const char *word)
@@ -86,7 +66,7 @@ bool group_coordinator_list(struct group_coordinator *groups, const struct list_
 
     while (count > 0 && (group = map_next(&groups->table.groups, at)) != NULL) {
         const char *state = group_state_name(group);
-        const char *type = group_type(group);
+        const char *type = group->ops->name;
         struct group_listed *row;
 
         count--;
@@ -97,7 +77,7 @@ bool group_coordinator_list(struct group_coordinator *groups, const struct list_
         row = arena_need(arena, 1, sizeof(*row));
         list_groups_response_groups_init(&row->group);
         row->group.group_id = arena_copy_string(arena, group->id);
-        row->group.protocol_type = group_protocol(group, arena);
+        row->group.protocol_type = arena_copy_string(arena, group_status(group).protocol_type);
         row->group.group_state = string_of(state);
         row->group.group_type = string_of(type);
         row->next = list->first;

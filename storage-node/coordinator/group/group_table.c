@@ -1,5 +1,5 @@
 /* The table of groups, and replay: offsets and classic groups are decoded here, other records are passed to
- * consumer/consumer_replay.c and streams/streams_replay.c. */
+ * the kind of group that owns their type. */
 #include "storage-node/coordinator/group/group_table.h"
 
 #include "common/base/assert.h"
@@ -7,11 +7,11 @@
 #include "common/base/memory.h"
 #include "common/env/env.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/classic/subscription.h"
-#include "storage-node/coordinator/group/streams/streams_records.h"
 
 /* The most memory for decoding one record. A group's metadata is at most as large as a batch. */
 #define RECORD_ARENA_MAX ((size_t)256 * 1024 * 1024)
+
+static const struct group_ops *const EPOCH_KINDS[] = {&CONSUMER_GROUP_OPS, &STREAMS_GROUP_OPS};
 
 static bool group_has_id(const void *value, const void *key)
 {
@@ -34,9 +34,7 @@ static void group_free(struct group *group)
         memory_free(tombstone);
     }
     map_deinit(&group->owed_tombstones);
-    classic_group_deinit(&group->classic);
-    consumer_group_destroy(group->consumer);
-    streams_group_destroy(group->streams);
+    group->ops->destroy(group->state);
     group_offsets_deinit(&group->offsets);
     memory_free((char *)(uintptr_t)group->id.data);
     memory_free(group);
@@ -68,7 +66,8 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group->id = (struct string){memory_copy_text(id.data, id.size), id.size};
         group->due.place = HEAP_NOWHERE;
         group->membership_ms = -1;
-        classic_group_init(&group->classic, table->limits, wall_ms);
+        group->ops = &CLASSIC_GROUP_OPS;
+        group->state = classic_group_create(table->limits, wall_ms);
         map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
         map_insert(&table->groups, hash_keyed(id.data, id.size), group);
@@ -87,14 +86,7 @@ void group_table_remove(struct group_table *table, struct group *group)
 
 void group_table_schedule(struct group_table *table, struct group *group)
 {
-    int64_t next_ms = group->classic.next_ms;
-
-    if (group->consumer != NULL && group->consumer->next_ms < next_ms) {
-        next_ms = group->consumer->next_ms;
-    }
-    if (group->streams != NULL && group->streams->next_ms < next_ms) {
-        next_ms = group->streams->next_ms;
-    }
+    const int64_t next_ms = group_status(group).next_ms;
 
     if (group->due.place != HEAP_NOWHERE) {
         if (group->due.key == (uint64_t)next_ms) {
@@ -122,75 +114,42 @@ struct group *group_table_next(const struct group_table *table, int64_t *at_ms)
 void group_table_begin(struct group_table *table, const struct consumer_limits *limits,
                        const struct streams_limits *streams, int64_t now_ms)
 {
+    const struct group_step step = {.now_ms = now_ms, .consumer = limits, .streams = streams};
     struct group *group;
     size_t at = 0;
 
     while ((group = map_next(&table->groups, &at)) != NULL) {
-        classic_group_begin(&group->classic, now_ms);
-        if (group->consumer != NULL) {
-            consumer_group_begin(group->consumer, limits->session_timeout_ms, now_ms);
-        }
-        if (group->streams != NULL) {
-            streams_group_begin(group->streams, streams->session_timeout_ms, now_ms);
-        }
+        group->ops->begin(group->state, &step);
         group_table_schedule(table, group);
     }
 }
 
 /* --- operations on a group of any kind --- */
 
-bool group_is_empty(const struct group *group)
+void group_set_kind(struct group *group, const struct group_ops *ops, void *state)
 {
-    if (group->streams != NULL) {
-        return group->streams->member_count == 0;
-    }
-    return group->consumer != NULL ? group->consumer->member_count == 0 : group->classic.state == CLASSIC_EMPTY;
-}
-
-bool group_reads(const struct group *group, struct string topic)
-{
-    if (group->streams != NULL) {
-        return streams_group_reads(group->streams, topic);
-    }
-    return group->consumer != NULL ? consumer_group_reads(group->consumer, topic)
-                                   : classic_group_reads(&group->classic, topic);
-}
-
-int16_t group_check_delete(const struct group *group)
-{
-    const int16_t error = classic_group_check_delete(&group->classic);
-
-    return error == ERROR_NONE && !group_is_empty(group) ? ERROR_NON_EMPTY_GROUP : error;
+    group->ops->destroy(group->state);
+    group->ops = ops;
+    group->state = state;
 }
 
 const char *group_state_name(const struct group *group)
 {
-    if (group->streams != NULL && group->classic.state != CLASSIC_DEAD) {
-        return streams_group_state_name(group->streams);
-    }
-    return group->consumer != NULL && group->classic.state != CLASSIC_DEAD
-               ? consumer_group_state_name(group->consumer)
-               : classic_group_state_name(&group->classic);
+    return group->dead ? "Dead" : group->ops->state_name(group->state);
 }
 
 int64_t group_membership_ms(const struct group *group)
 {
-    const struct classic_group *classic = &group->classic;
+    const int64_t recorded_ms = group_status(group).membership_ms;
 
-    return classic->protocol_type.data != NULL && classic->state_ms > group->membership_ms ? classic->state_ms
-                                                                                           : group->membership_ms;
+    return recorded_ms > group->membership_ms ? recorded_ms : group->membership_ms;
 }
 
 bool group_needs_offsets(const struct group *group, struct string topic)
 {
-    const struct classic_group *classic = &group->classic;
+    const struct group_status status = group_status(group);
 
-    if (group->consumer != NULL || group->streams != NULL) {
-        return group_reads(group, topic);
-    }
-    return classic->state != CLASSIC_EMPTY &&
-           (classic->state != CLASSIC_STABLE || !string_is(classic->protocol_type, SUBSCRIPTION_CONSUMER) ||
-            classic_group_reads(classic, topic));
+    return status.subscriptions_opaque || status.subscriptions_changing || group->ops->subscribes(group->state, topic);
 }
 
 bool group_offset_expired(const struct group *group, const struct committed_offset *offset, int64_t wall_ms,
@@ -201,7 +160,7 @@ bool group_offset_expired(const struct group *group, const struct committed_offs
     if (offset->expire_ms >= 0) {
         return wall_ms >= offset->expire_ms;
     }
-    return offset->commit_ms <= oldest_ms && (!group_is_empty(group) || group_membership_ms(group) <= oldest_ms);
+    return offset->commit_ms <= oldest_ms && (!group_status(group).empty || group_membership_ms(group) <= oldest_ms);
 }
 
 /* --- replay --- */
@@ -248,88 +207,47 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
     return true;
 }
 
-static void group_destroy_modern(struct group *group)
-{
-    consumer_group_destroy(group->consumer);
-    group->consumer = NULL;
-    streams_group_destroy(group->streams);
-    group->streams = NULL;
-}
-
 /* Replays the tombstone of the group's own record, which means that the group was deleted or changed its kind. A
  * serving coordinator has already made a change of kind in memory, and acts only on a deletion. Offsets remain until
  * their own tombstones are replayed. */
 static void group_end(struct group_table *table, struct group *group, bool live)
 {
-    if (live && group->classic.state != CLASSIC_DEAD) {
+    if (live && !group->dead) {
         return;
     }
     if (group->offsets.count == 0) {
         group_table_remove(table, group);
         return;
     }
-    group_destroy_modern(group);
-    classic_group_deinit(&group->classic);
-    classic_group_init(&group->classic, table->limits, -1);
+    group_set_kind(group, &CLASSIC_GROUP_OPS, classic_group_create(table->limits, -1));
+    group->dead = false;
 }
 
-static bool replay_consumer(struct group_table *table, int16_t kind, struct reader *reader,
-                            const struct record *record, bool live)
+/* A value makes the group one of the record's kind. A tombstone of another kind is left over from a conversion. */
+static bool replay_epoch_record(struct group_table *table, const struct group_ops *ops,
+                                const struct epoch_record_key *key, const struct record *record, bool live,
+                                struct arena *arena)
 {
-    const struct bytes value = record->value;
-    struct consumer_record_key key;
-    struct group *group;
+    struct group *group = group_table_find(table, key->group_id);
+    const bool same_kind = group_as(group, ops) != NULL;
+    const bool tombstone = record->value.data == NULL;
 
-    if (!consumer_record_read_key(kind, reader, &key)) {
-        return false;
-    }
-    group = group_table_find(table, key.group_id);
-    if (value.data == NULL && key.kind == CONSUMER_RECORD_GROUP) {
-        if (group != NULL && group->consumer != NULL) {
-            group_end(table, group, live);
-        }
+    if (tombstone && same_kind && key->type == ops->group_record) {
+        group_end(table, group, live);
         return true;
     }
-    if (live || (value.data == NULL && (group == NULL || group->consumer == NULL))) {
+    if (live || (tombstone && !same_kind)) {
         return true;
     }
-    group = group_table_make(table, key.group_id, -1);
-    if (group->consumer == NULL) {
-        group->consumer = consumer_group_create();
+    if (!same_kind) {
+        group = group_table_make(table, key->group_id, -1);
+        group_set_kind(group, ops, ops->create());
     }
     group->membership_ms = record->timestamp; /* the group's record is rewritten on every join and leave */
-    return consumer_group_replay(group->consumer, &key, value, reader->arena);
+    return ops->replay(group->state, key, record->value, arena);
 }
 
-static bool replay_streams(struct group_table *table, int16_t kind, struct reader *reader,
-                           const struct record *record, bool live)
-{
-    const struct bytes value = record->value;
-    struct streams_record_key key;
-    struct group *group;
-
-    if (!streams_record_read_key(kind, reader, &key)) {
-        return false;
-    }
-    group = group_table_find(table, key.group_id);
-    if (value.data == NULL && key.kind == STREAMS_RECORD_GROUP) {
-        if (group != NULL && group->streams != NULL) {
-            group_end(table, group, live);
-        }
-        return true;
-    }
-    if (live || (value.data == NULL && (group == NULL || group->streams == NULL))) {
-        return true;
-    }
-    group = group_table_make(table, key.group_id, -1);
-    if (group->streams == NULL) {
-        group->streams = streams_group_create();
-    }
-    group->membership_ms = record->timestamp; /* the group's record is rewritten on every join and leave */
-    return streams_group_replay(group->streams, &key, value, reader->arena);
-}
-
-static bool replay_group(struct group_table *table, struct reader *key, struct bytes value, bool live)
+static bool replay_classic(struct group_table *table, struct reader *key, struct bytes value, bool live)
 {
     struct group_metadata_key name;
     struct group_metadata_value body;
@@ -343,7 +261,7 @@ static bool replay_group(struct group_table *table, struct reader *key, struct b
     }
     group = group_table_find(table, name.group);
     if (value.data == NULL) {
-        if (group != NULL && group->consumer == NULL && group->streams == NULL) {
+        if (group_as(group, &CLASSIC_GROUP_OPS) != NULL) {
             group_end(table, group, live);
         }
         return true;
@@ -362,8 +280,8 @@ static bool replay_group(struct group_table *table, struct reader *key, struct b
         return false;
     }
     group = group_table_make(table, name.group, body.current_state_timestamp);
-    group_destroy_modern(group);
-    classic_group_restore(&group->classic, &body);
+    group_set_kind(group, &CLASSIC_GROUP_OPS, classic_group_create(table->limits, -1));
+    classic_group_restore(group->state, &body);
     group->membership_ms = body.current_state_timestamp; /* also for a placeholder, which has no protocol type */
     return true;
 }
@@ -384,11 +302,16 @@ void group_table_replay(struct group_table *table, const struct record *record, 
         understood = replay_offset(table, &reader, record->value, record->offset);
         break;
     case GROUP_RECORD_METADATA:
-        understood = replay_group(table, &reader, record->value, live);
+        understood = replay_classic(table, &reader, record->value, live);
         break;
     default:
-        understood = kind < STREAMS_RECORD_GROUP ? replay_consumer(table, kind, &reader, record, live)
-                                                 : replay_streams(table, kind, &reader, record, live);
+        for (size_t i = 0; i < ARRAY_COUNT(EPOCH_KINDS); i++) {
+            struct epoch_record_key key;
+
+            if (epoch_record_read_key(EPOCH_KINDS[i], kind, &reader, &key)) {
+                understood = replay_epoch_record(table, EPOCH_KINDS[i], &key, record, live, &arena);
+            }
+        }
         break;
     }
     table->skipped += understood ? 0 : 1;

@@ -13,22 +13,21 @@
 #include "storage-node/coordinator/group/group_offsets.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
-struct modern_store;
+struct pending_write;
 
-/* A group of any kind. In a consumer or streams group `classic` has no members, but its state is still used: it is
- * CLASSIC_DEAD while a group of any kind is being deleted. */
+/* A group of any kind. It starts as an empty classic group, which is also what holds the offsets of clients that do not
+ * use group membership. */
 struct group {
     struct string id; /* owned */
     struct heap_node due; /* key: the group's next deadline, in monotonic ms */
-    struct classic_group classic;
-    struct consumer_group *consumer; /* owned; NULL unless it is a consumer group (`streams`: a streams group) */
-    struct streams_group *streams;
-    struct modern_store *storing;    /* a consumer or streams group's last write in flight, or NULL */
+    const struct group_ops *ops; /* its kind */
+    void *state;                 /* owned: the members and assignments, in the structure of its kind */
+    bool dead;                   /* it is empty and being deleted, so it accepts neither members nor commits */
+    struct pending_write *storing; /* the last write in flight that requests wait for, or NULL */
     struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
-    /* The wall clock time of the last membership change that `classic` does not record: one in a consumer or streams
-     * group, or before the group changed its kind. -1: never. A new coordinator takes it from the records'
-     * timestamps. */
+    /* The wall clock time of the last membership change that `state` does not record: one in an epoch-based group, or
+     * before the group changed its kind. -1: never. A new coordinator takes it from the records' timestamps. */
     int64_t membership_ms;
     uint32_t commits; /* offset commit requests whose writes are in flight */
 };
@@ -62,11 +61,19 @@ void group_table_begin(struct group_table *table, const struct consumer_limits *
                        const struct streams_limits *streams, int64_t now_ms);
 
 /* --- operations on a group of any kind --- */
-bool group_is_empty(const struct group *group); /* has no members */
-/* Whether a member subscribes to the topic. A classic consumer whose subscription cannot be decoded is assumed to. */
-bool group_reads(const struct group *group, struct string topic);
-/* 0 if the group may be deleted now; else NON_EMPTY_GROUP, or GROUP_ID_NOT_FOUND if it is already being deleted. */
-int16_t group_check_delete(const struct group *group);
+static inline struct group_status group_status(const struct group *group)
+{
+    return group->ops->status(group->state);
+}
+
+/* The group's state if it is of the kind `ops`, for the requests of that kind. NULL if not, or if `group` is NULL. */
+static inline void *group_as(const struct group *group, const struct group_ops *ops)
+{
+    return group != NULL && group->ops == ops ? group->state : NULL;
+}
+
+/* Destroys the group's state and takes ownership of `state`, of the kind `ops`. Writes nothing; see group_convert. */
+void group_set_kind(struct group *group, const struct group_ops *ops, void *state);
 const char *group_state_name(const struct group *group);
 
 struct group *group_table_find(const struct group_table *table, struct string id); /* NULL: no such group */
@@ -77,10 +84,9 @@ void group_table_schedule(struct group_table *table, struct group *group);
 /* The group with the earliest deadline, which is stored in `*at_ms` (monotonic); NULL if no group has one. */
 struct group *group_table_next(const struct group_table *table, int64_t *at_ms);
 
-/* Record types: the int16 at the start of a key. */
+/* The record types of offsets: the int16 at the start of a key. */
 #define GROUP_RECORD_OFFSET_OLD 0
 #define GROUP_RECORD_OFFSET 1
-#define GROUP_RECORD_METADATA 2
 
 /* group_records.c: these append an encoded key and value to the buffers. The group_record_no_* functions encode only
  * the key, for a tombstone. */

@@ -3,7 +3,6 @@
 
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/streams/streams_records.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 /* One allocation, which group_table.c frees without knowing its type. */
@@ -43,12 +42,10 @@ static void tombstones_add(struct map *tombstones, struct bytes key)
     }
 }
 
-static void mark_unwritten(struct group *group)
+static void mark_dirty(struct group *group)
 {
-    if (group->streams != NULL) {
-        streams_group_unwritten(group->streams);
-    } else if (group->consumer != NULL) {
-        consumer_group_unwritten(group->consumer);
+    if (group->ops->mark_dirty != NULL) {
+        group->ops->mark_dirty(group->state);
     }
 }
 
@@ -66,44 +63,53 @@ struct group_write *group_write_begin(struct group_coordinator *groups, struct g
         coordinator_write_add(batch, bytes_of(tombstone->key, tombstone->size), BYTES_NULL);
     }
     if (write->tombstones.count > 0) {
-        mark_unwritten(group);
+        mark_dirty(group);
     }
     return write;
 }
 
-void group_write_add(struct group_write *write, struct bytes key, struct bytes value)
+static void add_record(void *context, struct bytes key, struct bytes value)
 {
+    struct group_write *write = context;
+
     if (value.data == NULL) {
         tombstones_add(&write->tombstones, key);
     }
     coordinator_write_add(write->batch, key, value);
 }
 
-static void sink_add(void *context, struct bytes key, struct bytes value)
+void group_write_classic(struct group_write *write, const struct group_metadata_value *metadata)
 {
-    group_write_add(context, key, value);
+    struct buffer key;
+    struct buffer value;
+
+    buffer_init(&key);
+    buffer_init(&value);
+    group_record_of_metadata(write->group_id, metadata, &key, &value);
+    add_record(write, buffer_bytes(&key), buffer_bytes(&value));
+    buffer_deinit(&key);
+    buffer_deinit(&value);
 }
 
-struct consumer_sink group_write_sink(struct group_write *write)
+void group_write_changes(struct group_write *write, struct group *group)
 {
-    return (struct consumer_sink){sink_add, write};
+    struct record_writer record;
+
+    record_begin(&record, group->id, add_record, write);
+    group->ops->write(group->state, &record);
+    record_end(&record);
 }
 
 void group_write_erase(struct group_write *write, const struct group *group)
 {
-    const struct consumer_sink sink = group_write_sink(write);
-    struct buffer key;
+    struct record_writer record;
 
-    if (group->streams != NULL) {
-        streams_group_tombstone(group->streams, group->id, &sink);
-    } else if (group->consumer != NULL) {
-        consumer_group_tombstone(group->consumer, group->id, &sink);
-    } else {
-        buffer_init(&key);
-        group_record_no_metadata(group->id, &key);
-        group_write_add(write, buffer_bytes(&key), BYTES_NULL);
-        buffer_deinit(&key);
+    record_begin(&record, group->id, add_record, write);
+    if (group->ops->erase != NULL) {
+        group->ops->erase(group->state, &record);
     }
+    record_tombstone(&record, group->ops->group_record, STRING_NULL);
+    record_end(&record);
 }
 
 static void write_done(void *context, int16_t error)
@@ -121,7 +127,7 @@ static void write_done(void *context, int16_t error)
         memory_free(tombstone);
     }
     if (failed != NULL) {
-        mark_unwritten(failed);
+        mark_dirty(failed);
     }
     if (write->done != NULL) {
         write->done(write->context, error);

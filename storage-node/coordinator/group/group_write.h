@@ -8,24 +8,23 @@
 #ifndef COORDINATOR_GROUP_WRITE_H
 #define COORDINATOR_GROUP_WRITE_H
 
-#include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
 struct group_write;
 
 /* Takes ownership of `batch`, which may hold offsets already, and adds the tombstones that the group owes. A write that
- * timed out may be in the log after all, and its keys may be in use again. So if there are such tombstones, all of a
- * consumer or streams group is marked dirty, and the caller must add the whole group or erase it. */
+ * timed out may be in the log after all, and its keys may be in use again. So if there are such tombstones, all of an
+ * epoch-based group is marked dirty, and the caller must add the whole group or erase it. */
 struct group_write *group_write_begin(struct group_coordinator *groups, struct group *group,
                                       struct coordinator_write *batch);
-/* Copies `key` and `value`. A null value is a tombstone. */
-void group_write_add(struct group_write *write, struct bytes key, struct bytes value);
-/* A sink that calls group_write_add. */
-struct consumer_sink group_write_sink(struct group_write *write);
+/* Adds the record of a classic group. */
+void group_write_classic(struct group_write *write, const struct group_metadata_value *metadata);
+/* Adds the changes of an epoch-based group, and marks it clean. */
+void group_write_changes(struct group_write *write, struct group *group);
 /* Adds tombstones for all records of the group's current kind. */
 void group_write_erase(struct group_write *write, const struct group *group);
 /* Appends the batch as coordinator_write_commit does, and frees `write` on completion; `done` may be NULL. After an
- * error all of a consumer or streams group is marked dirty. */
+ * error all of an epoch-based group is marked dirty. */
 void group_write_commit(struct group_write *write, void (*done)(void *context, int16_t error), void *context);
 
 #endif

@@ -29,57 +29,52 @@ static void commit_fail(struct offset_commit_response *response, int16_t error)
 
 static void commit_answer(struct group_coordinator *groups, struct group_wait *wait, int16_t error)
 {
-    struct list answered;
-
-    list_init(&answered);
-    list_append(&answered, &wait->link);
     commit_fail(wait->response, error);
-    group_respond_later(groups->service, &answered);
+    group_respond(groups->service, wait);
 }
 
-/* TxnOffsetCommit does not define STALE_MEMBER_EPOCH; producers expect ILLEGAL_GENERATION. */
-static int16_t epoch_error(bool transactional, int16_t error)
+/* Adapts an error of the group's rules to TxnOffsetCommit. */
+static int16_t transactional_error(int16_t error)
 {
-    return transactional && error == ERROR_STALE_MEMBER_EPOCH ? (int16_t)ERROR_ILLEGAL_GENERATION : error;
+    switch (error) {
+    case ERROR_STALE_MEMBER_EPOCH:
+        return ERROR_ILLEGAL_GENERATION; /* TxnOffsetCommit does not define the former */
+    case ERROR_REBALANCE_IN_PROGRESS:
+        /* The member and its generation are valid and only SyncGroup is outstanding. That stops a consumer, which can
+         * rejoin; a producer has no way to handle the error. */
+        return ERROR_NONE;
+    default:
+        return error;
+    }
 }
 
-static int16_t check_partition(const struct group *group, const struct offset_commit_request *request,
-                               const struct offset_commit_request_topics *topic, int32_t partition)
-{
-    const int32_t epoch = request->generation_id_or_member_epoch;
-
-    return group->streams != NULL
-               ? streams_group_check_partition(group->streams, request->member_id, epoch, topic->name, partition)
-               : consumer_group_check_partition(group->consumer, request->member_id, epoch, topic->topic_id, partition);
-}
-
-/* Validates a commit to a consumer or streams group. Sets the error of each partition that the member may not commit,
+/* Validates a commit by the rules of the group's kind. Sets the error of each partition that the member may not commit,
  * and returns the error for the whole request. */
-static int16_t commit_error_of_modern(const struct group *group, const struct offset_commit_request *request,
-                                      bool transactional, const struct group_wait *wait)
+static int16_t check_commit(struct group *group, const struct offset_commit_request *request, bool transactional,
+                            const struct group_wait *wait, const struct group_step *step)
 {
-    const int32_t epoch = request->generation_id_or_member_epoch;
-    const int16_t version = transactional ? INT16_MAX : wait->version; /* TxnOffsetCommit has its own versions */
+    struct group_commit commit = {.member_id = request->member_id,
+                                  .instance_id = request->group_instance_id,
+                                  .epoch = request->generation_id_or_member_epoch,
+                                  /* TxnOffsetCommit has its own versions. */
+                                  .version = transactional ? INT16_MAX : wait->version};
     struct offset_commit_response *response = wait->response;
-    bool partitions;
-    const int16_t error =
-        group->streams != NULL
-            ? streams_group_check_commit(group->streams, request->member_id, epoch, &partitions)
-            : consumer_group_check_commit(group->consumer, request->member_id, epoch, version, &partitions);
+    const int16_t error = group->ops->check_commit(group->state, &commit, step);
 
-    for (int32_t i = 0; error == ERROR_NONE && partitions && i < request->topics_count; i++) {
+    for (int32_t i = 0; error == ERROR_NONE && commit.old_epoch && i < request->topics_count; i++) {
         const struct offset_commit_request_topics *topic = &request->topics[i];
 
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             int16_t *code = &response->topics[i].partitions[k].error_code;
 
             if (*code == ERROR_NONE) {
-                *code = epoch_error(transactional, check_partition(group, request, topic,
-                                                                   topic->partitions[k].partition_index));
+                *code = group->ops->check_partition(group->state, &commit, topic->name, topic->topic_id,
+                                                    topic->partitions[k].partition_index);
+                *code = transactional ? transactional_error(*code) : *code;
             }
         }
     }
-    return epoch_error(transactional, error);
+    return transactional ? transactional_error(error) : error;
 }
 
 /* Older producers send no member id, instance id or generation with a transactional commit. */
@@ -96,23 +91,14 @@ static int16_t commit_error(struct group_coordinator *groups, const struct offse
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
 
-    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
+    if (group != NULL && group->dead) {
         return ERROR_COORDINATOR_NOT_AVAILABLE; /* the client retries when the deletion is complete */
     }
     if (transactional && commit_is_anonymous(request)) {
         return ERROR_NONE;
     }
-    if (group != NULL && (group->consumer != NULL || group->streams != NULL)) {
-        return commit_error_of_modern(group, request, transactional, wait);
-    }
     if (group != NULL) {
-        const int16_t error = classic_group_check_commit(&group->classic, request->member_id,
-                                                         request->group_instance_id,
-                                                         request->generation_id_or_member_epoch, step);
-
-        /* The member and its generation are valid and only SyncGroup is outstanding. That stops a consumer, which can
-         * rejoin; a producer has no way to handle the error. */
-        return transactional && error == ERROR_REBALANCE_IN_PROGRESS ? (int16_t)ERROR_NONE : error;
+        return check_commit(group, request, transactional, wait, step);
     }
     if (request->generation_id_or_member_epoch < 0) {
         return ERROR_NONE;
@@ -331,10 +317,8 @@ void group_coordinator_fetch(struct group_coordinator *groups, const struct offs
 {
     const struct group *group = group_table_find(&groups->table, request->group_id);
 
-    if (group != NULL && group->streams != NULL) {
-        response->error_code = streams_group_check_fetch(group->streams, request->member_id, request->member_epoch);
-    } else if (group != NULL && group->consumer != NULL) {
-        response->error_code = consumer_group_check_fetch(group->consumer, request->member_id, request->member_epoch);
+    if (group != NULL && group->ops->check_fetch != NULL) {
+        response->error_code = group->ops->check_fetch(group->state, request->member_id, request->member_epoch);
     }
     if (response->error_code != ERROR_NONE) {
         return;

@@ -125,16 +125,13 @@ static struct group_coordinator *job_coordinator(const struct pattern_job *job)
 static void refuse_pattern(const struct pattern_job *job, int16_t error, const char *problem)
 {
     struct consumer_group_heartbeat_response *response = job->wait->response;
-    struct list answered;
 
     response->error_code = error;
     if (problem != NULL) {
         response->error_message = arena_format(job->wait->arena, "The pattern is not a valid regular expression: %s",
                                                problem);
     }
-    list_init(&answered);
-    list_append(&answered, &job->wait->link);
-    group_respond_later(job->service, &answered);
+    group_respond(job->service, job->wait);
 }
 
 static void job_free(struct pattern_job *job)

@@ -93,11 +93,11 @@ static void show_member(const struct streams_member *member, struct arena *arena
                         struct streams_group_describe_response_groups_members *row)
 {
     streams_group_describe_response_groups_members_init(row);
-    row->member_id = arena_copy_string(arena, member->id);
-    row->member_epoch = member->epoch;
-    row->rack_id = arena_copy_string(arena, member->rack_id);
-    row->client_id = arena_copy_string(arena, member->client_id);
-    row->client_host = arena_copy_string(arena, member->client_host);
+    row->member_id = arena_copy_string(arena, member->base.id);
+    row->member_epoch = member->base.epoch;
+    row->rack_id = arena_copy_string(arena, member->base.rack_id);
+    row->client_id = arena_copy_string(arena, member->base.client_id);
+    row->client_host = arena_copy_string(arena, member->base.client_host);
     row->topology_epoch = member->topology_epoch;
     row->process_id = arena_copy_string(arena, member->process_id);
     if (member->endpoint_host.data != NULL) {
@@ -119,7 +119,7 @@ void group_coordinator_describe_streams(struct group_coordinator *groups, struct
                                         struct streams_group_describe_response_groups *answer, struct arena *arena)
 {
     const struct group *group = group_table_find(&groups->table, group_id);
-    const struct streams_group *streams = group != NULL ? group->streams : NULL;
+    const struct streams_group *streams = group_as(group, &STREAMS_GROUP_OPS);
 
     if (streams == NULL) {
         answer->error_code = ERROR_GROUP_ID_NOT_FOUND;
@@ -127,12 +127,13 @@ void group_coordinator_describe_streams(struct group_coordinator *groups, struct
         return;
     }
     answer->group_state = string_of(group_state_name(group));
-    answer->group_epoch = streams->epoch;
-    answer->assignment_epoch = streams->assignment_epoch;
+    answer->group_epoch = streams->base.epoch;
+    answer->assignment_epoch = streams->base.assignment_epoch;
     answer->topology = streams->topology != NULL ? show_topology(&streams->topology->value, arena) : NULL;
-    answer->members = arena_need(arena, (size_t)streams->member_count, sizeof(*answer->members));
-    LIST_EACH(link, &streams->members)
+    answer->members = arena_need(arena, (size_t)streams->base.member_count, sizeof(*answer->members));
+    LIST_EACH(link, &streams->base.members)
     {
-        show_member(LIST_ENTRY(link, struct streams_member, link), arena, &answer->members[answer->members_count++]);
+        show_member(LIST_ENTRY(link, struct streams_member, base.link), arena,
+                    &answer->members[answer->members_count++]);
     }
 }

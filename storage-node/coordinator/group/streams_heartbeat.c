@@ -49,20 +49,6 @@ static void streams_settings(const struct group_coordinator *groups, struct stri
     }
 }
 
-/* Only a joining member may create a streams group, or convert an empty group of another kind. */
-static int16_t heartbeat_error(const struct group *group, const struct streams_group_heartbeat_request *request)
-{
-    if (group != NULL && group->classic.state == CLASSIC_DEAD) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
-    }
-    if (group == NULL || group->streams == NULL) {
-        return request->member_epoch != MEMBER_EPOCH_JOIN || (group != NULL && !group_is_empty(group))
-                   ? ERROR_GROUP_ID_NOT_FOUND
-                   : ERROR_NONE;
-    }
-    return ERROR_NONE;
-}
-
 const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coordinator *groups,
                                                                const struct streams_group_heartbeat_request *request,
                                                                const struct classic_client *client,
@@ -70,11 +56,12 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
     struct streams_group_heartbeat_response *response = wait->response;
+    struct streams_group *streams;
     struct streams_limits limits;
     struct group_step step;
 
     group_step_begin(groups, &step);
-    response->error_code = heartbeat_error(group, request);
+    response->error_code = group_check_heartbeat(group, &STREAMS_GROUP_OPS, request->member_epoch, false);
     group_step_respond(&step, wait);
     if (response->error_code != ERROR_NONE) {
         response->error_message = arena_format(wait->arena, "Streams group %.*s not found.",
@@ -83,16 +70,14 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
         return NULL;
     }
     group = group_table_make(&groups->table, request->group_id, step.wall_ms);
-    if (group->streams == NULL) {
-        group_forget(groups, group, step.wall_ms);
-        group->streams = streams_group_create();
-        /* The old records were tombstoned. Write the group's record even if the heartbeat is rejected, so that its
-         * timestamp preserves membership_ms for the next coordinator. */
-        group->streams->epoch_changed = group->membership_ms >= 0;
+    if (group->ops != &STREAMS_GROUP_OPS) {
+        group_convert_empty(groups, group, &STREAMS_GROUP_OPS, step.wall_ms);
     }
+    streams = group->state;
     streams_settings(groups, group->id, &limits);
+    step.streams = &limits;
     wait->error_code = &response->error_code;
-    streams_group_heartbeat(group->streams, request, client, &limits, response, wait->arena, &step);
+    streams_group_heartbeat(streams, request, client, response, wait->arena, &step);
     group_step_end(groups, group, &step);
-    return group->streams->plan;
+    return streams->plan;
 }

@@ -64,11 +64,11 @@ static void add_topics(struct samples *samples)
 
 static void print_targets(const struct samples *samples)
 {
-    LIST_EACH(link, &samples->group->members)
+    LIST_EACH(link, &samples->group->base.members)
     {
-        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
+        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
 
-        printf("target %.*s ", STRING_ARGS(member->id));
+        printf("target %.*s ", STRING_ARGS(member->base.id));
         for (int32_t i = 0; i < assignment_topic_count(member->target); i++) {
             const struct assigned_topic *topic = &member->target->topics[i];
 
@@ -133,12 +133,12 @@ static void join(struct samples *samples, unsigned topics)
 
 static struct consumer_member *any_member(struct samples *samples)
 {
-    const struct list *link = samples->group->members.next;
+    const struct list *link = samples->group->base.members.next;
 
-    for (uint64_t i = prng_below(&samples->prng, (uint64_t)samples->group->member_count); i > 0; i--) {
+    for (uint64_t i = prng_below(&samples->prng, (uint64_t)samples->group->base.member_count); i > 0; i--) {
         link = link->next;
     }
-    return LIST_ENTRY((struct list *)(uintptr_t)link, struct consumer_member, link);
+    return LIST_ENTRY((struct list *)(uintptr_t)link, struct consumer_member, base.link);
 }
 
 static void one_group(struct samples *samples, int number, int members)
@@ -153,22 +153,22 @@ static void one_group(struct samples *samples, int number, int members)
         const uint64_t event = prng_below(&samples->prng, 8);
         const unsigned own = 1 + (unsigned)prng_below(&samples->prng, (1U << TOPICS) - 1);
 
-        if (event < 5 || samples->group->member_count < 2) {
+        if (event < 5 || samples->group->base.member_count < 2) {
             join(samples, alike ? topics : own);
         } else if (event < 7) {
             const struct consumer_member *member = any_member(samples);
-            const struct string id = arena_copy_string(&samples->arena, member->id);
+            const struct string id = arena_copy_string(&samples->arena, member->base.id);
 
             printf("leave %.*s\n", STRING_ARGS(id));
             send(samples, id, arena_copy_string(&samples->arena, member->instance_id), MEMBER_EPOCH_LEAVE, 0);
             /* The next one who is heard of has the partitions dealt out. */
             member = any_member(samples);
-            send(samples, arena_copy_string(&samples->arena, member->id), STRING_NULL, member->epoch,
+            send(samples, arena_copy_string(&samples->arena, member->base.id), STRING_NULL, member->base.epoch,
                  alike ? topics : own);
         } else if (!alike) {
             const struct consumer_member *member = any_member(samples);
 
-            send(samples, arena_copy_string(&samples->arena, member->id), STRING_NULL, member->epoch, own);
+            send(samples, arena_copy_string(&samples->arena, member->base.id), STRING_NULL, member->base.epoch, own);
         }
         arena_reset(&samples->arena);
     }

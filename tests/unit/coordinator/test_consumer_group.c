@@ -103,7 +103,11 @@ static void log_add(void *context, struct bytes key, struct bytes value)
 
 static void write_down(struct fixture *fixture)
 {
-    consumer_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log});
+    struct record_writer record;
+
+    record_begin(&record, STRING("g"), log_add, &fixture->log);
+    consumer_group_write(fixture->group, &record);
+    record_end(&record);
     assert_false(consumer_group_is_dirty(fixture->group));
 }
 
@@ -114,7 +118,7 @@ static struct consumer_group *replayed(struct fixture *fixture)
     size_t at = 0;
 
     while (at < fixture->log.size) {
-        struct consumer_record_key name;
+        struct epoch_record_key name;
         struct reader reader;
         size_t sizes[3];
         struct bytes value;
@@ -122,13 +126,13 @@ static struct consumer_group *replayed(struct fixture *fixture)
         memcpy(sizes, fixture->log.data + at, sizeof(sizes));
         at += sizeof(sizes);
         reader_init(&reader, bytes_of(fixture->log.data + at, sizes[0]), &fixture->arena);
-        assert_true(consumer_record_read_key(read_int16(&reader), &reader, &name));
+        assert_true(epoch_record_read_key(&CONSUMER_GROUP_OPS, read_int16(&reader), &reader, &name));
         assert_true(string_is(name.group_id, "g"));
         value = sizes[2] ? bytes_of(fixture->log.data + at + sizes[0], sizes[1]) : BYTES_NULL;
         assert_true(consumer_group_replay(group, &name, value, &fixture->arena));
         at += sizes[0] + sizes[1];
     }
-    consumer_group_begin(group, SESSION_MS, fixture->now_ms);
+    CONSUMER_GROUP_OPS.begin(group, &(struct group_step){.now_ms = fixture->now_ms, .consumer = &fixture->limits});
     return group;
 }
 
@@ -294,8 +298,8 @@ static void pass(struct fixture *fixture, int64_t ms)
         }
     }
     step = step_of(fixture);
-    if (fixture->group->next_ms <= fixture->now_ms) {
-        consumer_group_tick(fixture->group, &step);
+    if (fixture->group->base.next_ms <= fixture->now_ms) {
+        CONSUMER_GROUP_OPS.tick(fixture->group, &step);
     }
 }
 
@@ -349,7 +353,7 @@ static void members_share(void **state)
     start(fixture, 0);
     settle(fixture);
     assert_int_equal(count(&fixture->clients[0]), PARTITIONS);
-    assert_string_equal(consumer_group_state_name(fixture->group), "Stable");
+    assert_string_equal(CONSUMER_GROUP_OPS.state_name(fixture->group), "Stable");
     start(fixture, 1);
     start(fixture, 2);
     settle(fixture);
@@ -402,7 +406,7 @@ static void a_static_member_keeps_its_place(void **state)
     start(fixture, 0);
     start(fixture, 1);
     settle(fixture);
-    epoch = fixture->group->epoch;
+    epoch = fixture->group->base.epoch;
     memcpy(had, fixture->clients[0].has, sizeof(had));
     start(fixture, 0);
     beat(fixture, 0, false);
@@ -412,32 +416,34 @@ static void a_static_member_keeps_its_place(void **state)
     assert_int_equal(fixture->clients[0].error, ERROR_NONE);
     start(fixture, 0);
     settle(fixture);
-    assert_int_equal(fixture->group->epoch, epoch);
+    assert_int_equal(fixture->group->base.epoch, epoch);
     assert_memory_equal(had, fixture->clients[0].has, sizeof(had));
 }
 
 static void the_fenced_cannot_commit(void **state)
 {
     struct fixture *fixture = *state;
-    const struct string id = STRING("member-1");
-    bool partitions;
+    struct group_commit commit = {.member_id = STRING("member-1"), .version = 9};
+    struct group_commit unknown = {.member_id = STRING("x"), .version = 9};
     int32_t old;
 
     start(fixture, 0);
     settle(fixture);
     old = fixture->clients[0].epoch;
-    assert_int_equal(consumer_group_check_commit(fixture->group, id, old, 9, &partitions), ERROR_NONE);
-    assert_int_equal(consumer_group_check_commit(fixture->group, id, old + 1, 9, &partitions),
-                     ERROR_STALE_MEMBER_EPOCH);
-    assert_int_equal(consumer_group_check_commit(fixture->group, STRING("x"), old, 9, &partitions),
-                     ERROR_UNKNOWN_MEMBER_ID);
+    commit.epoch = old;
+    assert_int_equal(CONSUMER_GROUP_OPS.check_commit(fixture->group, &commit, NULL), ERROR_NONE);
+    commit.epoch = old + 1;
+    assert_int_equal(CONSUMER_GROUP_OPS.check_commit(fixture->group, &commit, NULL), ERROR_STALE_MEMBER_EPOCH);
+    unknown.epoch = old;
+    assert_int_equal(CONSUMER_GROUP_OPS.check_commit(fixture->group, &unknown, NULL), ERROR_UNKNOWN_MEMBER_ID);
     start(fixture, 1);
     settle(fixture);
     /* With its old epoch it may commit what it has kept, and nothing else. */
-    assert_int_equal(consumer_group_check_commit(fixture->group, id, old, 9, &partitions), ERROR_NONE);
-    assert_true(partitions);
+    commit.epoch = old;
+    assert_int_equal(CONSUMER_GROUP_OPS.check_commit(fixture->group, &commit, NULL), ERROR_NONE);
+    assert_true(commit.old_epoch);
     for (int32_t p = 0; p < PARTITIONS; p++) {
-        assert_int_equal(consumer_group_check_partition(fixture->group, id, old, maker_topic_id(1), p),
+        assert_int_equal(CONSUMER_GROUP_OPS.check_partition(fixture->group, &commit, STRING_NULL, maker_topic_id(1), p),
                          fixture->clients[0].has[0][p] ? ERROR_NONE : ERROR_STALE_MEMBER_EPOCH);
     }
 }
@@ -604,9 +610,9 @@ static void a_partition_has_one_owner(void **state)
         for (int i = 0; i < 3; i++) {
             settle(fixture);
         }
-        assert_string_equal(consumer_group_state_name(fixture->group), "Stable");
+        assert_string_equal(CONSUMER_GROUP_OPS.state_name(fixture->group), "Stable");
         for (int i = 0; i < CLIENTS; i++) {
-            const int share = PARTITIONS / fixture->group->member_count;
+            const int share = PARTITIONS / fixture->group->base.member_count;
 
             if (fixture->clients[i].alive) {
                 assert_in_range(count(&fixture->clients[i]), share, share + 1);
@@ -644,13 +650,13 @@ static void a_pattern_without_members_subscribes_to_nothing(void **state)
 static void a_pattern_keeps_its_topics_when_a_replacement_is_replayed(void **state)
 {
     struct fixture *fixture = *state;
-    struct consumer_member *member = consumer_member_add(fixture->group, STRING("old"));
+    struct consumer_member *member = epoch_member_need(&fixture->group->base, STRING("old"));
 
     resolve_pattern(fixture->group);
     assert_true(consumer_member_set_pattern(fixture->group, member, STRING("b+")));
-    consumer_member_changed(fixture->group, member, CONSUMER_CHANGE_ALL);
+    epoch_member_changed(&member->base, MEMBER_CHANGE_ALL);
     write_down(fixture);
-    consumer_member_rename(fixture->group, member, STRING("new"));
+    epoch_member_replace(&member->base, STRING("new"));
     write_down(fixture);
     fail_over(fixture);
     assert_true(consumer_group_reads(fixture->group, STRING("b")));

@@ -1,7 +1,9 @@
 /* Groups of a partition: what replaying their records gives. */
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
+#include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/group/group_table.h"
+#include "storage-node/coordinator/group/streams/streams_records.h"
 #include "tests/unit/coordinator/tests.h"
 
 static const struct classic_limits LIMITS = {
@@ -16,6 +18,12 @@ struct fixture {
     struct buffer value;
     struct uuid topic_id; /* of the next commits */
 };
+
+static const struct classic_group *classic_of(const struct group *group)
+{
+    assert_ptr_equal(group->ops, &CLASSIC_GROUP_OPS);
+    return group->state;
+}
 
 static int setup(void **state)
 {
@@ -140,9 +148,40 @@ static void members_have_their_time_from_the_beginning_on(void **state)
     group = group_table_next(&fixture->table, &at_ms);
     assert_non_null(group);
     assert_int_equal(at_ms, 1040);
-    assert_int_equal(group->classic.generation, 7);
-    assert_int_equal(group->classic.state, CLASSIC_STABLE);
-    assert_true(string_is(group->classic.leader->id, "m"));
+    assert_int_equal(classic_of(group)->generation, 7);
+    assert_int_equal(classic_of(group)->state, CLASSIC_STABLE);
+    assert_true(string_is(classic_of(group)->leader->id, "m"));
+}
+
+/* Replays a record about group "g" of an epoch-based kind: a tombstone, or an epoch without further fields. */
+static void replay_epoch(struct fixture *fixture, int16_t type, bool tombstone)
+{
+    const uint8_t key[] = {0, (uint8_t)type, 0, 1, 'g'};
+    const uint8_t value[] = {0, 0, 0, 0, 0, 9, 0};
+    const struct record record = {.key = bytes_of(key, sizeof(key)),
+                                  .value = tombstone ? BYTES_NULL : bytes_of(value, sizeof(value))};
+
+    group_table_replay(&fixture->table, &record, false);
+    assert_int_equal(fixture->table.skipped, 0);
+}
+
+/* The tombstones of a conversion are missing from the log, or come late, if their write has failed. */
+static void the_last_value_decides_the_kind_of_a_group(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t at_ms = 0;
+
+    put_metadata(fixture, 6);
+    replay(fixture, false);
+    replay_epoch(fixture, CONSUMER_RECORD_GROUP, false);
+    assert_ptr_equal(group_table_find(&fixture->table, STRING("g"))->ops, &CONSUMER_GROUP_OPS);
+    replay_epoch(fixture, STREAMS_RECORD_TARGET, false);
+    replay_epoch(fixture, CONSUMER_RECORD_GROUP, true);
+    assert_ptr_equal(group_table_find(&fixture->table, STRING("g"))->ops, &STREAMS_GROUP_OPS);
+    group_table_begin(&fixture->table, &CONSUMER_LIMITS, &STREAMS_LIMITS, 1000);
+    assert_null(group_table_next(&fixture->table, &at_ms)); /* the classic member has no session */
+    replay_epoch(fixture, STREAMS_RECORD_GROUP, true);
+    assert_null(group_table_find(&fixture->table, STRING("g")));
 }
 
 static void a_group_that_is_here_knows_more_than_its_record(void **state)
@@ -153,7 +192,7 @@ static void a_group_that_is_here_knows_more_than_its_record(void **state)
     replay(fixture, false);
     put_metadata(fixture, 5);
     replay(fixture, true);
-    assert_int_equal(group_table_find(&fixture->table, STRING("g"))->classic.generation, 6);
+    assert_int_equal(classic_of(group_table_find(&fixture->table, STRING("g")))->generation, 6);
     group_record_no_metadata(STRING("g"), &fixture->key);
     replay(fixture, false);
     assert_null(group_table_find(&fixture->table, STRING("g")));
@@ -184,6 +223,7 @@ int test_group_table(void)
         TEST(the_last_offset_counts),
         TEST(an_offset_is_taken_back),
         TEST(members_have_their_time_from_the_beginning_on),
+        TEST(the_last_value_decides_the_kind_of_a_group),
         TEST(a_group_that_is_here_knows_more_than_its_record),
         TEST(what_is_not_understood_is_passed_over),
     };

@@ -186,7 +186,11 @@ static void log_add(void *context, struct bytes key, struct bytes value)
 
 static void write_down(struct fixture *fixture)
 {
-    streams_group_write(fixture->group, STRING("g"), &(struct consumer_sink){log_add, &fixture->log});
+    struct record_writer record;
+
+    record_begin(&record, STRING("g"), log_add, &fixture->log);
+    streams_group_write(fixture->group, &record);
+    record_end(&record);
     assert_false(streams_group_is_dirty(fixture->group));
 }
 
@@ -196,23 +200,23 @@ static void fail_over(struct fixture *fixture)
     size_t at = 0;
 
     while (at < fixture->log.size) {
-        struct streams_record_key name;
+        struct epoch_record_key name;
         struct reader reader;
         size_t sizes[3];
 
         memcpy(sizes, fixture->log.data + at, sizeof(sizes));
         at += sizeof(sizes);
         reader_init(&reader, bytes_of(fixture->log.data + at, sizes[0]), &fixture->arena);
-        assert_true(streams_record_read_key(read_int16(&reader), &reader, &name));
+        assert_true(epoch_record_read_key(&STREAMS_GROUP_OPS, read_int16(&reader), &reader, &name));
         assert_true(streams_group_replay(
             next, &name, sizes[2] ? bytes_of(fixture->log.data + at + sizes[0], sizes[1]) : BYTES_NULL,
             &fixture->arena));
         at += sizes[0] + sizes[1];
     }
-    streams_group_begin(next, SESSION_MS, fixture->now_ms);
-    assert_int_equal(next->epoch, fixture->group->epoch);
-    assert_int_equal(next->assignment_epoch, fixture->group->assignment_epoch);
-    assert_int_equal(next->member_count, fixture->group->member_count);
+    STREAMS_GROUP_OPS.begin(next, &(struct group_step){.now_ms = fixture->now_ms, .streams = &fixture->limits});
+    assert_int_equal(next->base.epoch, fixture->group->base.epoch);
+    assert_int_equal(next->base.assignment_epoch, fixture->group->base.assignment_epoch);
+    assert_int_equal(next->base.member_count, fixture->group->base.member_count);
     streams_group_destroy(fixture->group);
     fixture->group = next;
 }
@@ -296,7 +300,8 @@ static void beat(struct fixture *fixture, struct client *client)
     request.warmup_tasks_count = 0;
     tell_tasks(client, TASK_ACTIVE, &fixture->arena, &request.active_tasks, &request.active_tasks_count);
     tell_tasks(client, TASK_STANDBY, &fixture->arena, &request.standby_tasks, &request.standby_tasks_count);
-    streams_group_heartbeat(fixture->group, &request, &who, &fixture->limits, &response, &fixture->arena, &step);
+    step.streams = &fixture->limits;
+    streams_group_heartbeat(fixture->group, &request, &who, &response, &fixture->arena, &step);
     write_down(fixture);
     if (response.error_code != ERROR_NONE) {
         assert_true(response.error_code == ERROR_UNKNOWN_MEMBER_ID || response.error_code == ERROR_FENCED_MEMBER_EPOCH);
@@ -398,15 +403,14 @@ static void check_settled(const struct fixture *fixture)
         assert_int_equal(active, PARTS * TASKS);
         assert_true(most - least <= 1);
         assert_int_equal(standby, processes > 1 ? TASKS * fixture->limits.standby_count : 0);
-        assert_string_equal(streams_group_state_name(fixture->group), "Stable");
+        assert_string_equal(STREAMS_GROUP_OPS.state_name(fixture->group), "Stable");
     }
 }
 
 static void one_event(struct fixture *fixture, struct prng *prng)
 {
     struct client *client = &fixture->clients[prng_below(prng, CLIENTS)];
-    const struct group_step step = {.now_ms = fixture->now_ms, .wall_ms = fixture->now_ms,
-                                    .image = fixture->maker.image};
+    struct group_step step = {.now_ms = fixture->now_ms, .wall_ms = fixture->now_ms, .image = fixture->maker.image};
 
     switch (prng_below(prng, 12)) {
     case 0:
@@ -428,8 +432,8 @@ static void one_event(struct fixture *fixture, struct prng *prng)
                 forget(&fixture->clients[i]);
             }
         }
-        if (fixture->group->next_ms <= fixture->now_ms) {
-            streams_group_tick(fixture->group, &step);
+        if (fixture->group->base.next_ms <= fixture->now_ms) {
+            STREAMS_GROUP_OPS.tick(fixture->group, &step);
             write_down(fixture);
         }
         break;
@@ -469,7 +473,7 @@ static void tasks_go_from_member_to_member(void **state)
                 forget(&fixture->clients[i]);
             }
         }
-        streams_group_tick(fixture->group,
+        STREAMS_GROUP_OPS.tick(fixture->group,
                            &(struct group_step){.now_ms = fixture->now_ms, .image = fixture->maker.image});
         settle(fixture);
         check_settled(fixture);

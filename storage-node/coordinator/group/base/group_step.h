@@ -10,6 +10,13 @@
 
 struct consumer_limits;
 struct image;
+struct streams_limits;
+
+/* The client id and host of the request's sender. Borrowed. */
+struct classic_client {
+    struct string id;
+    struct string host;
+};
 
 /* A request that waits for its response. It is embedded in its owner, which keeps it alive until `answered` is
  * called. */
@@ -28,8 +35,9 @@ struct group_step {
     int64_t now_ms;     /* monotonic */
     int64_t wall_ms;    /* since the Unix epoch; for timestamps in records */
     struct uuid unique; /* random for each step; the source of a new member's id */
-    const struct image *image; /* the cluster's metadata; like `consumer`, unused by classic groups */
+    const struct image *image; /* the cluster's metadata; like the settings below, unused by classic groups */
     const struct consumer_limits *consumer;
+    const struct streams_limits *streams;
     /* Effects. */
     struct list answered; /* of struct group_wait: requests whose response is filled */
     bool store;           /* write the classic group's metadata, and report the result to classic_group_stored */

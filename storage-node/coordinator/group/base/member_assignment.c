@@ -216,3 +216,49 @@ bool assignment_same(const struct member_assignment *a, const struct member_assi
     }
     return true;
 }
+
+struct member_assignment *assignment_make_sorted(const struct assigned_topic *topics, int32_t count,
+                                                 struct arena *arena)
+{
+    const struct member_assignment *sorted = assignment_sort(topics, count, arena);
+
+    return assignment_make(sorted->topics, sorted->count);
+}
+
+bool assignment_within(const struct member_assignment *part, const struct member_assignment *whole)
+{
+    for (int32_t i = 0; i < assignment_topic_count(part); i++) {
+        const struct assigned_topic *topic = assignment_find(whole, part->topics[i].id);
+
+        for (int32_t k = 0; k < part->topics[i].count; k++) {
+            if (assigned_topic_find(topic, part->topics[i].partitions[k]) < 0) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+bool assignment_overlaps(const struct member_assignment *assignment, const struct assigned_topic *topics,
+                         int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        const struct assigned_topic *topic = assignment_find(assignment, topics[i].id);
+
+        for (int32_t k = 0; topic != NULL && k < topics[i].count; k++) {
+            if (assigned_topic_find(topic, topics[i].partitions[k]) >= 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+bool assignment_has_since(const struct member_assignment *assignment, struct uuid topic, int32_t partition,
+                          int32_t epoch)
+{
+    const struct assigned_topic *held = assignment_find(assignment, topic);
+    const int32_t at = assigned_topic_find(held, partition);
+
+    return at >= 0 && held->epochs != NULL && epoch >= held->epochs[at];
+}

@@ -34,6 +34,9 @@ struct member_assignment *assignment_make(const struct assigned_topic *topics, i
 /* Copies the topics into `arena`, sorted by topic id and partition. Duplicates are merged, and the last epoch wins.
  * Never NULL. */
 struct member_assignment *assignment_sort(const struct assigned_topic *topics, int32_t count, struct arena *arena);
+/* assignment_make of the result of assignment_sort. `arena` is scratch memory. */
+struct member_assignment *assignment_make_sorted(const struct assigned_topic *topics, int32_t count,
+                                                 struct arena *arena);
 
 /* The assignment must be sorted. Returns NULL if it lacks the topic. */
 const struct assigned_topic *assignment_find(const struct member_assignment *holdings, struct uuid topic);
@@ -41,5 +44,13 @@ const struct assigned_topic *assignment_find(const struct member_assignment *hol
 int32_t assigned_topic_find(const struct assigned_topic *topic, int32_t partition);
 /* Whether two sorted assignments have the same partitions. Epochs are ignored. */
 bool assignment_same(const struct member_assignment *a, const struct member_assignment *b);
+/* Whether every partition of `part` is in the sorted assignment `whole`. */
+bool assignment_within(const struct member_assignment *part, const struct member_assignment *whole);
+/* Whether any partition of the `count` topics is in the sorted assignment. */
+bool assignment_overlaps(const struct member_assignment *assignment, const struct assigned_topic *topics,
+                         int32_t count);
+/* Whether the sorted assignment has had the partition since `epoch` or earlier. */
+bool assignment_has_since(const struct member_assignment *assignment, struct uuid topic, int32_t partition,
+                          int32_t epoch);
 
 #endif

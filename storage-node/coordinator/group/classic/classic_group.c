@@ -3,6 +3,7 @@
 #include "storage-node/coordinator/group/classic/classic_group.h"
 
 #include "common/base/assert.h"
+#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
@@ -63,9 +64,7 @@ static bool is_other(struct string told, struct string known)
 
 static int16_t sync_error(const struct classic_group *group, const struct sync_group_request *request)
 {
-    const int16_t error = group->state == CLASSIC_DEAD ? ERROR_COORDINATOR_NOT_AVAILABLE
-                                                       : classic_group_check_member(group, request->member_id,
-                                                                                    request->group_instance_id);
+    const int16_t error = classic_group_check_member(group, request->member_id, request->group_instance_id);
 
     if (error != ERROR_NONE) {
         return error;
@@ -94,9 +93,10 @@ static void take_assignments(struct classic_group *group, const struct sync_grou
     group->sync_store = group->store;
 }
 
-void classic_group_sync(struct classic_group *group, const struct sync_group_request *request, struct group_wait *wait,
+void classic_group_sync(void *state, const struct sync_group_request *request, struct group_wait *wait,
                         struct group_step *step)
 {
+    struct classic_group *group = state;
     struct classic_member *member = classic_member_find(group, request->member_id);
     const int16_t error = sync_error(group, request);
 
@@ -150,14 +150,11 @@ void classic_group_stored(struct classic_group *group, uint64_t store, int16_t e
 
 /* --- heartbeats and commits --- */
 
-int16_t classic_group_heartbeat(struct classic_group *group, const struct heartbeat_request *request,
-                                const struct group_step *step)
+int16_t classic_group_heartbeat(void *state, const struct heartbeat_request *request, const struct group_step *step)
 {
+    struct classic_group *group = state;
     int16_t error;
 
-    if (group->state == CLASSIC_DEAD) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
-    }
     error = classic_group_check_member(group, request->member_id, request->group_instance_id);
     if (error != ERROR_NONE) {
         return error;
@@ -174,9 +171,6 @@ int16_t classic_group_check_commit(struct classic_group *group, struct string me
 {
     int16_t error;
 
-    if (group->state == CLASSIC_DEAD) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
-    }
     if (group->state == CLASSIC_EMPTY && generation < 0) {
         return ERROR_NONE; /* an admin client, or a consumer with manual assignment */
     }
@@ -215,15 +209,12 @@ static int16_t leave_one(struct classic_group *group, struct string id, struct s
     return error;
 }
 
-void classic_group_leave(struct classic_group *group, const struct leave_group_request *request,
+void classic_group_leave(void *state, const struct leave_group_request *request,
                          struct leave_group_response *response, struct arena *arena, struct group_step *step)
 {
+    struct classic_group *group = state;
     bool left = false;
 
-    if (group->state == CLASSIC_DEAD) {
-        response->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
-        return;
-    }
     response->members_count = request->members_count;
     response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
     for (int32_t i = 0; i < request->members_count; i++) {
@@ -243,8 +234,10 @@ void classic_group_leave(struct classic_group *group, const struct leave_group_r
 
 /* --- coordinator failover --- */
 
-void classic_group_abandon(struct classic_group *group, int16_t error, struct group_step *step)
+void classic_group_abandon(void *state, int16_t error, struct group_step *step)
 {
+    struct classic_group *group = state;
+
     LIST_EACH(link, &group->members)
     {
         struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
@@ -351,8 +344,13 @@ void classic_group_begin(struct classic_group *group, int64_t now_ms)
     }
 }
 
-bool classic_group_reads(const struct classic_group *group, struct string topic)
+/* --- the table of operations --- */
+
+/* A consumer whose subscription cannot be decoded is assumed to subscribe to every topic. */
+static bool classic_subscribes(const void *state, struct string topic)
 {
+    const struct classic_group *group = state;
+
     if (group->protocol_type.data == NULL || !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER)) {
         return false;
     }
@@ -375,23 +373,66 @@ bool classic_group_reads(const struct classic_group *group, struct string topic)
     return false;
 }
 
-int16_t classic_group_check_delete(const struct classic_group *group)
+static const char *classic_state_name(const void *state)
 {
-    if (group->state == CLASSIC_DEAD) {
-        return ERROR_GROUP_ID_NOT_FOUND;
-    }
-    return group->state == CLASSIC_EMPTY ? ERROR_NONE : ERROR_NON_EMPTY_GROUP;
-}
-
-void classic_group_set_dead(struct classic_group *group, bool dead)
-{
-    ASSERT(group->member_count == 0);
-    group->state = dead ? CLASSIC_DEAD : CLASSIC_EMPTY;
-}
-
-const char *classic_group_state_name(const struct classic_group *group)
-{
-    static const char *const NAMES[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable", "Dead"};
+    const struct classic_group *group = state;
+    static const char *const NAMES[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable"};
 
     return NAMES[group->state];
 }
+
+static struct group_status classic_status(const void *state)
+{
+    const struct classic_group *group = state;
+    const bool empty = group->state == CLASSIC_EMPTY;
+
+    return (struct group_status){
+        .protocol_type = group->protocol_type,
+        .next_ms = group->next_ms,
+        .membership_ms = group->protocol_type.data != NULL ? group->state_ms : -1,
+        .empty = empty,
+        .pending_members = !list_empty(&group->pending),
+        .subscriptions_opaque = !empty && !string_is(group->protocol_type, SUBSCRIPTION_CONSUMER),
+        .subscriptions_changing = !empty && group->state != CLASSIC_STABLE};
+}
+
+struct classic_group *classic_group_create(const struct classic_limits *limits, int64_t wall_ms)
+{
+    struct classic_group *group = memory_alloc(sizeof(*group));
+
+    classic_group_init(group, limits, wall_ms);
+    return group;
+}
+
+static void classic_destroy(void *state)
+{
+    classic_group_deinit(state);
+    memory_free(state);
+}
+
+static void classic_begin(void *state, const struct group_step *step)
+{
+    classic_group_begin(state, step->now_ms);
+}
+
+static int16_t classic_check_commit(void *state, struct group_commit *commit, const struct group_step *step)
+{
+    return classic_group_check_commit(state, commit->member_id, commit->instance_id, commit->epoch, step);
+}
+
+const struct group_ops CLASSIC_GROUP_OPS = {
+    .name = "classic",
+    .group_record = GROUP_RECORD_METADATA,
+    .destroy = classic_destroy,
+    .begin = classic_begin,
+    .tick = classic_group_tick,
+    .status = classic_status,
+    .state_name = classic_state_name,
+    .subscribes = classic_subscribes,
+    .check_commit = classic_check_commit,
+    .join = classic_group_join,
+    .sync = classic_group_sync,
+    .heartbeat = classic_group_heartbeat,
+    .leave = classic_group_leave,
+    .abandon = classic_group_abandon,
+};

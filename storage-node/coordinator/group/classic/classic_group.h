@@ -24,13 +24,12 @@
 #define COORDINATOR_CLASSIC_GROUP_H
 
 #include "common/base/map.h"
-#include "storage-node/coordinator/group/base/group_step.h"
+#include "storage-node/coordinator/group/base/group_ops.h"
 
 #include "wire/group_records.h"
-#include "wire/heartbeat.h"
-#include "wire/join_group.h"
-#include "wire/leave_group.h"
-#include "wire/sync_group.h"
+
+/* The type of the record of a classic group: the int16 at the start of its key. */
+#define GROUP_RECORD_METADATA 2
 
 /* From this version of JoinGroup on, an error response has a null protocol name instead of an empty one. */
 #define JOIN_GROUP_NULL_PROTOCOL_VERSION 7
@@ -40,7 +39,6 @@ enum classic_state {
     CLASSIC_PREPARING,  /* waiting for the members' JoinGroup requests */
     CLASSIC_COMPLETING, /* waiting for the leader's assignment and its write */
     CLASSIC_STABLE,
-    CLASSIC_DEAD, /* being deleted */
 };
 
 /* The node's group.* settings for classic groups. */
@@ -103,37 +101,33 @@ struct classic_group {
     uint64_t sync_store;      /* the write in flight with this generation's assignments; 0: none */
 };
 
-/* The client id and host of the request's sender. Borrowed. */
-struct classic_client {
-    struct string id;
-    struct string host;
-};
+extern const struct group_ops CLASSIC_GROUP_OPS;
 
+/* Allocates an empty group, which CLASSIC_GROUP_OPS.destroy frees. */
+struct classic_group *classic_group_create(const struct classic_limits *limits, int64_t wall_ms);
 void classic_group_init(struct classic_group *group, const struct classic_limits *limits, int64_t wall_ms);
 /* No request may be waiting; see classic_group_abandon. */
 void classic_group_deinit(struct classic_group *group);
 
-/* JoinGroup and SyncGroup. `wait` is added to the `answered` list of this step or a later one. */
-void classic_group_join(struct classic_group *group, const struct join_group_request *request,
-                        const struct classic_client *client, struct group_wait *wait, struct group_step *step);
-void classic_group_sync(struct classic_group *group, const struct sync_group_request *request, struct group_wait *wait,
+/* Operations of struct group_ops, which describes them. `state` is a struct classic_group. */
+void classic_group_join(void *state, const struct join_group_request *request, const struct classic_client *client,
+                        struct group_wait *wait, struct group_step *step);
+void classic_group_sync(void *state, const struct sync_group_request *request, struct group_wait *wait,
                         struct group_step *step);
-/* Renews the member's session. Returns the error code, which is REBALANCE_IN_PROGRESS if the member must rejoin. */
-int16_t classic_group_heartbeat(struct classic_group *group, const struct heartbeat_request *request,
-                                const struct group_step *step);
-/* LeaveGroup. Fills the response with a result per member, allocated in `arena`. */
-void classic_group_leave(struct classic_group *group, const struct leave_group_request *request,
-                         struct leave_group_response *response, struct arena *arena, struct group_step *step);
+int16_t classic_group_heartbeat(void *state, const struct heartbeat_request *request, const struct group_step *step);
+void classic_group_leave(void *state, const struct leave_group_request *request, struct leave_group_response *response,
+                         struct arena *arena, struct group_step *step);
+void classic_group_tick(void *state, struct group_step *step);
+void classic_group_abandon(void *state, int16_t error, struct group_step *step);
+
+/* Responds to a JoinGroup with an error, for a group of any kind. */
+void classic_refuse_join(struct group_wait *wait, struct string member_id, int16_t error, struct group_step *step);
 /* Returns 0 if the client may commit offsets now, else the error code. A client that is not a member may commit only to
  * an empty group. An accepted commit renews the member's session. */
 int16_t classic_group_check_commit(struct classic_group *group, struct string member_id, struct string instance_id,
                                    int32_t generation, const struct group_step *step);
-/* Handles the timeouts that have expired at step->now_ms. Call when group->next_ms is reached. */
-void classic_group_tick(struct classic_group *group, struct group_step *step);
 /* Reports the result of a write that a step requested. `store` is the value of group->store after that step. */
 void classic_group_stored(struct classic_group *group, uint64_t store, int16_t error, struct group_step *step);
-/* Fails all waiting requests with `error`, when the coordinator resigns or the group is upgraded. */
-void classic_group_abandon(struct classic_group *group, int16_t error, struct group_step *step);
 
 /* Fills the record of the current generation. `value` borrows from the group and from `arena`. */
 void classic_group_record(const struct classic_group *group, struct arena *arena, struct group_metadata_value *value);
@@ -142,15 +136,5 @@ void classic_group_restore(struct classic_group *group, const struct group_metad
 /* Call after restoring the group. Gives every member a full session timeout from `now_ms`. Starts a rebalance if
  * the group is too large, or if its record has members but no leader, as after a downgrade. */
 void classic_group_begin(struct classic_group *group, int64_t now_ms);
-
-/* Whether a member subscribes to the topic. A consumer whose subscription cannot be decoded is assumed to. */
-bool classic_group_reads(const struct classic_group *group, struct string topic);
-/* 0 if the group may be deleted now; else NON_EMPTY_GROUP, or GROUP_ID_NOT_FOUND if it is already being deleted. */
-int16_t classic_group_check_delete(const struct classic_group *group);
-/* Marks an empty group as being deleted, which prevents joins. `dead` false reverts that after a failed deletion. */
-void classic_group_set_dead(struct classic_group *group, bool dead);
-
-/* Kafka's name of the state, such as "Stable". */
-const char *classic_group_state_name(const struct classic_group *group);
 
 #endif

@@ -219,7 +219,7 @@ void classic_group_changed(struct classic_group *group, struct group_step *step)
 {
     if (group->state == CLASSIC_PREPARING) {
         classic_group_try_complete(group, step);
-    } else if (group->state != CLASSIC_DEAD) {
+    } else {
         classic_group_prepare(group, step);
     }
 }
@@ -299,8 +299,9 @@ static void group_look_ahead(struct classic_group *group, const struct list *mem
     }
 }
 
-void classic_group_tick(struct classic_group *group, struct group_step *step)
+void classic_group_tick(void *state, struct group_step *step)
 {
+    struct classic_group *group = state;
     const bool gone = group_drop_silent(group, &group->members, step);
 
     if (group_drop_silent(group, &group->pending, step) || gone) {

@@ -35,8 +35,6 @@ void classic_group_respond_successors(struct classic_group *group, uint64_t stor
  * UNKNOWN_MEMBER_ID not even that. */
 void classic_respond_join(struct classic_group *group, struct classic_member *member, int16_t error,
                           struct group_step *step);
-/* Fails a JoinGroup that is not waiting in the group. */
-void classic_refuse_join(struct group_wait *wait, struct string member_id, int16_t error, struct group_step *step);
 /* Fills a JoinGroup response with the current generation. Only the leader gets the list of members. */
 void classic_fill_join(const struct classic_group *group, const struct classic_member *member, struct group_wait *wait);
 void classic_respond_sync(const struct classic_group *group, const struct classic_member *member, int16_t error,

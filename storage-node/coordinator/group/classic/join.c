@@ -173,19 +173,11 @@ static bool group_has_room(const struct classic_group *group, const struct class
     }
 }
 
-static int16_t join_error(const struct classic_group *group, const struct join_group_request *request)
-{
-    if (group->state == CLASSIC_DEAD) {
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
-    }
-    return classic_group_supports(group, request) ? ERROR_NONE : ERROR_INCONSISTENT_GROUP_PROTOCOL;
-}
-
-void classic_group_join(struct classic_group *group, const struct join_group_request *request,
+void classic_group_join(void *state, const struct join_group_request *request,
                         const struct classic_client *client, struct group_wait *wait, struct group_step *step)
 {
+    struct classic_group *group = state;
     struct classic_member *member = classic_member_find(group, request->member_id);
-    int16_t error;
 
     if (!group_has_room(group, member)) {
         if (member != NULL) {
@@ -195,9 +187,8 @@ void classic_group_join(struct classic_group *group, const struct join_group_req
         classic_refuse_join(wait, STRING(""), ERROR_GROUP_MAX_SIZE_REACHED, step);
         return;
     }
-    error = join_error(group, request);
-    if (error != ERROR_NONE) {
-        classic_refuse_join(wait, request->member_id, error, step);
+    if (!classic_group_supports(group, request)) {
+        classic_refuse_join(wait, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, step);
     } else if (request->member_id.size == 0) {
         join_without_id(group, request, client, wait, step);
     } else {

@@ -6,7 +6,6 @@
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/classic/consumer_protocol.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
-#include "storage-node/coordinator/runtime/owned_string.h"
 
 /* From this version of JoinGroup on, a new dynamic member first gets an id and rejoins with it (KIP-394). */
 #define ID_FIRST_VERSION 4
@@ -38,32 +37,12 @@ struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const
     return words;
 }
 
-static void member_heard(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
+static void renew_session(struct consumer_member *member, const struct group_step *step)
 {
-    member->session_ms = step->now_ms + member->classic->session_timeout_ms;
-    group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
-}
-
-/* Starts the rebalance timeout, within which the member must rejoin or sync, unless it is already running. */
-static void member_expect(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
-{
-    if (member->revoke_ms == GROUP_NEVER) {
-        member->revoke_ms = step->now_ms + member->rebalance_timeout_ms;
-        group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
-    }
+    epoch_member_renew_session(&member->base, member->classic->session_timeout_ms, step->now_ms);
 }
 
 /* --- JoinGroup --- */
-
-static void refuse_join(int16_t error, struct string member_id, struct group_wait *wait, struct group_step *step)
-{
-    struct join_group_response *response = wait->response;
-
-    response->error_code = error;
-    response->protocol_name = wait->version >= JOIN_GROUP_NULL_PROTOCOL_VERSION ? STRING_NULL : STRING("");
-    response->member_id = member_id;
-    group_step_respond(step, wait);
-}
 
 static struct string new_member_id(const struct classic_client *client, struct arena *arena,
                                    const struct group_step *step)
@@ -78,7 +57,7 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
                                             struct string id, bool *fresh, int16_t *error)
 {
     const bool unknown = request->member_id.size == 0;
-    struct consumer_member *same = consumer_member_find(group, id);
+    struct consumer_member *same = epoch_member_find(&group->base, id);
     struct consumer_member *fixed = consumer_member_find_static(group, request->group_instance_id);
 
     *fresh = false;
@@ -88,14 +67,12 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
     }
     if (fixed != NULL && unknown) {
         /* A static member has restarted. */
-        consumer_member_rename(group, fixed, id);
-        fixed->epoch = 0;
-        fixed->previous_epoch = 0;
+        epoch_member_replace(&fixed->base, id);
         return fixed;
     }
     if (same == NULL) {
-        same = consumer_member_add(group, id);
-        consumer_member_changed(group, same, CONSUMER_CHANGE_ALL);
+        same = epoch_member_need(&group->base, id);
+        epoch_member_changed(&same->base, MEMBER_CHANGE_ALL);
         *fresh = true;
     }
     return same;
@@ -114,19 +91,18 @@ static bool update_joining(struct consumer_group *group, struct consumer_member 
     consumer_member_set_classic(group, member,
                      classic_metadata_make(request->session_timeout_ms, protocols, request->protocols_count));
     (void)consumer_member_set_instance(group, member, request->group_instance_id);
-    (void)set_string(&member->rack_id, subscription->rack_id);
-    (void)set_string(&member->client_id, client->id);
-    (void)set_string(&member->client_host, client->host);
-    member->rebalance_timeout_ms =
+    (void)epoch_member_set_client(&member->base, subscription->rack_id, client->id, client->host);
+    member->base.rebalance_timeout_ms =
         request->rebalance_timeout_ms >= 0 ? request->rebalance_timeout_ms : request->session_timeout_ms;
     reads_other = consumer_member_set_topics(group, member, subscription->topics, subscription->topic_count);
-    consumer_member_changed(group, member, CONSUMER_CHANGE_METADATA);
+    epoch_member_changed(&member->base, MEMBER_CHANGE_METADATA);
     return consumer_member_set_pattern(group, member, STRING_NULL) || reads_other;
 }
 
-void consumer_group_join_classic(struct consumer_group *group, const struct join_group_request *request,
+void consumer_group_join_classic(void *state, const struct join_group_request *request,
                                  const struct classic_client *client, struct group_wait *wait, struct group_step *step)
 {
+    struct consumer_group *group = state;
     const bool unknown = request->member_id.size == 0;
     const struct string id = unknown ? new_member_id(client, wait->arena, step) : request->member_id;
     struct join_group_response *response = wait->response;
@@ -136,31 +112,31 @@ void consumer_group_join_classic(struct consumer_group *group, const struct join
     int16_t error = ERROR_NONE;
     bool fresh;
 
+    wait->error_code = &response->error_code;
     if (!string_is(request->protocol_type, SUBSCRIPTION_CONSUMER) || request->protocols_count < 1 ||
         !classic_subscription_read(request->protocols[0].metadata, step->image, wait->arena, &subscription)) {
-        refuse_join(ERROR_INCONSISTENT_GROUP_PROTOCOL, request->member_id, wait, step);
+        classic_refuse_join(wait, request->member_id, ERROR_INCONSISTENT_GROUP_PROTOCOL, step);
         return;
     }
-    if (group->member_count >= step->consumer->size_max && consumer_member_find(group, id) == NULL) {
-        refuse_join(ERROR_GROUP_MAX_SIZE_REACHED, STRING(""), wait, step);
+    if (group->base.member_count >= step->consumer->size_max && epoch_member_find(&group->base, id) == NULL) {
+        classic_refuse_join(wait, STRING(""), ERROR_GROUP_MAX_SIZE_REACHED, step);
         return;
     }
     if (unknown && request->group_instance_id.data == NULL && wait->version >= ID_FIRST_VERSION) {
-        refuse_join(ERROR_MEMBER_ID_REQUIRED, id, wait, step);
+        classic_refuse_join(wait, id, ERROR_MEMBER_ID_REQUIRED, step);
         return;
     }
     member = find_joining(group, request, id, &fresh, &error);
     if (member == NULL) {
-        refuse_join(error, request->member_id, wait, step);
+        classic_refuse_join(wait, request->member_id, error, step);
         return;
     }
     reads_other = update_joining(group, member, request, client, &subscription, wait->arena);
     (void)consumer_group_advance(group, member, fresh, false, reads_other, subscription.owned, step);
-    member->revoke_ms = GROUP_NEVER;
-    member_heard(group, member, step);
-    member_expect(group, member, step); /* SyncGroup must follow */
-    response->member_id = arena_copy_string(wait->arena, member->id);
-    response->generation_id = member->epoch;
+    renew_session(member, step);
+    epoch_member_start_rebalance_timeout(&member->base, step->now_ms); /* SyncGroup must follow */
+    response->member_id = arena_copy_string(wait->arena, member->base.id);
+    response->generation_id = member->base.epoch;
     response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
     response->protocol_name = arena_copy_string(wait->arena, request->protocols[0].name);
     group_step_respond(step, wait);
@@ -173,28 +149,30 @@ static int16_t check_member(const struct consumer_group *group, struct string id
 {
     struct consumer_member *fixed = consumer_member_find_static(group, instance_id);
 
-    *member = consumer_member_find(group, id);
+    *member = epoch_member_find(&group->base, id);
     if (instance_id.data != NULL && fixed != *member) {
         return fixed != NULL ? ERROR_FENCED_INSTANCE_ID : ERROR_UNKNOWN_MEMBER_ID;
     }
     if (*member == NULL || (*member)->classic == NULL) {
         return ERROR_UNKNOWN_MEMBER_ID;
     }
-    return (*member)->epoch == generation ? ERROR_NONE : ERROR_ILLEGAL_GENERATION;
+    return (*member)->base.epoch == generation ? ERROR_NONE : ERROR_ILLEGAL_GENERATION;
 }
 
-void consumer_group_sync_classic(struct consumer_group *group, const struct sync_group_request *request,
+void consumer_group_sync_classic(void *state, const struct sync_group_request *request,
                                  struct group_wait *wait, struct group_step *step)
 {
+    struct consumer_group *group = state;
     struct sync_group_response *response = wait->response;
     struct classic_subscription subscription;
     struct consumer_member *member;
 
+    wait->error_code = &response->error_code;
     response->assignment = bytes_of("", 0);
     response->error_code =
         check_member(group, request->member_id, request->group_instance_id, request->generation_id, &member);
-    if (response->error_code == ERROR_NONE && group->assignment_epoch > member->epoch &&
-        member->state != CONSUMER_UNREVOKED) {
+    if (response->error_code == ERROR_NONE && group->base.assignment_epoch > member->base.epoch &&
+        member->base.state != MEMBER_UNREVOKED) {
         response->error_code = ERROR_REBALANCE_IN_PROGRESS;
     }
     if (response->error_code == ERROR_NONE) {
@@ -204,8 +182,8 @@ void consumer_group_sync_classic(struct consumer_group *group, const struct sync
         response->protocol_name = arena_copy_string(wait->arena, member->classic->protocols[0].name);
         response->assignment =
             classic_assignment_write(member->assigned, subscription.version, step->image, wait->arena);
-        member->revoke_ms = GROUP_NEVER;
-        member_heard(group, member, step);
+        member->base.revoke_ms = GROUP_NEVER;
+        renew_session(member, step);
     }
     group_step_respond(step, wait);
 }
@@ -227,9 +205,10 @@ static bool waits_for_others(const struct consumer_group *group, const struct co
     return false;
 }
 
-int16_t consumer_group_heartbeat_classic(struct consumer_group *group, const struct heartbeat_request *request,
+int16_t consumer_group_heartbeat_classic(void *state, const struct heartbeat_request *request,
                                          const struct group_step *step)
 {
+    struct consumer_group *group = state;
     struct consumer_member *member;
     const int16_t error =
         check_member(group, request->member_id, request->group_instance_id, request->generation_id, &member);
@@ -237,18 +216,22 @@ int16_t consumer_group_heartbeat_classic(struct consumer_group *group, const str
     if (error != ERROR_NONE) {
         return error;
     }
-    member_heard(group, member, step);
-    if (member->epoch < group->assignment_epoch || member->state == CONSUMER_UNREVOKED ||
-        (member->state == CONSUMER_UNRELEASED && !waits_for_others(group, member))) {
-        member_expect(group, member, step);
+    renew_session(member, step);
+    if (member->base.epoch < group->base.assignment_epoch || member->base.state == MEMBER_UNREVOKED ||
+        (member->base.state == MEMBER_UNRELEASED && !waits_for_others(group, member))) {
+        /* The member must rejoin within the rebalance timeout, which further heartbeats do not extend. */
+        if (member->base.revoke_ms == GROUP_NEVER) {
+            epoch_member_start_rebalance_timeout(&member->base, step->now_ms);
+        }
         return ERROR_REBALANCE_IN_PROGRESS;
     }
     return ERROR_NONE;
 }
 
-void consumer_group_leave_classic(struct consumer_group *group, const struct leave_group_request *request,
+void consumer_group_leave_classic(void *state, const struct leave_group_request *request,
                                   struct leave_group_response *response, struct arena *arena, struct group_step *step)
 {
+    struct consumer_group *group = state;
     bool left = false;
 
     response->members_count = request->members_count;
@@ -257,16 +240,16 @@ void consumer_group_leave_classic(struct consumer_group *group, const struct lea
         const struct leave_group_request_members *row = &request->members[i];
         struct consumer_member *fixed = consumer_member_find_static(group, row->group_instance_id);
         struct consumer_member *member =
-            row->group_instance_id.data != NULL ? fixed : consumer_member_find(group, row->member_id);
+            row->group_instance_id.data != NULL ? fixed : epoch_member_find(&group->base, row->member_id);
 
         response->members[i] = (struct leave_group_response_members){
             .member_id = row->member_id, .group_instance_id = row->group_instance_id};
         if (member == NULL) {
             response->members[i].error_code = ERROR_UNKNOWN_MEMBER_ID;
-        } else if (row->member_id.size > 0 && !string_equal(member->id, row->member_id)) {
+        } else if (row->member_id.size > 0 && !string_equal(member->base.id, row->member_id)) {
             response->members[i].error_code = ERROR_FENCED_INSTANCE_ID;
         } else {
-            consumer_member_remove(group, member);
+            epoch_member_remove(&member->base);
             left = true;
         }
     }
@@ -302,21 +285,19 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
         }
         ((struct assigned_topic *)(uintptr_t)&assigned->topics[i])->epochs = epochs;
     }
-    member = consumer_member_add(group, from->id);
+    member = epoch_member_need(&group->base, from->id);
     consumer_member_set_classic(group, member,
                      classic_metadata_make(from->session_timeout_ms, from->protocols, from->protocol_count));
     (void)consumer_member_set_instance(group, member, from->instance_id);
-    (void)set_string(&member->rack_id, subscription.rack_id);
-    (void)set_string(&member->client_id, from->client_id);
-    (void)set_string(&member->client_host, from->client_host);
+    (void)epoch_member_set_client(&member->base, subscription.rack_id, from->client_id, from->client_host);
     (void)consumer_member_set_topics(group, member, subscription.topics, subscription.topic_count);
-    member->rebalance_timeout_ms = from->rebalance_timeout_ms;
-    member->epoch = classic->generation;
-    member->previous_epoch = classic->generation;
+    member->base.rebalance_timeout_ms = from->rebalance_timeout_ms;
+    member->base.epoch = classic->generation;
+    member->base.previous_epoch = classic->generation;
     member->target = assignment_make(assigned->topics, assigned->count);
     consumer_member_set_assignment(group, member, assignment_make(assigned->topics, assigned->count), NULL);
-    consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);
-    member_heard(group, member, step);
+    epoch_member_changed(&member->base, MEMBER_CHANGE_ALL);
+    renew_session(member, step);
     return true;
 }
 
@@ -327,10 +308,10 @@ bool consumer_group_from_classic(struct consumer_group *group, const struct clas
     bool good = true;
 
     arena_init(&arena, SIZE_MAX / 2);
-    group->epoch = classic->generation;
-    group->assignment_epoch = classic->generation;
-    group->epoch_changed = true;
-    group->assignment_changed = true;
+    group->base.epoch = classic->generation;
+    group->base.assignment_epoch = classic->generation;
+    group->base.epoch_changed = true;
+    group->base.assignment_changed = true;
     LIST_EACH(link, &classic->members)
     {
         good = good && take_classic(group, classic, LIST_ENTRY(link, struct classic_member, link), step, &arena);
@@ -341,37 +322,37 @@ bool consumer_group_from_classic(struct consumer_group *group, const struct clas
 
 bool consumer_group_is_classic(const struct consumer_group *group)
 {
-    return group->member_count > 0 && group->classic_count == group->member_count;
+    return group->base.member_count > 0 && group->classic_count == group->base.member_count;
 }
 
 void consumer_group_to_classic(const struct consumer_group *group, const struct group_step *step, struct arena *arena,
                                struct group_metadata_value *value)
 {
-    const struct consumer_member *first = LIST_ENTRY(group->members.next, struct consumer_member, link);
+    const struct consumer_member *first = LIST_ENTRY(group->base.members.next, struct consumer_member, base.link);
 
     group_metadata_value_init(value);
     value->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
-    value->generation = group->assignment_epoch; /* the epoch of reconciled members, so they can still commit */
+    value->generation = group->base.assignment_epoch; /* the epoch of reconciled members, so they can still commit */
     value->protocol = arena_copy_string(arena, first->classic->protocols[0].name);
     /* The group needs a rebalance: the partitions of the member that left have no owner, and no member knows that it
      * leads and must watch the topics. A record without a leader makes a coordinator that loads it rebalance too. */
     value->leader = STRING_NULL;
     value->current_state_timestamp = step->wall_ms;
-    value->members = arena_need(arena, (size_t)group->member_count, sizeof(*value->members));
-    LIST_EACH(link, &group->members)
+    value->members = arena_need(arena, (size_t)group->base.member_count, sizeof(*value->members));
+    LIST_EACH(link, &group->base.members)
     {
-        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
+        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
         const struct classic_protocol *protocol = &member->classic->protocols[0];
         const struct string words = {(const char *)protocol->metadata.data, protocol->metadata.size};
         struct classic_subscription subscription;
 
         (void)classic_subscription_read(protocol->metadata, step->image, arena, &subscription);
         value->members[value->members_count++] = (struct group_metadata_value_members){
-            .member_id = arena_copy_string(arena, member->id),
+            .member_id = arena_copy_string(arena, member->base.id),
             .group_instance_id = arena_copy_string(arena, member->instance_id),
-            .client_id = arena_copy_string(arena, member->client_id),
-            .client_host = arena_copy_string(arena, member->client_host),
-            .rebalance_timeout = member->rebalance_timeout_ms,
+            .client_id = arena_copy_string(arena, member->base.client_id),
+            .client_host = arena_copy_string(arena, member->base.client_host),
+            .rebalance_timeout = member->base.rebalance_timeout_ms,
             .session_timeout = member->classic->session_timeout_ms,
             .subscription = bytes_of_string(arena_copy_string(arena, words)),
             .assignment = classic_assignment_write(member->assigned, subscription.version, step->image, arena),

@@ -16,15 +16,14 @@ struct classic_metadata {
 struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
                                                int32_t count);
 
-/* JoinGroup and SyncGroup. Both always add `wait` to step->answered. */
-void consumer_group_join_classic(struct consumer_group *group, const struct join_group_request *request,
+/* Operations of struct group_ops; `state` is a struct consumer_group. `wait` is always added to step->answered. */
+void consumer_group_join_classic(void *state, const struct join_group_request *request,
                                  const struct classic_client *client, struct group_wait *wait, struct group_step *step);
-void consumer_group_sync_classic(struct consumer_group *group, const struct sync_group_request *request,
-                                 struct group_wait *wait, struct group_step *step);
-/* Renews the member's session. Returns the error code, which is REBALANCE_IN_PROGRESS if the member must rejoin. */
-int16_t consumer_group_heartbeat_classic(struct consumer_group *group, const struct heartbeat_request *request,
+void consumer_group_sync_classic(void *state, const struct sync_group_request *request, struct group_wait *wait,
+                                 struct group_step *step);
+int16_t consumer_group_heartbeat_classic(void *state, const struct heartbeat_request *request,
                                          const struct group_step *step);
-void consumer_group_leave_classic(struct consumer_group *group, const struct leave_group_request *request,
+void consumer_group_leave_classic(void *state, const struct leave_group_request *request,
                                   struct leave_group_response *response, struct arena *arena, struct group_step *step);
 
 /* Fills a new consumer group from `classic`, which is not changed; each member keeps its partitions. Returns false if a

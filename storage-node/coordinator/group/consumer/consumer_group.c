@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
-#include "storage-node/coordinator/runtime/owned_string.h"
+#include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 static const char *const ASSIGNOR_NAMES[ASSIGNOR_COUNT] = {[ASSIGNOR_UNIFORM] = "uniform", [ASSIGNOR_RANGE] = "range"};
 
@@ -32,18 +32,12 @@ struct beat {
     struct consumer_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
+    struct heartbeat_error error;
     const struct member_assignment *owned; /* the partitions that the member reported; NULL: not sent */
     struct consumer_member *member;
     bool fresh;    /* the member joined with this heartbeat */
     bool replaced; /* the member joined by replacing a static member */
 };
-
-static bool beat_refuse(const struct beat *beat, int16_t error, struct string message)
-{
-    beat->response->error_code = error;
-    beat->response->error_message = message;
-    return false;
-}
 
 /* --- the group epoch --- */
 
@@ -67,38 +61,30 @@ static uint64_t topics_hash(const struct consumer_group *group, const struct ima
 }
 
 /* Bumps the group epoch if `bump` is set, or if a subscribed topic was created, deleted or given more partitions. */
-static void group_look(struct consumer_group *group, bool bump, const struct group_step *step)
+static void refresh_epoch(struct consumer_group *group, bool bump, const struct group_step *step)
 {
     uint64_t hash;
 
-    if (!bump && group->topics_offset == image_offset(step->image)) {
+    if (!bump && group->base.topics_offset == image_offset(step->image)) {
         return;
     }
     hash = topics_hash(group, step->image);
-    group->topics_offset = image_offset(step->image);
-    if (bump || hash != group->topics_hash) {
-        group->topics_hash = hash;
-        group->epoch++;
-        group->epoch_changed = true;
+    group->base.topics_offset = image_offset(step->image);
+    if (bump || hash != group->base.topics_hash) {
+        group->base.topics_hash = hash;
+        epoch_group_bump(&group->base);
     }
 }
 
 void consumer_group_changed(struct consumer_group *group, const struct group_step *step)
 {
-    group_look(group, true, step);
+    refresh_epoch(group, true, step);
 }
 
-static void group_maybe_assign(struct consumer_group *group, const struct consumer_member *newest, bool replaced,
-                               const struct group_step *step)
+/* Follows the growth of Kafka's table of members, on which the assignment order depends. */
+static void grow_member_buckets(struct consumer_group *group)
 {
-    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* negative if the clock was set back */
-
-    if (group->assignment_epoch < group->epoch &&
-        (group->assignment_ms == 0 || age_ms < 0 ||
-         age_ms >= group_interval_ms(step->consumer->assignment_interval_ms, group->member_count))) {
-        consumer_group_assign(group, newest, replaced, step);
-    }
-    while ((uint64_t)group->member_count * 3 > (uint64_t)group->places * 4) {
+    while ((uint64_t)group->base.member_count * 3 > (uint64_t)group->places * 4) {
         group->places *= 2;
     }
 }
@@ -106,8 +92,12 @@ static void group_maybe_assign(struct consumer_group *group, const struct consum
 bool consumer_group_advance(struct consumer_group *group, struct consumer_member *member, bool fresh, bool replaced,
                             bool reads_other, const struct member_assignment *owned, const struct group_step *step)
 {
-    group_look(group, reads_other, step);
-    group_maybe_assign(group, fresh ? member : NULL, replaced, step);
+    refresh_epoch(group, reads_other, step);
+    if (group->base.assignment_epoch < group->base.epoch &&
+        epoch_group_may_assign(&group->base, step->consumer->assignment_interval_ms, step->wall_ms)) {
+        consumer_group_assign(group, fresh ? member : NULL, replaced, step);
+    }
+    grow_member_buckets(group);
     return consumer_member_reconcile(group, member, owned, reads_other, step);
 }
 
@@ -131,69 +121,17 @@ static const struct member_assignment *beat_owned(const struct consumer_group_he
     return assignment_sort(topics, request->topic_partitions_count, arena);
 }
 
-static bool owns_only(const struct member_assignment *owned, const struct member_assignment *assigned)
-{
-    for (int32_t i = 0; i < assignment_topic_count(owned); i++) {
-        const struct assigned_topic *topic = assignment_find(assigned, owned->topics[i].id);
-
-        for (int32_t k = 0; k < owned->topics[i].count; k++) {
-            if (assigned_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
-                return false;
-            }
-        }
-    }
-    return owned != NULL;
-}
-
-/* Fences a member with a wrong epoch. The previous epoch is accepted, because the response with the new one may have
- * been lost, but only if the member reports its partitions and all of them are still assigned to it. */
-static bool beat_check_epoch(const struct beat *beat)
-{
-    const int32_t epoch = beat->request->member_epoch;
-    const struct consumer_member *member = beat->member;
-
-    if (epoch == MEMBER_EPOCH_JOIN || epoch == member->epoch ||
-        (epoch < member->epoch && epoch == member->previous_epoch && owns_only(beat->owned, member->assigned))) {
-        return true;
-    }
-    return beat_refuse(beat, ERROR_FENCED_MEMBER_EPOCH,
-                       arena_format(beat->arena,
-                                    "The member epoch is %d, not %d. Abandon all partitions and rejoin the group.",
-                                    member->epoch, epoch));
-}
-
-static bool beat_unknown(const struct beat *beat)
-{
-    return beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID,
-                       arena_format(beat->arena, "%.*s is not a member of group %.*s.",
-                                    STRING_ARGS(beat->request->member_id), STRING_ARGS(beat->request->group_id)));
-}
-
-static bool beat_add_member(struct beat *beat, struct string id)
-{
-    if (beat->group->member_count >= beat->step->consumer->size_max) {
-        return beat_refuse(beat, ERROR_GROUP_MAX_SIZE_REACHED,
-                           arena_format(beat->arena, "The group has reached its maximum size of %d members.",
-                                        beat->group->member_count));
-    }
-    beat->member = consumer_member_add(beat->group, id);
-    beat->fresh = true;
-    consumer_member_changed(beat->group, beat->member, CONSUMER_CHANGE_ALL);
-    return true;
-}
-
 /* A restarted static member inherits its predecessor's partitions. A predecessor that uses the consumer protocol must
  * have left first. */
 static bool beat_replace_member(struct beat *beat, struct string id)
 {
-    if (beat->member->epoch != MEMBER_EPOCH_AWAY && beat->member->classic == NULL) {
-        return beat_refuse(beat, ERROR_UNRELEASED_INSTANCE_ID,
-                           arena_format(beat->arena, "Member %.*s has not released the instance id %.*s.",
-                                        STRING_ARGS(beat->member->id), STRING_ARGS(beat->request->instance_id)));
+    if (beat->member->base.epoch != MEMBER_EPOCH_AWAY && beat->member->classic == NULL) {
+        return heartbeat_reject(&beat->error, ERROR_UNRELEASED_INSTANCE_ID,
+                                arena_format(beat->arena, "Member %.*s has not released the instance id %.*s.",
+                                             STRING_ARGS(beat->member->base.id),
+                                             STRING_ARGS(beat->request->instance_id)));
     }
-    consumer_member_rename(beat->group, beat->member, id);
-    beat->member->epoch = 0;
-    beat->member->previous_epoch = 0;
+    epoch_member_replace(&beat->member->base, id);
     beat->fresh = true;
     beat->replaced = true;
     return true;
@@ -211,27 +149,32 @@ static bool beat_find_member(struct beat *beat)
     const struct consumer_group_heartbeat_request *request = beat->request;
     const bool joins = request->member_epoch == MEMBER_EPOCH_JOIN;
     const struct string id = request->member_id.size > 0 ? request->member_id : new_member_id(beat);
-    struct consumer_member *same = consumer_member_find(beat->group, id);
+    struct consumer_member *same = epoch_member_find(&beat->group->base, id);
 
     beat->member = request->instance_id.data != NULL
                        ? consumer_member_find_static(beat->group, request->instance_id)
                        : same;
     if (beat->member == NULL) {
-        if (joins && same != NULL) {
-            beat->member = same;
-            return true;
+        if (!joins) {
+            return heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
         }
-        return joins ? beat_add_member(beat, id) : beat_unknown(beat);
+        beat->fresh = same == NULL;
+        beat->member = same != NULL
+                           ? same
+                           : epoch_group_admit(&beat->group->base, id, beat->step->consumer->size_max, &beat->error);
+        return beat->member != NULL;
     }
     if (beat->member != same) {
         if (joins && same == NULL) {
             return beat_replace_member(beat, id);
         }
-        return beat_refuse(beat, ERROR_FENCED_INSTANCE_ID,
-                           arena_format(beat->arena, "The instance id %.*s is owned by member %.*s.",
-                                        STRING_ARGS(request->instance_id), STRING_ARGS(beat->member->id)));
+        return heartbeat_reject(&beat->error, ERROR_FENCED_INSTANCE_ID,
+                                arena_format(beat->arena, "The instance id %.*s is owned by member %.*s.",
+                                             STRING_ARGS(request->instance_id), STRING_ARGS(beat->member->base.id)));
     }
-    return beat_check_epoch(beat);
+    return epoch_member_check_epoch(&same->base, request->member_epoch,
+                                    beat->owned != NULL && assignment_within(beat->owned, same->assigned),
+                                    &beat->error);
 }
 
 /* --- updating the member --- */
@@ -242,27 +185,18 @@ static bool beat_update_member(const struct beat *beat, bool *reads_other)
     const struct consumer_group_heartbeat_request *request = beat->request;
     struct consumer_group *group = beat->group;
     struct consumer_member *member = beat->member;
-    bool changed = false;
+    bool changed = epoch_member_update(&member->base, request->rack_id, request->rebalance_timeout_ms, beat->client);
 
     if (request->instance_id.data != NULL) {
         changed |= consumer_member_set_instance(group, member, request->instance_id);
     }
-    if (request->rack_id.data != NULL) {
-        changed |= set_string(&member->rack_id, request->rack_id);
-    }
     if (request->server_assignor.data != NULL) {
         changed |= consumer_member_set_assignor(group, member, request->server_assignor);
-    }
-    if (request->rebalance_timeout_ms != -1 && request->rebalance_timeout_ms != member->rebalance_timeout_ms) {
-        member->rebalance_timeout_ms = request->rebalance_timeout_ms;
-        changed = true;
     }
     if (member->classic != NULL) {
         consumer_member_set_classic(group, member, NULL);
         changed = true;
     }
-    changed |= set_string(&member->client_id, beat->client->id);
-    changed |= set_string(&member->client_host, beat->client->host);
     *reads_other = false;
     if (request->subscribed_topic_names_count >= 0) {
         *reads_other |= consumer_member_set_topics(group, member, request->subscribed_topic_names,
@@ -296,17 +230,11 @@ static void beat_show_assignment(const struct beat *beat)
 
 /* Whether this is a full request, which a member sends when it joins or after an error such as a lost response. The
  * response must then include the assignment even if it is unchanged. */
-static bool tells_all(const struct consumer_group_heartbeat_request *request)
+static bool is_full_request(const struct consumer_group_heartbeat_request *request)
 {
     return request->member_epoch == MEMBER_EPOCH_JOIN ||
            (request->rebalance_timeout_ms != -1 && request->topic_partitions_count >= 0 &&
             (request->subscribed_topic_names_count >= 0 || request->subscribed_topic_regex.data != NULL));
-}
-
-static void member_heard(struct consumer_group *group, struct consumer_member *member, const struct group_step *step)
-{
-    member->session_ms = step->now_ms + step->consumer->session_timeout_ms;
-    group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
 }
 
 /* --- leaving --- */
@@ -317,39 +245,40 @@ static void member_leave_for_now(struct consumer_group *group, struct consumer_m
         member->assigned != NULL ? assignment_make(member->assigned->topics, member->assigned->count) : NULL;
 
     /* The member's successor restarts at epoch 0. Reset the assignment epochs, so that its commits for these partitions
-     * pass consumer_group_check_partition. */
+     * pass check_partition. */
     for (int32_t i = 0; i < assignment_topic_count(kept); i++) {
         if (kept->topics[i].epochs != NULL) {
             memset(kept->topics[i].epochs, 0, (size_t)kept->topics[i].count * sizeof(int32_t));
         }
     }
     consumer_member_set_assignment(group, member, kept, NULL);
-    member->epoch = MEMBER_EPOCH_AWAY;
-    member->revoke_ms = GROUP_NEVER;
-    consumer_member_changed(group, member, CONSUMER_CHANGE_CURRENT);
+    member->base.epoch = MEMBER_EPOCH_AWAY;
+    member->base.revoke_ms = GROUP_NEVER;
+    epoch_member_changed(&member->base, MEMBER_CHANGE_CURRENT);
 }
 
 static void beat_leave(struct beat *beat)
 {
     const struct consumer_group_heartbeat_request *request = beat->request;
-    struct consumer_member *same = consumer_member_find(beat->group, request->member_id);
+    struct consumer_member *same = epoch_member_find(&beat->group->base, request->member_id);
 
     beat->member = request->instance_id.data != NULL
                        ? consumer_member_find_static(beat->group, request->instance_id)
                        : same;
     if (beat->member == NULL) {
-        (void)beat_unknown(beat);
+        (void)heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
         return;
     }
     if (beat->member != same) {
-        (void)beat_refuse(beat, ERROR_FENCED_INSTANCE_ID, STRING("The instance id is owned by another member."));
+        (void)heartbeat_reject(&beat->error, ERROR_FENCED_INSTANCE_ID,
+                               STRING("The instance id is owned by another member."));
         return;
     }
     if (request->member_epoch == MEMBER_EPOCH_AWAY) {
         member_leave_for_now(beat->group, beat->member);
     } else {
-        consumer_member_remove(beat->group, beat->member);
-        group_look(beat->group, true, beat->step);
+        epoch_member_remove(&beat->member->base);
+        refresh_epoch(beat->group, true, beat->step);
     }
     beat->response->member_id = request->member_id;
     beat->response->member_epoch = request->member_epoch;
@@ -363,6 +292,7 @@ void consumer_group_heartbeat(struct consumer_group *group, const struct consume
                         .step = step, .owned = beat_owned(request, arena)};
     bool reads_other;
 
+    beat.error = (struct heartbeat_error){&response->error_code, &response->error_message, arena};
     if (request->member_epoch < 0) {
         beat_leave(&beat);
         return;
@@ -371,143 +301,90 @@ void consumer_group_heartbeat(struct consumer_group *group, const struct consume
         return;
     }
     if (beat_update_member(&beat, &reads_other)) {
-        consumer_member_changed(group, beat.member, CONSUMER_CHANGE_METADATA);
+        epoch_member_changed(&beat.member->base, MEMBER_CHANGE_METADATA);
     }
     if (consumer_group_advance(group, beat.member, beat.fresh, beat.replaced, reads_other, beat.owned, step) ||
-        tells_all(request)) {
+        is_full_request(request)) {
         beat_show_assignment(&beat);
     }
-    member_heard(group, beat.member, step);
-    response->member_id = arena_copy_string(arena, beat.member->id);
-    response->member_epoch = beat.member->epoch;
+    epoch_member_renew_session(&beat.member->base, step->consumer->session_timeout_ms, step->now_ms);
+    response->member_id = arena_copy_string(arena, beat.member->base.id);
+    response->member_epoch = beat.member->base.epoch;
     response->heartbeat_interval_ms =
-        group_heartbeat_ms(step->consumer->heartbeat_interval_ms,
-                           beat.member->state == CONSUMER_STABLE && beat.member->epoch == group->epoch);
+        epoch_member_heartbeat_ms(&beat.member->base, step->consumer->heartbeat_interval_ms);
 }
 
-/* --- commits --- */
+/* --- the table of operations --- */
 
-static int16_t member_is_stale(const struct consumer_member *member)
+static int16_t check_commit(void *state, struct group_commit *commit, const struct group_step *step)
 {
-    return member->classic != NULL ? ERROR_ILLEGAL_GENERATION : ERROR_STALE_MEMBER_EPOCH;
-}
+    const struct consumer_member *member = epoch_member_find(state, commit->member_id);
 
-int16_t consumer_group_check_commit(const struct consumer_group *group, struct string member_id, int32_t epoch,
-                                    int16_t version, bool *partitions)
-{
-    const struct consumer_member *member;
-
-    *partitions = false;
-    if (epoch < 0 && group->member_count == 0) {
-        return ERROR_NONE; /* an admin client, or a consumer with manual assignment */
-    }
-    member = consumer_member_find(group, member_id);
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
-    if (version < COMMIT_MEMBER_EPOCH_VERSION && member->classic == NULL) {
+    if (member != NULL && member->classic == NULL && commit->version < COMMIT_MEMBER_EPOCH_VERSION) {
         return ERROR_UNSUPPORTED_VERSION;
     }
-    /* A commit can race with the heartbeat that raises the member epoch. With an older epoch, the member may still
-     * commit the partitions that it has owned since that epoch. */
-    *partitions = epoch < member->epoch;
-    return epoch > member->epoch ? member_is_stale(member) : ERROR_NONE;
+    return epoch_group_check_commit(state, commit, step);
 }
 
-int16_t consumer_group_check_partition(const struct consumer_group *group, struct string member_id, int32_t epoch,
-                                       struct uuid topic, int32_t partition)
+static int16_t check_partition(const void *state, const struct group_commit *commit, struct string topic,
+                               struct uuid topic_id, int32_t partition)
 {
-    const struct consumer_member *member = consumer_member_find(group, member_id);
-    const struct assigned_topic *held;
-    int32_t at;
+    const struct consumer_member *member = epoch_member_find(state, commit->member_id);
 
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
-    held = assignment_find(member->assigned, topic);
-    at = assigned_topic_find(held, partition);
-    if (at < 0) {
-        held = assignment_find(member->revoking, topic);
-        at = assigned_topic_find(held, partition);
-    }
-    return at >= 0 && held->epochs != NULL && epoch >= held->epochs[at] ? ERROR_NONE
-                                                                           : member_is_stale(member);
+    (void)topic;
+    return assignment_has_since(member->assigned, topic_id, partition, commit->epoch) ||
+                   assignment_has_since(member->revoking, topic_id, partition, commit->epoch)
+               ? ERROR_NONE
+               : member->base.stale_error;
 }
 
-int16_t consumer_group_check_fetch(const struct consumer_group *group, struct string member_id, int32_t epoch)
+static void tick(void *state, struct group_step *step)
 {
-    const struct consumer_member *member;
-
-    if (member_id.data == NULL && epoch < 0) {
-        return ERROR_NONE;
-    }
-    member = consumer_member_find(group, member_id);
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
-    return epoch == member->epoch ? ERROR_NONE : member_is_stale(member);
-}
-
-/* --- timeouts --- */
-
-void consumer_group_tick(struct consumer_group *group, struct group_step *step)
-{
-    struct list *link = group->members.next;
-    bool gone = false;
-
-    group->next_ms = GROUP_NEVER;
-    while (link != &group->members) {
-        struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
-        const int64_t due_ms = member->session_ms < member->revoke_ms ? member->session_ms : member->revoke_ms;
-
-        link = link->next;
-        if (due_ms <= step->now_ms) {
-            consumer_member_remove(group, member);
-            gone = true;
-        } else if (due_ms < group->next_ms) {
-            group->next_ms = due_ms;
-        }
-    }
-    if (gone) {
-        group_look(group, true, step);
+    if (epoch_group_expire(state, step->now_ms) > 0) {
+        consumer_group_changed(state, step);
     }
 }
 
-void consumer_group_begin(struct consumer_group *group, int32_t session_timeout_ms, int64_t now_ms)
+static void begin(void *state, const struct group_step *step)
 {
-    consumer_departed_free(&group->departed); /* replay queued these from tombstones that are already in the log */
-    group->next_ms = GROUP_NEVER;
-    LIST_EACH(link, &group->members)
+    struct consumer_group *group = state;
+
+    epoch_group_begin(&group->base, step->now_ms);
+    LIST_EACH(link, &group->base.members)
     {
-        struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
+        struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
+        const int32_t timeout_ms =
+            member->classic != NULL ? member->classic->session_timeout_ms : step->consumer->session_timeout_ms;
 
-        member->session_ms =
-            now_ms + (member->classic != NULL ? member->classic->session_timeout_ms : session_timeout_ms);
-        member->revoke_ms =
-            member->state == CONSUMER_UNREVOKED ? now_ms + member->rebalance_timeout_ms : GROUP_NEVER;
-        group->next_ms = member->session_ms < group->next_ms ? member->session_ms : group->next_ms;
-        group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
+        epoch_member_renew_session(&member->base, timeout_ms, step->now_ms);
     }
-    while ((uint64_t)group->member_count * 3 > (uint64_t)group->places * 4) {
-        group->places *= 2;
-    }
+    grow_member_buckets(group);
 }
 
-const char *consumer_group_state_name(const struct consumer_group *group)
-{
-    if (group->member_count == 0) {
-        return "Empty";
-    }
-    if (group->epoch > group->assignment_epoch) {
-        return "Assigning";
-    }
-    LIST_EACH(link, &group->members)
-    {
-        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
-
-        if (member->state != CONSUMER_STABLE || member->epoch != group->assignment_epoch) {
-            return "Reconciling";
-        }
-    }
-    return "Stable";
-}
+const struct group_ops CONSUMER_GROUP_OPS = {
+    .name = "consumer",
+    .group_record = CONSUMER_RECORD_GROUP,
+    .destroy = consumer_group_destroy,
+    .begin = begin,
+    .tick = tick,
+    .status = epoch_group_status,
+    .state_name = epoch_group_state_name,
+    .subscribes = consumer_group_reads,
+    .check_commit = check_commit,
+    .join = consumer_group_join_classic,
+    .sync = consumer_group_sync_classic,
+    .heartbeat = consumer_group_heartbeat_classic,
+    .leave = consumer_group_leave_classic,
+    .group_keys = RECORD_TYPE_BIT(CONSUMER_RECORD_GROUP) | RECORD_TYPE_BIT(CONSUMER_RECORD_TOPICS) |
+                  RECORD_TYPE_BIT(CONSUMER_RECORD_TARGET),
+    .named_keys = RECORD_TYPE_BIT(CONSUMER_RECORD_MEMBER) | RECORD_TYPE_BIT(CONSUMER_RECORD_MEMBER_TARGET) |
+                  RECORD_TYPE_BIT(CONSUMER_RECORD_CURRENT) | RECORD_TYPE_BIT(CONSUMER_RECORD_PATTERN),
+    .create = consumer_group_create,
+    .check_partition = check_partition,
+    .check_fetch = epoch_group_check_fetch,
+    .is_dirty = consumer_group_is_dirty,
+    .mark_dirty = consumer_group_mark_dirty,
+    .write = consumer_group_write,
+    .erase = consumer_group_erase,
+    .replay = consumer_group_replay,
+};

@@ -3,8 +3,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/base/java_hash_order.h"
-#include "storage-node/coordinator/group/classic/classic_members.h"
+#include "common/wire/error.h"
+#include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 #include <stdlib.h>
@@ -98,8 +98,10 @@ static void reads_count(struct consumer_group *group, struct string name, int32_
     }
 }
 
-bool consumer_group_reads(const struct consumer_group *group, struct string topic)
+bool consumer_group_reads(const void *state, struct string topic)
 {
+    const struct consumer_group *group = state;
+
     return map_find(&group->reads, name_hash(topic), read_topic_is, &topic) != NULL;
 }
 
@@ -123,11 +125,12 @@ bool consumer_group_alike(const struct consumer_group *group)
     const struct read_topic *topic;
     size_t at = 0;
 
-    if (pattern != NULL && pattern->members != group->member_count) {
+    if (pattern != NULL && pattern->members != group->base.member_count) {
         return false;
     }
     while ((topic = map_next(&group->reads, &at)) != NULL) {
-        if (pattern != NULL ? topic->by_pattern != 1 || topic->by_name > 0 : topic->by_name != group->member_count) {
+        if (pattern != NULL ? topic->by_pattern != 1 || topic->by_name > 0
+                            : topic->by_name != group->base.member_count) {
             return false;
         }
     }
@@ -313,19 +316,9 @@ void consumer_member_set_assignment(struct consumer_group *group, struct consume
 
 /* --- members --- */
 
-static bool member_has_id(const void *value, const void *key)
-{
-    return string_equal(((const struct consumer_member *)value)->id, *(const struct string *)key);
-}
-
 static bool member_has_instance(const void *value, const void *key)
 {
     return string_equal(((const struct consumer_member *)value)->instance_id, *(const struct string *)key);
-}
-
-struct consumer_member *consumer_member_find(const struct consumer_group *group, struct string id)
-{
-    return map_find(&group->by_id, name_hash(id), member_has_id, &id);
 }
 
 struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id)
@@ -333,50 +326,6 @@ struct consumer_member *consumer_member_find_static(const struct consumer_group 
     return instance_id.data == NULL
                ? NULL
                : map_find(&group->by_instance, name_hash(instance_id), member_has_instance, &instance_id);
-}
-
-void consumer_member_changed(struct consumer_group *group, struct consumer_member *member, unsigned changes)
-{
-    member->changes |= changes;
-    if (list_empty(&member->changed)) {
-        list_append(&group->changed, &member->changed);
-    }
-}
-
-struct consumer_member *consumer_member_add(struct consumer_group *group, struct string id)
-{
-    struct consumer_member *member = memory_alloc_zero(1, sizeof(*member));
-
-    member->id = own_string(id);
-    member->hash = java_hash(id);
-    member->previous_epoch = -1;
-    member->session_ms = GROUP_NEVER;
-    member->revoke_ms = GROUP_NEVER;
-    list_init(&member->changed);
-    list_append(&group->members, &member->link);
-    map_insert(&group->by_id, name_hash(id), member);
-    group->member_count++;
-    return member;
-}
-
-static void member_depart(struct consumer_group *group, struct string id)
-{
-    struct consumer_departed *departed = memory_alloc(sizeof(*departed));
-
-    departed->id = id;
-    list_append(&group->departed, &departed->link);
-}
-
-void consumer_departed_free(struct list *departed)
-{
-    struct list *link;
-
-    while ((link = list_take_first(departed)) != NULL) {
-        struct consumer_departed *gone = LIST_ENTRY(link, struct consumer_departed, link);
-
-        free_string(gone->id);
-        memory_free(gone);
-    }
 }
 
 static int32_t *assignor_votes(struct consumer_group *group, struct string name)
@@ -427,73 +376,55 @@ void consumer_member_set_classic(struct consumer_group *group, struct consumer_m
     group->classic_count += (classic != NULL ? 1 : 0) - (member->classic != NULL ? 1 : 0);
     memory_free(member->classic);
     member->classic = classic;
+    member->base.stale_error = classic != NULL ? ERROR_ILLEGAL_GENERATION : ERROR_STALE_MEMBER_EPOCH;
 }
 
-void consumer_member_rename(struct consumer_group *group, struct consumer_member *member, struct string id)
+static void release_member(struct epoch_member *base)
 {
-    map_remove(&group->by_id, name_hash(member->id), member);
-    member_depart(group, member->id);
-    member->id = own_string(id);
-    member->hash = java_hash(id);
-    map_insert(&group->by_id, name_hash(id), member);
-    /* For the assignment order, the member counts as the newest. */
-    list_remove(&member->link);
-    list_append(&group->members, &member->link);
-    consumer_member_changed(group, member, CONSUMER_CHANGE_ALL);
-}
+    struct consumer_group *group = CONTAINER_OF(base->group, struct consumer_group, base);
+    struct consumer_member *member = CONTAINER_OF(base, struct consumer_member, base);
 
-void consumer_member_remove(struct consumer_group *group, struct consumer_member *member)
-{
     (void)consumer_member_set_topics(group, member, NULL, 0);
     (void)consumer_member_set_pattern(group, member, STRING_NULL);
     (void)consumer_member_set_assignor(group, member, STRING_NULL);
     (void)consumer_member_set_instance(group, member, STRING_NULL);
     consumer_member_set_classic(group, member, NULL);
     consumer_member_set_assignment(group, member, NULL, NULL);
-    map_remove(&group->by_id, name_hash(member->id), member);
-    list_remove(&member->link);
-    list_remove(&member->changed);
-    group->member_count--;
-    member_depart(group, member->id);
-    free_string(member->rack_id);
-    free_string(member->client_id);
-    free_string(member->client_host);
     memory_free(member->target);
-    memory_free(member);
 }
 
 /* --- the group --- */
 
-struct consumer_group *consumer_group_create(void)
+static const struct epoch_kind CONSUMER_KIND = {
+    .protocol_type = "consumer",
+    .units = "partitions",
+    .member_size = sizeof(struct consumer_member),
+    .release_member = release_member,
+    .member_record = CONSUMER_RECORD_MEMBER,
+    .member_target_record = CONSUMER_RECORD_MEMBER_TARGET,
+    .current_record = CONSUMER_RECORD_CURRENT,
+    .target_record = CONSUMER_RECORD_TARGET,
+};
+
+void *consumer_group_create(void)
 {
     struct consumer_group *group = memory_alloc_zero(1, sizeof(*group));
 
-    group->epoch = 1;
-    group->assignment_epoch = 1;
-    group->topics_offset = -1;
+    epoch_group_init(&group->base, &CONSUMER_KIND);
     group->places = 2;
-    group->next_ms = GROUP_NEVER;
-    list_init(&group->members);
     list_init(&group->patterns);
-    list_init(&group->changed);
-    list_init(&group->departed);
-    map_init(&group->by_id);
     map_init(&group->by_instance);
     map_init(&group->reads);
     map_init(&group->owned);
     return group;
 }
 
-void consumer_group_destroy(struct consumer_group *group)
+void consumer_group_destroy(void *state)
 {
+    struct consumer_group *group = state;
     struct list *link;
 
-    if (group == NULL) {
-        return;
-    }
-    while (!list_empty(&group->members)) {
-        consumer_member_remove(group, LIST_ENTRY(group->members.next, struct consumer_member, link));
-    }
+    epoch_group_deinit(&group->base);
     while ((link = list_take_first(&group->patterns)) != NULL) {
         struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
 
@@ -501,10 +432,8 @@ void consumer_group_destroy(struct consumer_group *group)
         free_string(pattern->text);
         memory_free(pattern);
     }
-    consumer_departed_free(&group->departed);
     ASSERT(group->owned.count == 0);
     ASSERT(group->reads.count == 0);
-    map_deinit(&group->by_id);
     map_deinit(&group->by_instance);
     map_deinit(&group->reads);
     map_deinit(&group->owned);

@@ -1,6 +1,6 @@
 /* The members of a consumer group, with indexes of their subscriptions and owned partitions. Internal to the consumer
  * group and the coordinator. Both the rules and replay use the setters here, which keep the indexes consistent but do
- * not mark a member dirty: the rules call consumer_member_changed for that. To "read" a topic is to subscribe to it. */
+ * not mark a member dirty: the rules call epoch_member_changed for that. To "read" a topic is to subscribe to it. */
 #ifndef COORDINATOR_CONSUMER_MEMBERS_H
 #define COORDINATOR_CONSUMER_MEMBERS_H
 
@@ -19,17 +19,13 @@ struct owned_topic {
     int32_t *members; /* by partition: the number of owners, which exceeds 1 only after a failed write */
 };
 
-/* Both return NULL if there is no such member. */
-struct consumer_member *consumer_member_find(const struct consumer_group *group, struct string id);
+/* Operations of struct group_ops. */
+void *consumer_group_create(void);
+void consumer_group_destroy(void *state);
+bool consumer_group_reads(const void *state, struct string topic);
+
+/* Returns NULL if there is no such member. */
 struct consumer_member *consumer_member_find_static(const struct consumer_group *group, struct string instance_id);
-/* Adds a member that has only an id, at epoch 0. */
-struct consumer_member *consumer_member_add(struct consumer_group *group, struct string id);
-/* Removes and frees the member, and queues its tombstones. */
-void consumer_member_remove(struct consumer_group *group, struct consumer_member *member);
-/* Gives a static member the id of the new process that replaces it. Queues tombstones for the old id, and all records
- * for the new one. */
-void consumer_member_rename(struct consumer_group *group, struct consumer_member *member, struct string id);
-void consumer_member_changed(struct consumer_group *group, struct consumer_member *member, unsigned changes);
 
 /* These setters copy the value and return whether it changed. */
 bool consumer_member_set_instance(struct consumer_group *group, struct consumer_member *member, struct string value);

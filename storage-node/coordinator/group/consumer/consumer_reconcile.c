@@ -46,19 +46,7 @@ static struct pile pile_make(struct arena *arena, int32_t room)
 /* Whether the member may still consume any partition of `pile`. Assumed if it did not report what it owns. */
 static bool still_owned(const struct member_assignment *owned, const struct pile *pile)
 {
-    if (owned == NULL) {
-        return true;
-    }
-    for (int32_t i = 0; i < pile->count; i++) {
-        const struct assigned_topic *topic = assignment_find(owned, pile->topics[i].id);
-
-        for (int32_t k = 0; topic != NULL && k < pile->topics[i].count; k++) {
-            if (assigned_topic_find(topic, pile->topics[i].partitions[k]) >= 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return owned == NULL || assignment_overlaps(owned, pile->topics, pile->count);
 }
 
 static bool reads_topic(const struct reconcile *reconcile, struct uuid id)
@@ -85,14 +73,12 @@ static bool epochs_same(const struct member_assignment *a, const struct member_a
 
 static struct member_assignment *pile_take(struct reconcile *reconcile, const struct pile *pile)
 {
-    const struct member_assignment *sorted = assignment_sort(pile->topics, pile->count, &reconcile->arena);
-
-    return assignment_make(sorted->topics, sorted->count);
+    return assignment_make_sorted(pile->topics, pile->count, &reconcile->arena);
 }
 
 /* Applies the new state and marks the member dirty, unless nothing changes. Returns whether its assigned partitions
  * changed. */
-static bool member_become(struct reconcile *reconcile, enum consumer_state state, int32_t epoch,
+static bool member_become(struct reconcile *reconcile, enum member_state state, int32_t epoch,
                           const struct pile *assigned, const struct pile *revoking, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
@@ -100,24 +86,15 @@ static bool member_become(struct reconcile *reconcile, enum consumer_state state
     struct member_assignment *leaving = revoking != NULL ? pile_take(reconcile, revoking) : NULL;
     const bool moved = !assignment_same(now, member->assigned);
 
-    if (!moved && member->state == state && member->epoch == epoch && member->previous_epoch == epoch &&
+    if (!moved && member->base.state == state && member->base.epoch == epoch && member->base.previous_epoch == epoch &&
         assignment_same(leaving, member->revoking) && epochs_same(now, member->assigned) &&
         epochs_same(leaving, member->revoking)) {
         memory_free(now);
         memory_free(leaving);
         return false;
     }
-    member->previous_epoch = member->epoch;
-    member->epoch = epoch;
-    member->state = state;
     consumer_member_set_assignment(reconcile->group, member, now, leaving);
-    member->revoke_ms = GROUP_NEVER;
-    if (state == CONSUMER_UNREVOKED) {
-        member->revoke_ms = step->now_ms + member->rebalance_timeout_ms;
-        reconcile->group->next_ms =
-            member->revoke_ms < reconcile->group->next_ms ? member->revoke_ms : reconcile->group->next_ms;
-    }
-    consumer_member_changed(reconcile->group, member, CONSUMER_CHANGE_CURRENT);
+    epoch_member_advance(&member->base, state, epoch, step->now_ms);
     return moved;
 }
 
@@ -137,7 +114,7 @@ static void split_assigned(struct reconcile *reconcile, const struct member_assi
 
         for (int32_t k = 0; k < topic->count; k++) {
             held_add(assigned_topic_find(wanted, topic->partitions[k]) >= 0 ? kept : revoked, topic->partitions[k],
-                     topic->epochs != NULL ? topic->epochs[k] : reconcile->member->epoch);
+                     topic->epochs != NULL ? topic->epochs[k] : reconcile->member->base.epoch);
         }
     }
 }
@@ -186,7 +163,7 @@ static bool pile_has_any(const struct pile *pile)
 static bool member_advance(struct reconcile *reconcile, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
-    const int32_t epoch = reconcile->group->assignment_epoch;
+    const int32_t epoch = reconcile->group->base.assignment_epoch;
     const struct member_assignment *target = assignment_sort(member->target != NULL ? member->target->topics : NULL,
                                                              assignment_topic_count(member->target), &reconcile->arena);
     const int32_t had = assignment_topic_count(member->assigned);
@@ -196,14 +173,14 @@ static bool member_advance(struct reconcile *reconcile, const struct group_step 
     reconcile->gained = pile_make(&reconcile->arena, target->count);
     split_assigned(reconcile, target);
     if (pile_has_any(&reconcile->revoked) && still_owned(reconcile->owned, &reconcile->revoked)) {
-        return member_become(reconcile, CONSUMER_UNREVOKED, member->epoch, &reconcile->kept, &reconcile->revoked,
+        return member_become(reconcile, MEMBER_UNREVOKED, member->base.epoch, &reconcile->kept, &reconcile->revoked,
                              step);
     }
     find_gains(reconcile, target, epoch);
     for (int32_t i = 0; i < reconcile->gained.count; i++) {
         reconcile->kept.topics[reconcile->kept.count++] = reconcile->gained.topics[i];
     }
-    return member_become(reconcile, reconcile->unreleased ? CONSUMER_UNRELEASED : CONSUMER_STABLE, epoch,
+    return member_become(reconcile, reconcile->unreleased ? MEMBER_UNRELEASED : MEMBER_STABLE, epoch,
                          &reconcile->kept, NULL, step);
 }
 
@@ -230,9 +207,9 @@ static bool member_shrink(struct reconcile *reconcile, const struct group_step *
         return false;
     }
     if (still_owned(reconcile->owned, &revoking)) {
-        return member_become(reconcile, CONSUMER_UNREVOKED, member->epoch, &kept, &revoking, step);
+        return member_become(reconcile, MEMBER_UNREVOKED, member->base.epoch, &kept, &revoking, step);
     }
-    return member_become(reconcile, member->state, member->epoch, &kept, NULL, step);
+    return member_become(reconcile, member->base.state, member->base.epoch, &kept, NULL, step);
 }
 
 /* Whether the member has yet to confirm its revocation. */
@@ -251,12 +228,12 @@ bool consumer_member_reconcile(struct consumer_group *group, struct consumer_mem
     struct reconcile reconcile = {.group = group, .member = member, .owned = owned, .image = step->image};
     bool moved = false;
 
-    if (member->state == CONSUMER_STABLE && member->epoch == group->assignment_epoch && !reads_other) {
+    if (member->base.state == MEMBER_STABLE && member->base.epoch == group->base.assignment_epoch && !reads_other) {
         return false;
     }
     arena_init(&reconcile.arena, SIZE_MAX / 2);
-    if ((member->state == CONSUMER_STABLE && member->epoch == group->assignment_epoch) ||
-        (member->state == CONSUMER_UNREVOKED && member_holds_back(&reconcile))) {
+    if ((member->base.state == MEMBER_STABLE && member->base.epoch == group->base.assignment_epoch) ||
+        (member->base.state == MEMBER_UNREVOKED && member_holds_back(&reconcile))) {
         moved = reads_other && member_shrink(&reconcile, step);
     } else {
         moved = member_advance(&reconcile, step);

@@ -2,26 +2,17 @@
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
-#include "storage-node/coordinator/group/consumer/record_writer.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 #include "wire/consumer_group_records.h"
 
-static void erase_member(struct record_writer *record, struct string id)
+static void encode_member(struct record_writer *record, const struct epoch_member *base)
 {
-    record_tombstone(record, CONSUMER_RECORD_CURRENT, id);
-    record_tombstone(record, CONSUMER_RECORD_MEMBER_TARGET, id);
-    record_tombstone(record, CONSUMER_RECORD_MEMBER, id);
-}
-
-static void put_member(struct record_writer *record, const struct consumer_member *member)
-{
+    const struct consumer_member *member = (const struct consumer_member *)base;
     struct consumer_group_member_metadata_value_classic_member_metadata classic;
     struct consumer_group_member_metadata_value value;
 
-    arena_reset(&record->arena);
     consumer_group_member_metadata_value_init(&value);
     if (member->classic != NULL) {
         const struct classic_metadata *words = member->classic;
@@ -39,25 +30,23 @@ static void put_member(struct record_writer *record, const struct consumer_membe
         value.classic_member_metadata = &classic;
     }
     value.instance_id = member->instance_id;
-    value.rack_id = member->rack_id;
-    value.client_id = member->client_id;
-    value.client_host = member->client_host;
+    value.rack_id = base->rack_id;
+    value.client_id = base->client_id;
+    value.client_host = base->client_host;
     value.subscribed_topic_names = member->topics;
     value.subscribed_topic_names_count = member->topic_count;
     value.subscribed_topic_regex = member->pattern;
-    value.rebalance_timeout_ms = member->rebalance_timeout_ms;
+    value.rebalance_timeout_ms = base->rebalance_timeout_ms;
     value.server_assignor = member->assignor;
-    record_key(record, CONSUMER_RECORD_MEMBER, member->id);
     consumer_group_member_metadata_value_write(&value, &record->value, 0);
-    record_put(record);
 }
 
-static void put_target(struct record_writer *record, const struct consumer_member *member)
+static void encode_target(struct record_writer *record, const struct epoch_member *base)
 {
+    const struct consumer_member *member = (const struct consumer_member *)base;
     const int32_t count = assignment_topic_count(member->target);
     struct consumer_group_target_assignment_member_value value;
 
-    arena_reset(&record->arena);
     consumer_group_target_assignment_member_value_init(&value);
     value.topic_partitions_count = count;
     value.topic_partitions = arena_need(&record->arena, (size_t)count, sizeof(*value.topic_partitions));
@@ -67,22 +56,20 @@ static void put_target(struct record_writer *record, const struct consumer_membe
         value.topic_partitions[i] = (struct consumer_group_target_assignment_member_value_topic_partitions){
             .topic_id = topic->id, .partitions_count = topic->count, .partitions = topic->partitions};
     }
-    record_key(record, CONSUMER_RECORD_MEMBER_TARGET, member->id);
     consumer_group_target_assignment_member_value_write(&value, &record->value, 0);
-    record_put(record);
 }
 
-static void put_current(struct record_writer *record, const struct consumer_member *member)
+static void encode_current(struct record_writer *record, const struct epoch_member *base)
 {
+    const struct consumer_member *member = (const struct consumer_member *)base;
     const int32_t assigned = assignment_topic_count(member->assigned);
     const int32_t revoking = assignment_topic_count(member->revoking);
     struct consumer_group_current_member_assignment_value value;
 
-    arena_reset(&record->arena);
     consumer_group_current_member_assignment_value_init(&value);
-    value.member_epoch = member->epoch;
-    value.previous_member_epoch = member->previous_epoch;
-    value.state = (int8_t)member->state;
+    value.member_epoch = base->epoch;
+    value.previous_member_epoch = base->previous_epoch;
+    value.state = (int8_t)base->state;
     value.assigned_partitions_count = assigned;
     value.assigned_partitions = arena_need(&record->arena, (size_t)assigned, sizeof(*value.assigned_partitions));
     for (int32_t i = 0; i < assigned; i++) {
@@ -109,9 +96,7 @@ static void put_current(struct record_writer *record, const struct consumer_memb
                 .assignment_epochs_count = topic->epochs != NULL ? topic->count : 0,
                 .assignment_epochs = topic->epochs};
     }
-    record_key(record, CONSUMER_RECORD_CURRENT, member->id);
     consumer_group_current_member_assignment_value_write(&value, &record->value, 0);
-    record_put(record);
 }
 
 /* Also frees the patterns that no member uses. */
@@ -145,75 +130,39 @@ static void put_patterns(struct record_writer *record, struct consumer_group *gr
     }
 }
 
-static void put_changed(struct record_writer *record, const struct consumer_group *group, enum consumer_change change,
-                        void (*put)(struct record_writer *record, const struct consumer_member *member))
+bool consumer_group_is_dirty(const void *state)
 {
-    LIST_EACH(link, &group->changed)
-    {
-        const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, changed);
-
-        if (member->changes & change) {
-            put(record, member);
-        }
-    }
-}
-
-bool consumer_group_is_dirty(const struct consumer_group *group)
-{
+    const struct consumer_group *group = state;
     bool pattern_changed = false;
 
     LIST_EACH(link, &group->patterns)
     {
         pattern_changed = pattern_changed || LIST_ENTRY(link, struct consumer_pattern, link)->changed;
     }
-    return pattern_changed || group->epoch_changed || group->assignment_changed || !list_empty(&group->changed) ||
-           !list_empty(&group->departed);
+    return pattern_changed || epoch_group_is_dirty(&group->base);
 }
 
-void consumer_group_write(struct consumer_group *group, struct string id, const struct consumer_sink *sink)
+void consumer_group_write(void *state, struct record_writer *record)
 {
-    struct record_writer record;
-    struct list *link;
+    struct epoch_group *group = state;
 
-    record_begin(&record, id, sink);
-    LIST_EACH(gone, &group->departed)
-    {
-        erase_member(&record, LIST_ENTRY(gone, struct consumer_departed, link)->id);
-    }
-    consumer_departed_free(&group->departed);
-    put_patterns(&record, group);
-    put_changed(&record, group, CONSUMER_CHANGE_METADATA, put_member);
+    epoch_group_write_departed(group, record);
+    put_patterns(record, state);
+    epoch_group_write_members(group, record, encode_member);
     if (group->epoch_changed) {
-        record_key(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
+        record_key(record, CONSUMER_RECORD_GROUP, STRING_NULL);
         consumer_group_metadata_value_write(
-            &(struct consumer_group_metadata_value){group->epoch, (int64_t)group->topics_hash}, &record.value, 0);
-        record_put(&record);
+            &(struct consumer_group_metadata_value){group->epoch, (int64_t)group->topics_hash}, &record->value, 0);
+        record_put(record);
     }
-    put_changed(&record, group, CONSUMER_CHANGE_TARGET, put_target);
-    if (group->assignment_changed) {
-        record_key(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
-        consumer_group_target_assignment_metadata_value_write(
-            &(struct consumer_group_target_assignment_metadata_value){group->assignment_epoch, group->assignment_ms},
-            &record.value, 0);
-        record_put(&record);
-    }
-    put_changed(&record, group, CONSUMER_CHANGE_CURRENT, put_current);
-    record_end(&record);
-    group->epoch_changed = false;
-    group->assignment_changed = false;
-    while ((link = list_take_first(&group->changed)) != NULL) {
-        LIST_ENTRY(link, struct consumer_member, changed)->changes = 0;
-    }
+    epoch_group_write_assignments(group, record, encode_target, encode_current);
 }
 
-void consumer_group_unwritten(struct consumer_group *group)
+void consumer_group_mark_dirty(void *state)
 {
-    group->epoch_changed = true;
-    group->assignment_changed = true;
-    LIST_EACH(link, &group->members)
-    {
-        consumer_member_changed(group, LIST_ENTRY(link, struct consumer_member, link), CONSUMER_CHANGE_ALL);
-    }
+    struct consumer_group *group = state;
+
+    epoch_group_mark_dirty(&group->base);
     LIST_EACH(link, &group->patterns)
     {
         struct consumer_pattern *pattern = LIST_ENTRY(link, struct consumer_pattern, link);
@@ -222,24 +171,14 @@ void consumer_group_unwritten(struct consumer_group *group)
     }
 }
 
-void consumer_group_tombstone(const struct consumer_group *group, struct string id, const struct consumer_sink *sink)
+void consumer_group_erase(const void *state, struct record_writer *record)
 {
-    struct record_writer record;
+    const struct consumer_group *group = state;
 
-    record_begin(&record, id, sink);
-    LIST_EACH(link, &group->members)
-    {
-        erase_member(&record, LIST_ENTRY(link, struct consumer_member, link)->id);
-    }
-    LIST_EACH(link, &group->departed)
-    {
-        erase_member(&record, LIST_ENTRY(link, struct consumer_departed, link)->id);
-    }
+    epoch_group_erase_members(&group->base, record);
     LIST_EACH(link, &group->patterns)
     {
-        record_tombstone(&record, CONSUMER_RECORD_PATTERN, LIST_ENTRY(link, struct consumer_pattern, link)->text);
+        record_tombstone(record, CONSUMER_RECORD_PATTERN, LIST_ENTRY(link, struct consumer_pattern, link)->text);
     }
-    record_tombstone(&record, CONSUMER_RECORD_TARGET, STRING_NULL);
-    record_tombstone(&record, CONSUMER_RECORD_GROUP, STRING_NULL);
-    record_end(&record);
+    record_tombstone(record, CONSUMER_RECORD_TARGET, STRING_NULL);
 }

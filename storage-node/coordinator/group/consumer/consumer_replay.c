@@ -1,46 +1,10 @@
 /* Rebuilds a consumer group from its records while a coordinator loads. Compaction can remove a member's first record,
  * so any of its records may create the member. */
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
-#include "storage-node/coordinator/runtime/owned_string.h"
 #include "wire/consumer_group_records.h"
-
-bool consumer_record_read_key(int16_t kind, struct reader *reader, struct consumer_record_key *key)
-{
-    struct consumer_group_member_metadata_key both;
-    struct consumer_group_metadata_key alone;
-
-    *key = (struct consumer_record_key){.kind = (enum consumer_record)kind};
-    switch (kind) {
-    case CONSUMER_RECORD_GROUP:
-    case CONSUMER_RECORD_TOPICS:
-    case CONSUMER_RECORD_TARGET:
-        consumer_group_metadata_key_read(&alone, reader, 0);
-        key->group_id = alone.group_id;
-        break;
-    case CONSUMER_RECORD_MEMBER:
-    case CONSUMER_RECORD_MEMBER_TARGET:
-    case CONSUMER_RECORD_CURRENT:
-    case CONSUMER_RECORD_PATTERN:
-        consumer_group_member_metadata_key_read(&both, reader, 0);
-        key->group_id = both.group_id;
-        key->name = both.member_id;
-        break;
-    default:
-        return false;
-    }
-    return reader_done(reader);
-}
-
-static struct consumer_member *member_need(struct consumer_group *group, struct string id)
-{
-    struct consumer_member *member = consumer_member_find(group, id);
-
-    return member != NULL ? member : consumer_member_add(group, id);
-}
 
 static struct classic_metadata *
 replay_classic(const struct consumer_group_member_metadata_value_classic_member_metadata *value, struct arena *arena)
@@ -69,20 +33,18 @@ static bool replay_member(struct consumer_group *group, struct string id, struct
     if (!reader_done(reader)) {
         return false;
     }
-    member = member_need(group, id);
+    member = epoch_member_need(&group->base, id);
     other = consumer_member_find_static(group, value.instance_id);
     if (other != NULL && other != member) {
         (void)consumer_member_set_instance(group, other, STRING_NULL);
     }
     (void)consumer_member_set_instance(group, member, value.instance_id);
-    (void)set_string(&member->rack_id, value.rack_id);
-    (void)set_string(&member->client_id, value.client_id);
-    (void)set_string(&member->client_host, value.client_host);
+    (void)epoch_member_set_client(&member->base, value.rack_id, value.client_id, value.client_host);
     (void)consumer_member_set_topics(group, member, value.subscribed_topic_names, value.subscribed_topic_names_count);
     (void)consumer_member_set_pattern(group, member, value.subscribed_topic_regex);
     (void)consumer_member_set_assignor(group, member, value.server_assignor);
     consumer_member_set_classic(group, member, replay_classic(value.classic_member_metadata, reader->arena));
-    member->rebalance_timeout_ms = value.rebalance_timeout_ms;
+    member->base.rebalance_timeout_ms = value.rebalance_timeout_ms;
     return true;
 }
 
@@ -106,7 +68,7 @@ static bool replay_target(struct consumer_group *group, struct string id, struct
             return false;
         }
     }
-    member = member_need(group, id);
+    member = epoch_member_need(&group->base, id);
     memory_free(member->target);
     member->target = assignment_make(topics, value.topic_partitions_count);
     return true;
@@ -120,13 +82,6 @@ static bool current_topic(struct assigned_topic *topic, struct uuid id, int32_t 
     *topic = (struct assigned_topic){.id = id, .count = count, .partitions = partitions, .epochs = epochs};
     assigned_topic_complete(topic, epochs_count, member_epoch, arena);
     return assigned_topic_possible(topic);
-}
-
-static struct member_assignment *take_sorted(const struct assigned_topic *topics, int32_t count, struct arena *arena)
-{
-    const struct member_assignment *sorted = assignment_sort(topics, count, arena);
-
-    return assignment_make(sorted->topics, sorted->count);
 }
 
 static bool replay_current(struct consumer_group *group, struct string id, struct reader *reader)
@@ -161,14 +116,11 @@ static bool replay_current(struct consumer_group *group, struct string id, struc
     if (!good) {
         return false;
     }
-    member = member_need(group, id);
-    member->epoch = value.member_epoch;
-    member->previous_epoch = value.previous_member_epoch;
-    member->state = value.state == CONSUMER_UNREVOKED || value.state == CONSUMER_UNRELEASED
-                        ? (enum consumer_state)value.state
-                        : CONSUMER_STABLE;
-    consumer_member_set_assignment(group, member, take_sorted(assigned, value.assigned_partitions_count, reader->arena),
-                                   take_sorted(revoking, value.partitions_pending_revocation_count, reader->arena));
+    member = epoch_member_need(&group->base, id);
+    epoch_member_restore(&member->base, value.member_epoch, value.previous_member_epoch, value.state);
+    consumer_member_set_assignment(
+        group, member, assignment_make_sorted(assigned, value.assigned_partitions_count, reader->arena),
+        assignment_make_sorted(revoking, value.partitions_pending_revocation_count, reader->arena));
     return true;
 }
 
@@ -190,94 +142,61 @@ static bool replay_pattern(struct consumer_group *group, struct string text, str
     return true;
 }
 
-static bool replay_group(struct consumer_group *group, enum consumer_record kind, struct reader *reader)
+static bool replay_group(struct epoch_group *group, struct reader *reader)
 {
-    struct consumer_group_target_assignment_metadata_value target;
     struct consumer_group_metadata_value value;
 
-    if (kind == CONSUMER_RECORD_GROUP) {
-        consumer_group_metadata_value_init(&value);
-        consumer_group_metadata_value_read(&value, reader, 0);
-        group->epoch = value.epoch;
-        group->topics_hash = (uint64_t)value.metadata_hash;
-    } else {
-        consumer_group_target_assignment_metadata_value_init(&target);
-        consumer_group_target_assignment_metadata_value_read(&target, reader, 0);
-        group->assignment_epoch = target.assignment_epoch;
-        group->assignment_ms = target.assignment_timestamp;
-    }
+    consumer_group_metadata_value_init(&value);
+    consumer_group_metadata_value_read(&value, reader, 0);
+    group->epoch = value.epoch;
+    group->topics_hash = (uint64_t)value.metadata_hash;
     return reader_done(reader);
 }
 
-/* Applies a tombstone. */
-static void replay_end(struct consumer_group *group, const struct consumer_record_key *key)
+static void replay_tombstone(struct consumer_group *group, const struct epoch_record_key *key)
 {
-    struct consumer_member *member = consumer_member_find(group, key->name);
-    struct consumer_pattern *pattern;
+    struct consumer_member *member = key->name.data != NULL ? epoch_member_find(&group->base, key->name) : NULL;
+    struct consumer_pattern *pattern =
+        key->type == CONSUMER_RECORD_PATTERN ? consumer_pattern_find(group, key->name) : NULL;
 
-    switch (key->kind) {
-    case CONSUMER_RECORD_MEMBER:
-        if (member != NULL) {
-            consumer_member_remove(group, member);
-        }
-        break;
-    case CONSUMER_RECORD_MEMBER_TARGET:
-        if (member != NULL) {
-            memory_free(member->target);
-            member->target = NULL;
-        }
-        break;
-    case CONSUMER_RECORD_CURRENT:
-        if (member != NULL) {
-            consumer_member_set_assignment(group, member, NULL, NULL);
-        }
-        break;
-    case CONSUMER_RECORD_TARGET:
-        group->assignment_epoch = 1;
-        group->assignment_ms = 0;
-        break;
-    case CONSUMER_RECORD_PATTERN:
-        pattern = consumer_pattern_find(group, key->name);
-        if (pattern != NULL) {
-            consumer_pattern_set_topics(group, pattern, NULL, 0);
-            pattern->resolved = false;
-        }
-        break;
-    default:
-        break;
+    if (pattern != NULL) {
+        consumer_pattern_set_topics(group, pattern, NULL, 0);
+        pattern->resolved = false;
+    } else if (member != NULL && key->type == CONSUMER_RECORD_MEMBER_TARGET) {
+        memory_free(member->target);
+        member->target = NULL;
+    } else if (member != NULL && key->type == CONSUMER_RECORD_CURRENT) {
+        consumer_member_set_assignment(group, member, NULL, NULL);
+    } else {
+        epoch_group_replay_tombstone(&group->base, key);
     }
 }
 
-bool consumer_group_replay(struct consumer_group *group, const struct consumer_record_key *key, struct bytes value,
-                           struct arena *arena)
+bool consumer_group_replay(void *state, const struct epoch_record_key *key, struct bytes value, struct arena *arena)
 {
+    struct consumer_group *group = state;
     struct reader reader;
-    bool understood = false;
 
-    if (value.data == NULL || key->kind == CONSUMER_RECORD_TOPICS) {
-        replay_end(group, key);
+    if (value.data == NULL || key->type == CONSUMER_RECORD_TOPICS) {
+        replay_tombstone(group, key);
         return true;
     }
     reader_init(&reader, value, arena);
     if (read_int16(&reader) != 0) {
         return false;
     }
-    switch (key->kind) {
+    switch (key->type) {
     case CONSUMER_RECORD_MEMBER:
-        understood = replay_member(group, key->name, &reader);
-        break;
+        return replay_member(group, key->name, &reader);
     case CONSUMER_RECORD_MEMBER_TARGET:
-        understood = replay_target(group, key->name, &reader);
-        break;
+        return replay_target(group, key->name, &reader);
     case CONSUMER_RECORD_CURRENT:
-        understood = replay_current(group, key->name, &reader);
-        break;
+        return replay_current(group, key->name, &reader);
     case CONSUMER_RECORD_PATTERN:
-        understood = replay_pattern(group, key->name, &reader);
-        break;
+        return replay_pattern(group, key->name, &reader);
+    case CONSUMER_RECORD_TARGET:
+        return epoch_group_replay_target(&group->base, &reader);
     default:
-        understood = replay_group(group, key->kind, &reader);
-        break;
+        return replay_group(&group->base, &reader);
     }
-    return understood;
 }

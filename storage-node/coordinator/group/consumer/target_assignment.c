@@ -103,31 +103,33 @@ static void gather_topics(struct target *target, const struct image *image)
 static void order_members(struct target *target, const struct consumer_member *newest, bool replaced)
 {
     const struct consumer_group *group = target->group;
-    const int32_t count = group->member_count;
+    const int32_t count = group->base.member_count;
     const uint32_t places = java_buckets(JAVA_BUCKETS_DEFAULT, (uint32_t)count + (replaced ? 1 : 0));
     const int shift = 64 - __builtin_ctz(group->places);
     struct consumer_member **found = arena_need(&target->arena, (size_t)count, sizeof(struct consumer_member *));
     uint32_t *place = arena_need(&target->arena, (size_t)count, sizeof(*place));
+    uint32_t *hashes = arena_need(&target->arena, (size_t)count, sizeof(*hashes));
     int32_t *first = arena_need(&target->arena, (size_t)count, sizeof(*first));
     int32_t *second = arena_need(&target->arena, (size_t)count, sizeof(*second));
     int32_t known = 0;
 
-    for (const struct list *link = group->members.previous; link != &group->members; link = link->previous) {
-        struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, link);
+    for (const struct list *link = group->base.members.previous; link != &group->base.members; link = link->previous) {
+        struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
 
         if (member != newest) {
-            place[known] = (uint32_t)((uint64_t)(int64_t)(int32_t)member->hash * 0x9e3779b97f4a7c15U >> shift);
+            hashes[known] = java_hash(member->base.id);
+            place[known] = (uint32_t)((uint64_t)(int64_t)(int32_t)hashes[known] * 0x9e3779b97f4a7c15U >> shift);
             found[known++] = member;
         }
     }
     java_order(place, known, group->places, first, &target->arena);
     for (int32_t i = 0; i < known; i++) {
-        place[i] = java_bucket(found[first[i]]->hash, places);
+        place[i] = java_bucket(hashes[first[i]], places);
     }
     if (newest != NULL) {
-        place[known] = java_bucket(newest->hash, places);
+        place[known] = java_bucket(java_hash(newest->base.id), places);
         first[known] = known;
-        found[known] = LIST_ENTRY(&newest->link, struct consumer_member, link);
+        found[known] = LIST_ENTRY(&newest->base.link, struct consumer_member, base.link);
     }
     java_order(place, count, places, second, &target->arena);
     target->members = arena_need(&target->arena, (size_t)count, sizeof(struct consumer_member *));
@@ -233,7 +235,7 @@ static void member_gather_shares(struct target *target, int32_t number)
 
 static void gather_members(struct target *target)
 {
-    const int32_t count = target->group->member_count;
+    const int32_t count = target->group->base.member_count;
     target->assign.alike = consumer_group_alike(target->group);
     target->assign.member_count = count;
     target->assign.members = arena_need(&target->arena, (size_t)count, sizeof(*target->assign.members));
@@ -241,7 +243,8 @@ static void gather_members(struct target *target)
     for (int32_t i = 0; i < count; i++) {
         struct assign_member *row = &target->assign.members[i];
 
-        *row = (struct assign_member){.id = target->members[i]->id, .instance_id = target->members[i]->instance_id};
+        *row = (struct assign_member){.id = target->members[i]->base.id,
+                                      .instance_id = target->members[i]->instance_id};
         if (target->assign.alike) {
             row->topics = target->by_name;
             row->topic_count = target->assign.topic_count;
@@ -274,7 +277,7 @@ static void take_over(struct target *target)
         made = assignment_make(held, row->share_count);
         memory_free(member->target);
         member->target = made;
-        consumer_member_changed(target->group, member, CONSUMER_CHANGE_TARGET);
+        epoch_member_changed(&member->base, MEMBER_CHANGE_TARGET);
     }
 }
 
@@ -298,7 +301,5 @@ void consumer_group_assign(struct consumer_group *group, const struct consumer_m
     take_over(&target);
     map_deinit(&target.by_id);
     arena_deinit(&target.arena);
-    group->assignment_epoch = group->epoch;
-    group->assignment_ms = step->wall_ms;
-    group->assignment_changed = true;
+    epoch_group_assigned(&group->base, step->wall_ms);
 }

@@ -49,10 +49,10 @@ void streams_group_show_endpoints(const struct streams_group *group, struct stre
 {
     response->partitions_by_user_endpoint_count = 0;
     response->partitions_by_user_endpoint =
-        arena_need(arena, (size_t)group->member_count, sizeof(*response->partitions_by_user_endpoint));
-    LIST_EACH(link, &group->members)
+        arena_need(arena, (size_t)group->base.member_count, sizeof(*response->partitions_by_user_endpoint));
+    LIST_EACH(link, &group->base.members)
     {
-        const struct streams_member *member = LIST_ENTRY(link, struct streams_member, link);
+        const struct streams_member *member = LIST_ENTRY(link, struct streams_member, base.link);
         struct streams_group_heartbeat_response_partitions_by_user_endpoint *row;
 
         if (member->endpoint_host.data == NULL) {

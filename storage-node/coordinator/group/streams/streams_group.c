@@ -4,8 +4,7 @@
 #include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/group/classic/classic_members.h"
-#include "storage-node/coordinator/group/consumer/consumer_members.h"
+#include "storage-node/coordinator/group/streams/streams_records.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 /* The highest start of the endpoint information epoch; it leaves as many values for increments. */
@@ -20,49 +19,37 @@ struct beat {
     struct streams_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
+    struct heartbeat_error error;
     const struct streams_tasks *owned; /* the tasks that the member reported; NULL: not sent */
     struct streams_member *member;
     bool delayed; /* a new target assignment is needed but postponed */
 };
 
-static bool beat_refuse(const struct beat *beat, int16_t error, struct string message)
-{
-    beat->response->error_code = error;
-    beat->response->error_message = message;
-    return false;
-}
-
 /* --- the group epoch --- */
 
-static void group_bump(struct streams_group *group)
-{
-    group->epoch++;
-    group->epoch_changed = true;
-}
-
 /* Recomputes the plan if it is missing or the topology's topics have changed, and bumps the group epoch on a change. */
-static void group_look(struct streams_group *group, const struct group_step *step)
+static void refresh_plan(struct streams_group *group, const struct group_step *step)
 {
     const int64_t offset = image_offset(step->image);
     uint64_t hash;
     int32_t validated;
 
-    if (group->plan != NULL && group->topics_offset == offset) {
+    if (group->plan != NULL && group->base.topics_offset == offset) {
         return;
     }
     hash = streams_topics_hash(group->topology, step->image);
-    group->topics_offset = offset;
-    if (group->plan != NULL && hash == group->topics_hash) {
+    group->base.topics_offset = offset;
+    if (group->plan != NULL && hash == group->base.topics_hash) {
         return;
     }
     streams_plan_destroy(group->plan);
     group->plan = streams_plan_make(group->topology, step->image);
     validated = group->plan->tasks != NULL ? group->topology->value.epoch : -1;
-    if (hash != group->topics_hash || validated != group->validated_epoch) {
-        group->topics_hash = hash;
+    if (hash != group->base.topics_hash || validated != group->validated_epoch) {
+        group->base.topics_hash = hash;
         group->validated_epoch = validated;
         group->endpoints_epoch++; /* a task that stays in place may have gained a partition */
-        group_bump(group);
+        epoch_group_bump(&group->base);
     }
 }
 
@@ -70,14 +57,11 @@ static void group_look(struct streams_group *group, const struct group_step *ste
 static bool group_maybe_assign(struct streams_group *group, const struct streams_limits *limits,
                                const struct group_step *step)
 {
-    const int64_t age_ms = step->wall_ms - group->assignment_ms; /* negative if the clock was set back */
-
-    if (group->assignment_epoch >= group->epoch || group->plan->tasks == NULL) {
+    if (group->base.assignment_epoch >= group->base.epoch || group->plan->tasks == NULL) {
         return false;
     }
     if (group->delay_ms > step->now_ms ||
-        (group->assignment_ms != 0 && age_ms >= 0 &&
-         age_ms < group_interval_ms(limits->assignment_interval_ms, group->member_count))) {
+        !epoch_group_may_assign(&group->base, limits->assignment_interval_ms, step->wall_ms)) {
         return true;
     }
     group->delay_ms = 0;
@@ -87,63 +71,31 @@ static bool group_maybe_assign(struct streams_group *group, const struct streams
 
 /* --- finding the member --- */
 
-static bool owns_only(const struct member_assignment *owned, const struct member_assignment *assigned)
+/* Whether the member reports its tasks, and all of them are still assigned to it. */
+static bool owns_only_assigned(const struct streams_tasks *owned, const struct streams_member *member)
 {
-    for (int32_t i = 0; i < assignment_topic_count(owned); i++) {
-        const struct assigned_topic *topic = assignment_find(assigned, owned->topics[i].id);
-
-        for (int32_t k = 0; k < owned->topics[i].count; k++) {
-            if (assigned_topic_find(topic, owned->topics[i].partitions[k]) < 0) {
-                return false;
-            }
-        }
-    }
-    return true;
-}
-
-/* Fences a member with a wrong epoch. The previous epoch is accepted, because the response with the new one may have
- * been lost, but only if the member reports its tasks and all of them are still assigned to it. */
-static bool beat_check_epoch(const struct beat *beat)
-{
-    const int32_t epoch = beat->request->member_epoch;
-    const struct streams_member *member = beat->member;
-
-    if (epoch == MEMBER_EPOCH_JOIN || epoch == member->epoch ||
-        (epoch < member->epoch && epoch == member->previous_epoch && beat->owned != NULL &&
-         owns_only(beat->owned->by_role[TASK_ACTIVE], member->assigned.by_role[TASK_ACTIVE]) &&
-         owns_only(beat->owned->by_role[TASK_STANDBY], member->assigned.by_role[TASK_STANDBY]))) {
-        return true;
-    }
-    return beat_refuse(beat, ERROR_FENCED_MEMBER_EPOCH,
-                       arena_format(beat->arena,
-                                    "The member epoch is %d, not %d. Abandon all tasks and rejoin the group.",
-                                    member->epoch, epoch));
+    return owned != NULL && assignment_within(owned->by_role[TASK_ACTIVE], member->assigned.by_role[TASK_ACTIVE]) &&
+           assignment_within(owned->by_role[TASK_STANDBY], member->assigned.by_role[TASK_STANDBY]);
 }
 
 static bool beat_find_member(struct beat *beat)
 {
-    const struct string id = beat->request->member_id;
+    const struct streams_group_heartbeat_request *request = beat->request;
+    struct epoch_group *group = &beat->group->base;
 
-    beat->member = streams_member_find(beat->group, id);
+    beat->member = epoch_member_find(group, request->member_id);
     if (beat->member != NULL) {
-        return beat_check_epoch(beat);
+        return epoch_member_check_epoch(&beat->member->base, request->member_epoch,
+                                        owns_only_assigned(beat->owned, beat->member), &beat->error);
     }
-    if (beat->request->member_epoch != MEMBER_EPOCH_JOIN) {
-        return beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID,
-                           arena_format(beat->arena, "%.*s is not a member of group %.*s.", STRING_ARGS(id),
-                                        STRING_ARGS(beat->request->group_id)));
+    if (request->member_epoch != MEMBER_EPOCH_JOIN) {
+        return heartbeat_reject_unknown(&beat->error, request->group_id, request->member_id);
     }
-    if (beat->group->member_count >= beat->limits->size_max) {
-        return beat_refuse(beat, ERROR_GROUP_MAX_SIZE_REACHED,
-                           arena_format(beat->arena, "The group has reached its maximum size of %d members.",
-                                        beat->group->member_count));
-    }
-    if (beat->group->member_count == 0 && beat->limits->initial_delay_ms > 0) {
+    beat->member = epoch_group_admit(group, request->member_id, beat->limits->size_max, &beat->error);
+    if (beat->member != NULL && group->member_count == 1 && beat->limits->initial_delay_ms > 0) {
         beat->group->delay_ms = beat->step->now_ms + beat->limits->initial_delay_ms;
     }
-    beat->member = streams_member_add(beat->group, id);
-    streams_member_changed(beat->group, beat->member, CONSUMER_CHANGE_ALL);
-    return true;
+    return beat->member != NULL;
 }
 
 /* --- applying the request --- */
@@ -157,7 +109,7 @@ static bool beat_take_topology(const struct beat *beat)
     struct streams_topology *topology;
 
     if (told == NULL && group->topology == NULL) {
-        return beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("The member must rejoin the group."));
+        return heartbeat_reject(&beat->error, ERROR_UNKNOWN_MEMBER_ID, STRING("The member must rejoin the group."));
     }
     if (told == NULL || (group->topology != NULL && group->topology->value.epoch > told->epoch)) {
         return true;
@@ -167,10 +119,10 @@ static bool beat_take_topology(const struct beat *beat)
         streams_topology_destroy(topology);
         return true;
     }
-    if (group->topology != NULL && group->member_count > 0) {
+    if (group->topology != NULL && group->base.member_count > 0) {
         streams_topology_destroy(topology);
-        return beat_refuse(beat, ERROR_INVALID_REQUEST,
-                           STRING("The group has members with a different topology. Stop them first."));
+        return heartbeat_reject(&beat->error, ERROR_INVALID_REQUEST,
+                                STRING("The group has members with a different topology. Stop them first."));
     }
     streams_topology_destroy(group->topology);
     streams_plan_destroy(group->plan);
@@ -217,23 +169,15 @@ static bool beat_update_member(const struct beat *beat)
     struct streams_member *member = beat->member;
     bool changed = update_tags(beat);
 
-    if (request->rack_id.data != NULL) {
-        changed |= set_string(&member->rack_id, request->rack_id);
-    }
+    changed |= epoch_member_update(&member->base, request->rack_id, request->rebalance_timeout_ms, beat->client);
     if (request->process_id.data != NULL) {
         changed |= set_string(&member->process_id, request->process_id);
     }
     changed |= update_endpoint(beat);
-    if (request->rebalance_timeout_ms != -1 && request->rebalance_timeout_ms != member->rebalance_timeout_ms) {
-        member->rebalance_timeout_ms = request->rebalance_timeout_ms;
-        changed = true;
-    }
     if (request->topology != NULL && request->topology->epoch != member->topology_epoch) {
         member->topology_epoch = request->topology->epoch;
         changed = true;
     }
-    changed |= set_string(&member->client_id, beat->client->id);
-    changed |= set_string(&member->client_host, beat->client->host);
     return changed;
 }
 
@@ -326,21 +270,11 @@ static void beat_show_endpoints(const struct beat *beat)
  * released. */
 static bool beat_may_have_missed_tasks(const struct beat *beat)
 {
-    const struct streams_tasks *assigned = &beat->member->assigned;
-
-    return beat->request->member_epoch != beat->member->epoch ||
-           (beat->owned != NULL &&
-            (!assignment_same(beat->owned->by_role[TASK_ACTIVE], assigned->by_role[TASK_ACTIVE]) ||
-             !assignment_same(beat->owned->by_role[TASK_STANDBY], assigned->by_role[TASK_STANDBY])));
+    return beat->request->member_epoch != beat->member->base.epoch ||
+           (beat->owned != NULL && !streams_tasks_same(beat->owned, &beat->member->assigned));
 }
 
 /* --- the heartbeat --- */
-
-static void group_session(struct streams_group *group, struct streams_member *member, int64_t end_ms)
-{
-    member->session_ms = end_ms;
-    group->next_ms = end_ms < group->next_ms ? end_ms : group->next_ms;
-}
 
 static void group_stop(struct streams_group *group, const struct streams_group_heartbeat_request *request)
 {
@@ -349,26 +283,27 @@ static void group_stop(struct streams_group *group, const struct streams_group_h
     }
 }
 
-static void group_remove(struct streams_group *group, struct streams_member *member)
+/* Call once for each member that has left or expired. */
+static void on_member_removed(struct streams_group *group)
 {
-    streams_member_remove(group, member);
-    if (group->member_count == 0) {
+    if (group->base.member_count == 0) {
         free_string(group->stopper); /* a shutdown request must not stop the application's next start */
         group->stopper = STRING_NULL;
     }
     group->endpoints_epoch++;
-    group_bump(group);
+    epoch_group_bump(&group->base);
 }
 
 static void beat_leave(struct beat *beat)
 {
-    beat->member = streams_member_find(beat->group, beat->request->member_id);
+    beat->member = epoch_member_find(&beat->group->base, beat->request->member_id);
     if (beat->member == NULL) {
-        (void)beat_refuse(beat, ERROR_UNKNOWN_MEMBER_ID, STRING("The member is not in the group."));
+        (void)heartbeat_reject(&beat->error, ERROR_UNKNOWN_MEMBER_ID, STRING("The member is not in the group."));
         return;
     }
     group_stop(beat->group, beat->request);
-    group_remove(beat->group, beat->member);
+    epoch_member_remove(&beat->member->base);
+    on_member_removed(beat->group);
     beat->response->member_id = beat->request->member_id;
     beat->response->member_epoch = beat->request->member_epoch;
 }
@@ -379,13 +314,13 @@ static bool beat_plan(struct beat *beat)
 {
     struct streams_group *group = beat->group;
 
-    group_look(group, beat->step);
+    refresh_plan(group, beat->step);
     if (group->plan->error != ERROR_NONE) {
-        return beat_refuse(beat, group->plan->error, arena_copy_string(beat->arena, group->plan->detail));
+        return heartbeat_reject(&beat->error, group->plan->error, arena_copy_string(beat->arena, group->plan->detail));
     }
     if (beat->limits->standby_count != group->standby_count) {
         group->standby_count = beat->limits->standby_count;
-        group_bump(group);
+        epoch_group_bump(&group->base);
     }
     beat->delayed = group_maybe_assign(group, beat->limits, beat->step);
     return true;
@@ -416,14 +351,15 @@ static struct streams_tasks *beat_owned(const struct streams_group_heartbeat_req
 }
 
 void streams_group_heartbeat(struct streams_group *group, const struct streams_group_heartbeat_request *request,
-                             const struct classic_client *client, const struct streams_limits *limits,
-                             struct streams_group_heartbeat_response *response, struct arena *arena,
-                             struct group_step *step)
+                             const struct classic_client *client, struct streams_group_heartbeat_response *response,
+                             struct arena *arena, struct group_step *step)
 {
+    const struct streams_limits *limits = step->streams;
     struct beat beat = {.group = group, .request = request, .client = client, .limits = limits, .response = response,
                         .arena = arena, .step = step, .owned = beat_owned(request, arena)};
     bool moved;
 
+    beat.error = (struct heartbeat_error){&response->error_code, &response->error_message, arena};
     if (request->member_epoch < 0) {
         beat_leave(&beat);
         return;
@@ -432,10 +368,10 @@ void streams_group_heartbeat(struct streams_group *group, const struct streams_g
         return;
     }
     if (beat_update_member(&beat)) {
-        streams_member_changed(group, beat.member, CONSUMER_CHANGE_METADATA);
-        group_bump(group);
+        epoch_member_changed(&beat.member->base, MEMBER_CHANGE_METADATA);
+        epoch_group_bump(&group->base);
     }
-    group_session(group, beat.member, step->now_ms + limits->session_timeout_ms);
+    epoch_member_renew_session(&beat.member->base, limits->session_timeout_ms, step->now_ms);
     group_stop(group, request);
     if (!beat_plan(&beat)) {
         return;
@@ -446,34 +382,13 @@ void streams_group_heartbeat(struct streams_group *group, const struct streams_g
         beat_show_tasks(&beat);
     }
     beat_show_status(&beat);
-    response->member_id = arena_copy_string(arena, beat.member->id);
-    response->member_epoch = beat.member->epoch;
-    response->heartbeat_interval_ms =
-        group_heartbeat_ms(limits->heartbeat_interval_ms,
-                           beat.member->state == STREAMS_STABLE && beat.member->epoch == group->epoch);
+    response->member_id = arena_copy_string(arena, beat.member->base.id);
+    response->member_epoch = beat.member->base.epoch;
+    response->heartbeat_interval_ms = epoch_member_heartbeat_ms(&beat.member->base, limits->heartbeat_interval_ms);
     beat_show_endpoints(&beat);
 }
 
-/* --- commits --- */
-
-int16_t streams_group_check_commit(const struct streams_group *group, struct string member_id, int32_t epoch,
-                                   bool *partitions)
-{
-    const struct streams_member *member;
-
-    *partitions = false;
-    if (epoch < 0 && group->member_count == 0) {
-        return ERROR_NONE; /* an admin client */
-    }
-    member = streams_member_find(group, member_id);
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
-    /* A commit can race with the heartbeat that raises the member epoch. With an older epoch, the member may still
-     * commit the partitions of tasks that it has owned since that epoch. */
-    *partitions = epoch < member->epoch;
-    return epoch > member->epoch ? ERROR_STALE_MEMBER_EPOCH : ERROR_NONE;
-}
+/* --- the table of operations --- */
 
 /* Whether one of the tasks reads the partition and was assigned no later than `epoch`. */
 static bool tasks_read(const struct streams_group *group, const struct member_assignment *tasks, int32_t epoch,
@@ -481,108 +396,84 @@ static bool tasks_read(const struct streams_group *group, const struct member_as
 {
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
-        const struct assigned_topic *held;
         struct uuid id;
-        int32_t at;
 
-        if (!streams_part_reads(part, topic) || !streams_id_pack(part->subtopology_id, &id)) {
-            continue;
-        }
-        held = assignment_find(tasks, id);
-        at = assigned_topic_find(held, partition);
-        if (at >= 0 && held->epochs != NULL && epoch >= held->epochs[at]) {
+        if (streams_part_reads(part, topic) && streams_id_pack(part->subtopology_id, &id) &&
+            assignment_has_since(tasks, id, partition, epoch)) {
             return true;
         }
     }
     return false;
 }
 
-int16_t streams_group_check_partition(const struct streams_group *group, struct string member_id, int32_t epoch,
-                                      struct string topic, int32_t partition)
+/* A member owns a partition if one of its active tasks reads it. */
+static int16_t check_partition(const void *state, const struct group_commit *commit, struct string topic,
+                               struct uuid topic_id, int32_t partition)
 {
-    const struct streams_member *member = streams_member_find(group, member_id);
+    const struct streams_group *group = state;
+    const struct streams_member *member = epoch_member_find(&group->base, commit->member_id);
 
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
+    (void)topic_id;
     return group->topology != NULL &&
-                   (tasks_read(group, member->assigned.by_role[TASK_ACTIVE], epoch, topic, partition) ||
-                    tasks_read(group, member->revoking.by_role[TASK_ACTIVE], epoch, topic, partition))
+                   (tasks_read(group, member->assigned.by_role[TASK_ACTIVE], commit->epoch, topic, partition) ||
+                    tasks_read(group, member->revoking.by_role[TASK_ACTIVE], commit->epoch, topic, partition))
                ? ERROR_NONE
                : ERROR_STALE_MEMBER_EPOCH;
 }
 
-int16_t streams_group_check_fetch(const struct streams_group *group, struct string member_id, int32_t epoch)
+static void tick(void *state, struct group_step *step)
 {
-    const struct streams_member *member;
-
-    if (member_id.data == NULL && epoch < 0) {
-        return ERROR_NONE;
-    }
-    member = streams_member_find(group, member_id);
-    if (member == NULL) {
-        return ERROR_UNKNOWN_MEMBER_ID;
-    }
-    return epoch == member->epoch ? ERROR_NONE : ERROR_STALE_MEMBER_EPOCH;
-}
-
-/* --- timeouts --- */
-
-void streams_group_tick(struct streams_group *group, const struct group_step *step)
-{
-    struct list *link = group->members.next;
-
-    group->next_ms = GROUP_NEVER;
-    while (link != &group->members) {
-        struct streams_member *member = LIST_ENTRY(link, struct streams_member, link);
-        const int64_t due_ms = member->session_ms < member->revoke_ms ? member->session_ms : member->revoke_ms;
-
-        link = link->next;
-        if (due_ms <= step->now_ms) {
-            group_remove(group, member);
-        } else if (due_ms < group->next_ms) {
-            group->next_ms = due_ms;
-        }
+    for (int32_t expired = epoch_group_expire(state, step->now_ms); expired > 0; expired--) {
+        on_member_removed(state);
     }
 }
 
-void streams_group_begin(struct streams_group *group, int32_t session_timeout_ms, int64_t now_ms)
+static void begin(void *state, const struct group_step *step)
 {
-    consumer_departed_free(&group->departed); /* replay queued these from tombstones that are already in the log */
-    group->next_ms = GROUP_NEVER;
+    struct epoch_group *group = state;
+
+    epoch_group_begin(group, step->now_ms);
     LIST_EACH(link, &group->members)
     {
-        struct streams_member *member = LIST_ENTRY(link, struct streams_member, link);
-
-        group_session(group, member, now_ms + session_timeout_ms);
-        member->revoke_ms = member->state == STREAMS_UNREVOKED ? now_ms + member->rebalance_timeout_ms : GROUP_NEVER;
-        group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
+        epoch_member_renew_session(LIST_ENTRY(link, struct epoch_member, link), step->streams->session_timeout_ms,
+                                   step->now_ms);
     }
 }
 
-bool streams_group_reads(const struct streams_group *group, struct string topic)
+static bool subscribes(const void *state, struct string topic)
 {
-    return group->member_count > 0 && group->topology != NULL && streams_topology_reads(group->topology, topic);
+    const struct streams_group *group = state;
+
+    return group->base.member_count > 0 && group->topology != NULL && streams_topology_reads(group->topology, topic);
 }
 
-const char *streams_group_state_name(const struct streams_group *group)
+static const char *state_name(const void *state)
 {
-    if (group->member_count == 0) {
-        return "Empty";
-    }
-    if (group->validated_epoch < 0) {
-        return "NotReady";
-    }
-    if (group->epoch > group->assignment_epoch) {
-        return "Assigning";
-    }
-    LIST_EACH(link, &group->members)
-    {
-        const struct streams_member *member = LIST_ENTRY(link, struct streams_member, link);
+    const struct streams_group *group = state;
 
-        if (member->state != STREAMS_STABLE || member->epoch != group->assignment_epoch) {
-            return "Reconciling";
-        }
-    }
-    return "Stable";
+    return group->base.member_count > 0 && group->validated_epoch < 0 ? "NotReady" : epoch_group_state_name(state);
 }
+
+const struct group_ops STREAMS_GROUP_OPS = {
+    .name = "streams",
+    .group_record = STREAMS_RECORD_GROUP,
+    .destroy = streams_group_destroy,
+    .begin = begin,
+    .tick = tick,
+    .status = epoch_group_status,
+    .state_name = state_name,
+    .subscribes = subscribes,
+    .check_commit = epoch_group_check_commit,
+    .group_keys = RECORD_TYPE_BIT(STREAMS_RECORD_GROUP) | RECORD_TYPE_BIT(STREAMS_RECORD_TARGET) |
+                  RECORD_TYPE_BIT(STREAMS_RECORD_TOPOLOGY),
+    .named_keys = RECORD_TYPE_BIT(STREAMS_RECORD_MEMBER) | RECORD_TYPE_BIT(STREAMS_RECORD_MEMBER_TARGET) |
+                  RECORD_TYPE_BIT(STREAMS_RECORD_CURRENT),
+    .create = streams_group_create,
+    .check_partition = check_partition,
+    .check_fetch = epoch_group_check_fetch,
+    .is_dirty = streams_group_is_dirty,
+    .mark_dirty = streams_group_mark_dirty,
+    .write = streams_group_write,
+    .erase = streams_group_erase,
+    .replay = streams_group_replay,
+};

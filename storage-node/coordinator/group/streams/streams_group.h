@@ -1,6 +1,6 @@
 /* A group of the streams protocol (KIP-1071). The coordinator knows the application's topology, determines its internal
- * topics and assigns its tasks. Epochs and member states are those of a consumer group (consumer_group.h), but the unit
- * of assignment is a task, in one of two roles:
+ * topics and assigns its tasks. It is an epoch-based group (../base/epoch_group.h) whose unit of assignment is a
+ * task, in one of two roles:
  *
  *     active     the one member that processes the task
  *     standby    a member that follows the task's changelog, to take over quickly
@@ -20,8 +20,9 @@
 #ifndef COORDINATOR_STREAMS_GROUP_H
 #define COORDINATOR_STREAMS_GROUP_H
 
-#include "common/base/map.h"
-#include "storage-node/coordinator/group/consumer/consumer_group.h"
+#include "common/metadata/image.h"
+#include "storage-node/coordinator/group/base/epoch_group.h"
+#include "storage-node/coordinator/group/base/member_assignment.h"
 #include "storage-node/coordinator/group/streams/streams_topology.h"
 
 #include "wire/streams_group_heartbeat.h"
@@ -38,9 +39,6 @@ struct streams_limits {
 
 enum task_role { TASK_ACTIVE, TASK_STANDBY, TASK_ROLES };
 
-/* The values are those of Kafka's records. */
-enum streams_state { STREAMS_STABLE = 1, STREAMS_UNREVOKED = 2, STREAMS_UNRELEASED = 3 };
-
 /* Each role's tasks are sorted; NULL: none. */
 struct streams_tasks {
     struct member_assignment *by_role[TASK_ROLES];
@@ -52,89 +50,46 @@ struct streams_tag {
 };
 
 struct streams_member {
-    struct list link;    /* in the group's `members`, in join order */
-    struct list changed; /* in the group's `changed` */
-    unsigned changes;    /* flags of enum consumer_change */
-    struct string id;    /* owned, like all strings, tags and tasks here */
-    struct string rack_id;
-    struct string client_id;
-    struct string client_host;
-    struct string process_id;
+    struct epoch_member base;
+    struct string process_id;    /* owned, like all strings, tags and tasks here */
     struct string endpoint_host; /* where the application serves interactive queries; null: none */
     uint16_t endpoint_port;
     int32_t tag_count;
     struct streams_tag *tags;
-    int32_t rebalance_timeout_ms;
     int32_t topology_epoch;
-    int32_t epoch;
-    int32_t previous_epoch;
-    enum streams_state state;
     struct streams_tasks assigned;
     struct streams_tasks revoking;
     struct streams_tasks target;
-    int64_t session_ms; /* monotonic: when its session expires */
-    int64_t revoke_ms;  /* monotonic: the deadline to revoke tasks, or GROUP_NEVER */
 };
 
 struct streams_group {
-    int32_t epoch;
-    int32_t assignment_epoch;
-    int64_t assignment_ms;  /* wall clock: when the target was computed; 0: never */
+    struct epoch_group base;
     int32_t validated_epoch; /* the topology epoch if all its topics are ready, else -1 */
     int32_t standby_count;  /* the setting that the group epoch reflects; -1: unknown */
-    uint64_t topics_hash;
-    int64_t topics_offset;  /* the offset of the metadata image that the plan was last checked against; -1: none */
-    int32_t member_count;
-    struct list members;
-    struct map by_id;
     struct streams_topology *topology; /* owned; NULL: no member has sent one yet */
     struct streams_plan *plan;         /* owned; NULL: not computed yet */
     int32_t endpoints_epoch;           /* rises when an endpoint or its partitions change; not persisted */
     bool endpoints_epoch_drawn;        /* `endpoints_epoch` has its random start */
     struct string stopper; /* owned; the member that requested the application's shutdown; null: none */
     int64_t delay_ms; /* monotonic: the end of the initial rebalance delay; 0: none */
-    int64_t next_ms;  /* monotonic: when to tick next; never later than the earliest deadline */
-    /* Changes that are not written yet. */
-    struct list changed;  /* of struct streams_member */
-    struct list departed; /* of struct consumer_departed */
-    bool topology_changed;
-    bool epoch_changed;
-    bool assignment_changed;
+    bool topology_changed; /* its record needs to be written */
 };
 
-struct streams_group *streams_group_create(void);
-void streams_group_destroy(struct streams_group *group); /* NULL is allowed */
+/* Its `create` returns an empty struct streams_group. */
+extern const struct group_ops STREAMS_GROUP_OPS;
 
 /* StreamsGroupHeartbeat: joins, updates, reconciles or removes a member. The caller has validated the request and its
  * topology. Fills the response, including any error, with data in `arena`. Afterwards group->plan, if set, lists the
  * missing internal topics. */
 void streams_group_heartbeat(struct streams_group *group, const struct streams_group_heartbeat_request *request,
-                             const struct classic_client *client, const struct streams_limits *limits,
-                             struct streams_group_heartbeat_response *response, struct arena *arena,
-                             struct group_step *step);
-/* These validate offset commits and fetches like their consumer_group_check_* counterparts, and return the error code.
- * A member owns a partition if one of its active tasks reads it. */
-int16_t streams_group_check_commit(const struct streams_group *group, struct string member_id, int32_t epoch,
-                                   bool *partitions);
-int16_t streams_group_check_partition(const struct streams_group *group, struct string member_id, int32_t epoch,
-                                      struct string topic, int32_t partition);
-int16_t streams_group_check_fetch(const struct streams_group *group, struct string member_id, int32_t epoch);
-/* Removes the members whose session or rebalance timeout has expired. Call when group->next_ms is reached. */
-void streams_group_tick(struct streams_group *group, const struct group_step *step);
-/* Call when loading has finished. Gives every member its full timeouts from `now_ms`. */
-void streams_group_begin(struct streams_group *group, int32_t session_timeout_ms, int64_t now_ms);
-bool streams_group_reads(const struct streams_group *group, struct string topic);
-/* Kafka's name of the group's state, such as "Stable". */
-const char *streams_group_state_name(const struct streams_group *group);
+                             const struct classic_client *client, struct streams_group_heartbeat_response *response,
+                             struct arena *arena, struct group_step *step);
 
 /* --- internal to this folder --- */
 
 /* streams_members.c */
-struct streams_member *streams_member_find(const struct streams_group *group, struct string id); /* NULL: none */
-struct streams_member *streams_member_add(struct streams_group *group, struct string id);
-/* Removes and frees the member, and queues its tombstones. */
-void streams_member_remove(struct streams_group *group, struct streams_member *member);
-void streams_member_changed(struct streams_group *group, struct streams_member *member, unsigned changes);
+void *streams_group_create(void);
+void streams_group_destroy(void *state);
 /* Copies the tags. Returns whether they changed. */
 bool streams_member_set_tags(struct streams_member *member, const struct streams_tag *tags, int32_t count);
 /* Replaces the tasks of a role with a sorted copy of `topics`. `arena` is scratch memory. */

@@ -45,16 +45,7 @@ static struct member_assignment *select_tasks(struct arena *arena, const struct 
 
 static bool tasks_meet(const struct member_assignment *a, const struct member_assignment *b)
 {
-    for (int32_t i = 0; i < assignment_topic_count(a); i++) {
-        const struct assigned_topic *other = assignment_find(b, a->topics[i].id);
-
-        for (int32_t k = 0; other != NULL && k < a->topics[i].count; k++) {
-            if (assigned_topic_find(other, a->topics[i].partitions[k]) >= 0) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return a != NULL && assignment_overlaps(b, a->topics, a->count);
 }
 
 static bool any_tasks(const struct streams_tasks *tasks)
@@ -94,7 +85,7 @@ static void leave_held(struct reconcile *reconcile, const struct streams_member 
 static void find_changes(struct reconcile *reconcile)
 {
     const struct streams_member *member = reconcile->member;
-    const int32_t epoch = reconcile->group->assignment_epoch;
+    const int32_t epoch = reconcile->group->base.assignment_epoch;
 
     for (int role = 0; role < TASK_ROLES; role++) {
         const struct member_assignment *has = member->assigned.by_role[role];
@@ -104,9 +95,9 @@ static void find_changes(struct reconcile *reconcile)
         reconcile->lost.by_role[role] = select_tasks(&reconcile->arena, has, target, false, epoch);
         reconcile->gained.by_role[role] = select_tasks(&reconcile->arena, target, has, false, epoch);
     }
-    LIST_EACH(link, &reconcile->group->members)
+    LIST_EACH(link, &reconcile->group->base.members)
     {
-        const struct streams_member *holder = LIST_ENTRY(link, struct streams_member, link);
+        const struct streams_member *holder = LIST_ENTRY(link, struct streams_member, base.link);
 
         /* The member's own tasks do not conflict: it revokes them before it gains any. */
         for (int role = 0; holder != member && role < TASK_ROLES; role++) {
@@ -136,12 +127,12 @@ static void take_over(struct reconcile *reconcile, struct streams_tasks *into, c
     }
 }
 
-static enum streams_state next_state(const struct reconcile *reconcile, bool revokes)
+static enum member_state next_state(const struct reconcile *reconcile, bool revokes)
 {
     if (revokes) {
-        return STREAMS_UNREVOKED;
+        return MEMBER_UNREVOKED;
     }
-    return reconcile->unreleased ? STREAMS_UNRELEASED : STREAMS_STABLE;
+    return reconcile->unreleased ? MEMBER_UNRELEASED : MEMBER_STABLE;
 }
 
 static bool member_advance(struct reconcile *reconcile, int64_t now_ms)
@@ -150,20 +141,15 @@ static bool member_advance(struct reconcile *reconcile, int64_t now_ms)
     struct streams_member *member = reconcile->member;
     const bool revokes = still_owned(reconcile->owned, &reconcile->lost);
     const bool moved = any_tasks(&reconcile->lost) || (!revokes && any_tasks(&reconcile->gained));
-    const enum streams_state state = next_state(reconcile, revokes);
-    const int32_t epoch = revokes ? member->epoch : group->assignment_epoch;
+    const enum member_state state = next_state(reconcile, revokes);
+    const int32_t epoch = revokes ? member->base.epoch : group->base.assignment_epoch;
 
-    if (!moved && state == member->state && epoch == member->epoch) {
+    if (!moved && state == member->base.state && epoch == member->base.epoch) {
         return false;
     }
     take_over(reconcile, &member->assigned, &reconcile->kept, revokes ? NULL : &reconcile->gained);
     take_over(reconcile, &member->revoking, revokes ? &reconcile->lost : NULL, NULL);
-    member->previous_epoch = member->epoch;
-    member->epoch = epoch;
-    member->state = state;
-    member->revoke_ms = revokes ? now_ms + member->rebalance_timeout_ms : GROUP_NEVER;
-    group->next_ms = member->revoke_ms < group->next_ms ? member->revoke_ms : group->next_ms;
-    streams_member_changed(group, member, CONSUMER_CHANGE_CURRENT);
+    epoch_member_advance(&member->base, state, epoch, now_ms);
     return moved;
 }
 
@@ -173,8 +159,8 @@ bool streams_member_reconcile(struct streams_group *group, struct streams_member
     struct reconcile reconcile = {.group = group, .member = member, .owned = owned};
     bool moved;
 
-    if ((member->state == STREAMS_STABLE && member->epoch == group->assignment_epoch) ||
-        (member->state == STREAMS_UNREVOKED && still_owned(owned, &member->revoking))) {
+    if ((member->base.state == MEMBER_STABLE && member->base.epoch == group->base.assignment_epoch) ||
+        (member->base.state == MEMBER_UNREVOKED && still_owned(owned, &member->revoking))) {
         return false;
     }
     arena_init(&reconcile.arena, SIZE_MAX / 2);

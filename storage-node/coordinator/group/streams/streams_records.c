@@ -1,16 +1,7 @@
 /* Encodes the changes of a streams group as Kafka's records; ../persistence.c appends them. */
 #include "storage-node/coordinator/group/streams/streams_records.h"
 
-#include "storage-node/coordinator/group/consumer/record_writer.h"
-
 #define STANDBY_CONFIG "num.standby.replicas"
-
-static void erase_member(struct record_writer *record, struct string id)
-{
-    record_tombstone(record, STREAMS_RECORD_CURRENT, id);
-    record_tombstone(record, STREAMS_RECORD_MEMBER_TARGET, id);
-    record_tombstone(record, STREAMS_RECORD_MEMBER, id);
-}
 
 /* --- the group --- */
 
@@ -26,12 +17,11 @@ static void put_group(struct record_writer *record, const struct streams_group *
     struct streams_group_metadata_value_last_assignment_configs config = {.key = STRING(STANDBY_CONFIG)};
     struct streams_group_metadata_value value;
 
-    arena_reset(&record->arena);
     record_key(record, STREAMS_RECORD_GROUP, STRING_NULL);
     config.value = arena_format(&record->arena, "%d", group->standby_count);
     streams_group_metadata_value_init(&value);
-    value.epoch = group->epoch;
-    value.metadata_hash = (int64_t)group->topics_hash;
+    value.epoch = group->base.epoch;
+    value.metadata_hash = (int64_t)group->base.topics_hash;
     value.validated_topology_epoch = group->validated_epoch;
     value.last_assignment_configs = &config;
     value.last_assignment_configs_count = group->standby_count >= 0 ? 1 : 0;
@@ -41,19 +31,18 @@ static void put_group(struct record_writer *record, const struct streams_group *
 
 /* --- members --- */
 
-static void put_member(struct record_writer *record, const struct streams_member *member)
+static void encode_member(struct record_writer *record, const struct epoch_member *base)
 {
+    const struct streams_member *member = (const struct streams_member *)base;
     struct streams_group_member_metadata_value_user_endpoint endpoint = {member->endpoint_host, member->endpoint_port};
     struct streams_group_member_metadata_value value;
 
-    arena_reset(&record->arena);
-    record_key(record, STREAMS_RECORD_MEMBER, member->id);
     streams_group_member_metadata_value_init(&value);
     value.instance_id = STRING_NULL;
-    value.rack_id = member->rack_id;
-    value.client_id = member->client_id;
-    value.client_host = member->client_host;
-    value.rebalance_timeout_ms = member->rebalance_timeout_ms;
+    value.rack_id = base->rack_id;
+    value.client_id = base->client_id;
+    value.client_host = base->client_host;
+    value.rebalance_timeout_ms = base->rebalance_timeout_ms;
     value.topology_epoch = member->topology_epoch;
     value.process_id = member->process_id;
     value.user_endpoint = member->endpoint_host.data != NULL ? &endpoint : NULL;
@@ -64,7 +53,6 @@ static void put_member(struct record_writer *record, const struct streams_member
         value.client_tags[i].value = member->tags[i].value;
     }
     streams_group_member_metadata_value_write(&value, &record->value, 0);
-    record_put(record);
 }
 
 static struct streams_group_target_assignment_member_value_active_tasks *
@@ -83,17 +71,15 @@ target_rows(const struct member_assignment *tasks, struct arena *arena, int32_t 
     return rows;
 }
 
-static void put_target(struct record_writer *record, const struct streams_member *member)
+static void encode_target(struct record_writer *record, const struct epoch_member *base)
 {
+    const struct streams_member *member = (const struct streams_member *)base;
     struct streams_group_target_assignment_member_value value;
 
-    arena_reset(&record->arena);
-    record_key(record, STREAMS_RECORD_MEMBER_TARGET, member->id);
     streams_group_target_assignment_member_value_init(&value);
     value.active_tasks = target_rows(member->target.by_role[TASK_ACTIVE], &record->arena, &value.active_tasks_count);
     value.standby_tasks = target_rows(member->target.by_role[TASK_STANDBY], &record->arena, &value.standby_tasks_count);
     streams_group_target_assignment_member_value_write(&value, &record->value, 0);
-    record_put(record);
 }
 
 /* Only active tasks are stored with their assignment epochs. */
@@ -115,17 +101,16 @@ current_rows(const struct member_assignment *tasks, bool epochs, struct arena *a
     return rows;
 }
 
-static void put_current(struct record_writer *record, const struct streams_member *member)
+static void encode_current(struct record_writer *record, const struct epoch_member *base)
 {
+    const struct streams_member *member = (const struct streams_member *)base;
     struct streams_group_current_member_assignment_value value;
     struct arena *arena = &record->arena;
 
-    arena_reset(&record->arena);
-    record_key(record, STREAMS_RECORD_CURRENT, member->id);
     streams_group_current_member_assignment_value_init(&value);
-    value.member_epoch = member->epoch;
-    value.previous_member_epoch = member->previous_epoch;
-    value.state = (int8_t)member->state;
+    value.member_epoch = base->epoch;
+    value.previous_member_epoch = base->previous_epoch;
+    value.state = (int8_t)(base->state + STREAMS_RECORD_FIRST_STATE);
     value.active_tasks =
         current_rows(member->assigned.by_role[TASK_ACTIVE], true, arena, &value.active_tasks_count);
     value.standby_tasks =
@@ -135,92 +120,44 @@ static void put_current(struct record_writer *record, const struct streams_membe
     value.standby_tasks_pending_revocation = current_rows(member->revoking.by_role[TASK_STANDBY], false, arena,
                                                           &value.standby_tasks_pending_revocation_count);
     streams_group_current_member_assignment_value_write(&value, &record->value, 0);
-    record_put(record);
-}
-
-static void put_changed(struct record_writer *record, const struct streams_group *group, enum consumer_change change,
-                        void (*put)(struct record_writer *record, const struct streams_member *member))
-{
-    LIST_EACH(link, &group->changed)
-    {
-        const struct streams_member *member = LIST_ENTRY(link, struct streams_member, changed);
-
-        if (member->changes & change) {
-            put(record, member);
-        }
-    }
 }
 
 /* --- the whole group --- */
 
-bool streams_group_is_dirty(const struct streams_group *group)
+bool streams_group_is_dirty(const void *state)
 {
-    return group->topology_changed || group->epoch_changed || group->assignment_changed ||
-           !list_empty(&group->changed) || !list_empty(&group->departed);
+    const struct streams_group *group = state;
+
+    return group->topology_changed || epoch_group_is_dirty(&group->base);
 }
 
-void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink)
+void streams_group_write(void *state, struct record_writer *record)
 {
-    struct record_writer record;
-    struct list *link;
+    struct streams_group *group = state;
 
-    record_begin(&record, id, sink);
-    LIST_EACH(gone, &group->departed)
-    {
-        erase_member(&record, LIST_ENTRY(gone, struct consumer_departed, link)->id);
-    }
-    consumer_departed_free(&group->departed);
-    put_changed(&record, group, CONSUMER_CHANGE_METADATA, put_member);
+    epoch_group_write_departed(&group->base, record);
+    epoch_group_write_members(&group->base, record, encode_member);
     if (group->topology_changed && group->topology != NULL) {
-        put_topology(&record, group);
+        put_topology(record, group);
     }
-    if (group->epoch_changed) {
-        put_group(&record, group);
-    }
-    put_changed(&record, group, CONSUMER_CHANGE_TARGET, put_target);
-    if (group->assignment_changed) {
-        record_key(&record, STREAMS_RECORD_TARGET, STRING_NULL);
-        streams_group_target_assignment_metadata_value_write(
-            &(struct streams_group_target_assignment_metadata_value){group->assignment_epoch, group->assignment_ms},
-            &record.value, 0);
-        record_put(&record);
-    }
-    put_changed(&record, group, CONSUMER_CHANGE_CURRENT, put_current);
-    record_end(&record);
     group->topology_changed = false;
-    group->epoch_changed = false;
-    group->assignment_changed = false;
-    while ((link = list_take_first(&group->changed)) != NULL) {
-        LIST_ENTRY(link, struct streams_member, changed)->changes = 0;
+    if (group->base.epoch_changed) {
+        put_group(record, group);
     }
+    epoch_group_write_assignments(&group->base, record, encode_target, encode_current);
 }
 
-void streams_group_unwritten(struct streams_group *group)
+void streams_group_mark_dirty(void *state)
 {
+    struct streams_group *group = state;
+
     group->topology_changed = group->topology != NULL;
-    group->epoch_changed = true;
-    group->assignment_changed = true;
-    LIST_EACH(link, &group->members)
-    {
-        streams_member_changed(group, LIST_ENTRY(link, struct streams_member, link), CONSUMER_CHANGE_ALL);
-    }
+    epoch_group_mark_dirty(&group->base);
 }
 
-void streams_group_tombstone(const struct streams_group *group, struct string id, const struct consumer_sink *sink)
+void streams_group_erase(const void *state, struct record_writer *record)
 {
-    struct record_writer record;
-
-    record_begin(&record, id, sink);
-    LIST_EACH(link, &group->members)
-    {
-        erase_member(&record, LIST_ENTRY(link, struct streams_member, link)->id);
-    }
-    LIST_EACH(link, &group->departed)
-    {
-        erase_member(&record, LIST_ENTRY(link, struct consumer_departed, link)->id);
-    }
-    record_tombstone(&record, STREAMS_RECORD_TARGET, STRING_NULL);
-    record_tombstone(&record, STREAMS_RECORD_TOPOLOGY, STRING_NULL);
-    record_tombstone(&record, STREAMS_RECORD_GROUP, STRING_NULL);
-    record_end(&record);
+    epoch_group_erase_members(state, record);
+    record_tombstone(record, STREAMS_RECORD_TARGET, STRING_NULL);
+    record_tombstone(record, STREAMS_RECORD_TOPOLOGY, STRING_NULL);
 }

@@ -1,9 +1,8 @@
 /* A streams group's records in __consumer_offsets, in Kafka's formats. streams_records.c builds them and
- * streams_replay.c replays them. Each function has the contract of its counterpart in consumer_records.h. */
+ * streams_replay.c replays them. */
 #ifndef COORDINATOR_STREAMS_RECORDS_H
 #define COORDINATOR_STREAMS_RECORDS_H
 
-#include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
 /* Record types: the int16 at the start of a key. */
@@ -16,18 +15,14 @@ enum streams_record {
     STREAMS_RECORD_TOPOLOGY = 23,
 };
 
-bool streams_group_is_dirty(const struct streams_group *group);
-void streams_group_write(struct streams_group *group, struct string id, const struct consumer_sink *sink);
-void streams_group_unwritten(struct streams_group *group);
-void streams_group_tombstone(const struct streams_group *group, struct string id, const struct consumer_sink *sink);
+/* The records number the states of a member as enum member_state does, but from 1. */
+#define STREAMS_RECORD_FIRST_STATE 1
 
-struct streams_record_key {
-    enum streams_record kind;
-    struct string group_id;
-    struct string member_id; /* null: the record is about the group */
-};
-bool streams_record_read_key(int16_t kind, struct reader *reader, struct streams_record_key *key);
-bool streams_group_replay(struct streams_group *group, const struct streams_record_key *key, struct bytes value,
-                          struct arena *arena);
+/* Operations of struct group_ops, which describes them. `state` is a struct streams_group. */
+bool streams_group_is_dirty(const void *state);
+void streams_group_mark_dirty(void *state);
+void streams_group_write(void *state, struct record_writer *record);
+void streams_group_erase(const void *state, struct record_writer *record);
+bool streams_group_replay(void *state, const struct epoch_record_key *key, struct bytes value, struct arena *arena);
 
 #endif

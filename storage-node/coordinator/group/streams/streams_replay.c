@@ -1,45 +1,8 @@
 /* Rebuilds a streams group from its records while a coordinator loads. Compaction can remove a member's first record,
  * so any of its records may create the member. */
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/classic/classic_members.h"
-#include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/streams/streams_records.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
-
-#include "wire/consumer_group_records.h"
-
-bool streams_record_read_key(int16_t kind, struct reader *reader, struct streams_record_key *key)
-{
-    struct consumer_group_member_metadata_key both;
-    struct consumer_group_metadata_key alone;
-
-    *key = (struct streams_record_key){.kind = (enum streams_record)kind};
-    switch (kind) {
-    case STREAMS_RECORD_GROUP:
-    case STREAMS_RECORD_TARGET:
-    case STREAMS_RECORD_TOPOLOGY:
-        consumer_group_metadata_key_read(&alone, reader, 0);
-        key->group_id = alone.group_id;
-        break;
-    case STREAMS_RECORD_MEMBER:
-    case STREAMS_RECORD_MEMBER_TARGET:
-    case STREAMS_RECORD_CURRENT:
-        consumer_group_member_metadata_key_read(&both, reader, 0);
-        key->group_id = both.group_id;
-        key->member_id = both.member_id;
-        break;
-    default:
-        return false;
-    }
-    return reader_done(reader);
-}
-
-static struct streams_member *member_need(struct streams_group *group, struct string id)
-{
-    struct streams_member *member = streams_member_find(group, id);
-
-    return member != NULL ? member : streams_member_add(group, id);
-}
 
 static bool replay_member(struct streams_group *group, struct string id, struct reader *reader)
 {
@@ -56,16 +19,13 @@ static bool replay_member(struct streams_group *group, struct string id, struct 
     for (int32_t i = 0; i < value.client_tags_count; i++) {
         tags[i] = (struct streams_tag){value.client_tags[i].key, value.client_tags[i].value};
     }
-    member = member_need(group, id);
-    (void)set_string(&member->rack_id, value.rack_id);
-    (void)set_string(&member->client_id, value.client_id);
-    (void)set_string(&member->client_host, value.client_host);
+    member = epoch_member_need(&group->base, id);
+    (void)epoch_member_set_client(&member->base, value.rack_id, value.client_id, value.client_host);
     (void)set_string(&member->process_id, value.process_id);
-    (void)set_string(&member->endpoint_host,
-                                   value.user_endpoint != NULL ? value.user_endpoint->host : STRING_NULL);
+    (void)set_string(&member->endpoint_host, value.user_endpoint != NULL ? value.user_endpoint->host : STRING_NULL);
     member->endpoint_port = value.user_endpoint != NULL ? value.user_endpoint->port : 0;
     (void)streams_member_set_tags(member, tags, value.client_tags_count);
-    member->rebalance_timeout_ms = value.rebalance_timeout_ms;
+    member->base.rebalance_timeout_ms = value.rebalance_timeout_ms;
     member->topology_epoch = value.topology_epoch;
     return true;
 }
@@ -95,16 +55,16 @@ static bool take_target(struct streams_tasks *tasks, enum task_role role,
 static bool replay_target(struct streams_group *group, struct string id, struct reader *reader)
 {
     struct streams_group_target_assignment_member_value value;
-    struct streams_tasks *target;
+    struct streams_member *member;
 
     streams_group_target_assignment_member_value_init(&value);
     streams_group_target_assignment_member_value_read(&value, reader, 0);
     if (!reader_done(reader)) {
         return false;
     }
-    target = &member_need(group, id)->target;
-    return take_target(target, TASK_ACTIVE, value.active_tasks, value.active_tasks_count, reader->arena) &&
-           take_target(target, TASK_STANDBY, value.standby_tasks, value.standby_tasks_count, reader->arena);
+    member = epoch_member_need(&group->base, id);
+    return take_target(&member->target, TASK_ACTIVE, value.active_tasks, value.active_tasks_count, reader->arena) &&
+           take_target(&member->target, TASK_STANDBY, value.standby_tasks, value.standby_tasks_count, reader->arena);
 }
 
 static bool take_current(struct streams_tasks *tasks, enum task_role role,
@@ -135,20 +95,17 @@ static bool replay_current(struct streams_group *group, struct string id, struct
     if (!reader_done(reader)) {
         return false;
     }
-    member = member_need(group, id);
-    member->epoch = value.member_epoch;
-    member->previous_epoch = value.previous_member_epoch;
-    member->state = value.state == STREAMS_UNREVOKED || value.state == STREAMS_UNRELEASED
-                        ? (enum streams_state)value.state
-                        : STREAMS_STABLE;
-    return take_current(&member->assigned, TASK_ACTIVE, value.active_tasks, value.active_tasks_count, member->epoch,
-                        arena) &&
-           take_current(&member->assigned, TASK_STANDBY, value.standby_tasks, value.standby_tasks_count, member->epoch,
-                        arena) &&
+    member = epoch_member_need(&group->base, id);
+    epoch_member_restore(&member->base, value.member_epoch, value.previous_member_epoch,
+                         value.state - STREAMS_RECORD_FIRST_STATE);
+    return take_current(&member->assigned, TASK_ACTIVE, value.active_tasks, value.active_tasks_count,
+                        value.member_epoch, arena) &&
+           take_current(&member->assigned, TASK_STANDBY, value.standby_tasks, value.standby_tasks_count,
+                        value.member_epoch, arena) &&
            take_current(&member->revoking, TASK_ACTIVE, value.active_tasks_pending_revocation,
-                        value.active_tasks_pending_revocation_count, member->epoch, arena) &&
+                        value.active_tasks_pending_revocation_count, value.member_epoch, arena) &&
            take_current(&member->revoking, TASK_STANDBY, value.standby_tasks_pending_revocation,
-                        value.standby_tasks_pending_revocation_count, member->epoch, arena);
+                        value.standby_tasks_pending_revocation_count, value.member_epoch, arena);
 }
 
 static bool replay_group(struct streams_group *group, struct reader *reader)
@@ -157,8 +114,8 @@ static bool replay_group(struct streams_group *group, struct reader *reader)
 
     streams_group_metadata_value_init(&value);
     streams_group_metadata_value_read(&value, reader, 0);
-    group->epoch = value.epoch;
-    group->topics_hash = (uint64_t)value.metadata_hash;
+    group->base.epoch = value.epoch;
+    group->base.topics_hash = (uint64_t)value.metadata_hash;
     group->validated_epoch = value.validated_topology_epoch;
     group->standby_count = -1; /* the next heartbeat bumps the epoch if the current setting differs */
     for (int32_t i = 0; i < value.last_assignment_configs_count; i++) {
@@ -170,17 +127,6 @@ static bool replay_group(struct streams_group *group, struct reader *reader)
         }
         group->standby_count = number;
     }
-    return reader_done(reader);
-}
-
-static bool replay_target_epoch(struct streams_group *group, struct reader *reader)
-{
-    struct streams_group_target_assignment_metadata_value value;
-
-    streams_group_target_assignment_metadata_value_init(&value);
-    streams_group_target_assignment_metadata_value_read(&value, reader, 0);
-    group->assignment_epoch = value.assignment_epoch;
-    group->assignment_ms = value.assignment_timestamp;
     return reader_done(reader);
 }
 
@@ -197,53 +143,48 @@ static bool replay_topology(struct streams_group *group, struct bytes value)
     return true;
 }
 
-/* Applies a tombstone. */
-static void replay_end(struct streams_group *group, const struct streams_record_key *key)
+static void replay_tombstone(struct streams_group *group, const struct epoch_record_key *key)
 {
-    struct streams_member *member = key->member_id.data != NULL ? streams_member_find(group, key->member_id) : NULL;
+    struct streams_member *member = key->name.data != NULL ? epoch_member_find(&group->base, key->name) : NULL;
 
-    if (key->kind == STREAMS_RECORD_TOPOLOGY) {
+    if (key->type == STREAMS_RECORD_TOPOLOGY) {
         streams_topology_destroy(group->topology);
         group->topology = NULL;
-    } else if (key->kind == STREAMS_RECORD_TARGET) {
-        group->assignment_epoch = 1;
-        group->assignment_ms = 0;
-    } else if (member != NULL && key->kind == STREAMS_RECORD_MEMBER) {
-        streams_member_remove(group, member);
-    } else if (member != NULL && key->kind == STREAMS_RECORD_MEMBER_TARGET) {
+    } else if (member != NULL && key->type == STREAMS_RECORD_MEMBER_TARGET) {
         streams_tasks_free(&member->target);
-    } else if (member != NULL && key->kind == STREAMS_RECORD_CURRENT) {
+    } else if (member != NULL && key->type == STREAMS_RECORD_CURRENT) {
         streams_tasks_free(&member->assigned);
         streams_tasks_free(&member->revoking);
+    } else {
+        epoch_group_replay_tombstone(&group->base, key);
     }
 }
 
-bool streams_group_replay(struct streams_group *group, const struct streams_record_key *key, struct bytes value,
-                          struct arena *arena)
+bool streams_group_replay(void *state, const struct epoch_record_key *key, struct bytes value, struct arena *arena)
 {
+    struct streams_group *group = state;
     struct reader reader;
 
     if (value.data == NULL) {
-        replay_end(group, key);
+        replay_tombstone(group, key);
         return true;
     }
     reader_init(&reader, value, arena);
     if (read_int16(&reader) != 0) {
         return false;
     }
-    switch (key->kind) {
+    switch (key->type) {
     case STREAMS_RECORD_MEMBER:
-        return replay_member(group, key->member_id, &reader);
+        return replay_member(group, key->name, &reader);
     case STREAMS_RECORD_MEMBER_TARGET:
-        return replay_target(group, key->member_id, &reader);
+        return replay_target(group, key->name, &reader);
     case STREAMS_RECORD_CURRENT:
-        return replay_current(group, key->member_id, &reader);
+        return replay_current(group, key->name, &reader);
     case STREAMS_RECORD_TOPOLOGY:
         return replay_topology(group, value);
     case STREAMS_RECORD_TARGET:
-        return replay_target_epoch(group, &reader);
-    case STREAMS_RECORD_GROUP:
+        return epoch_group_replay_target(&group->base, &reader);
+    default:
         return replay_group(group, &reader);
     }
-    return false;
 }

@@ -64,12 +64,12 @@ static int by_turn(const void *left, const void *right)
 static void gather_seats(struct assigning *assigning)
 {
     const struct streams_group *group = assigning->group;
-    struct seat *seats = arena_need(&assigning->arena, (size_t)group->member_count, sizeof(*seats));
+    struct seat *seats = arena_need(&assigning->arena, (size_t)group->base.member_count, sizeof(*seats));
     int32_t count = 0;
 
-    LIST_EACH(link, &group->members)
+    LIST_EACH(link, &group->base.members)
     {
-        seats[count++].member = LIST_ENTRY(link, struct streams_member, link);
+        seats[count++].member = LIST_ENTRY(link, struct streams_member, base.link);
     }
     qsort(seats, (size_t)count, sizeof(*seats), by_process);
     for (int32_t i = 1; i < count; i++) {
@@ -317,7 +317,7 @@ static void give(struct assigning *assigning)
         }
         streams_tasks_free(&member->target);
         member->target = given[seat];
-        streams_member_changed(assigning->group, member, CONSUMER_CHANGE_TARGET);
+        epoch_member_changed(&member->base, MEMBER_CHANGE_TARGET);
     }
 }
 
@@ -325,7 +325,7 @@ void streams_group_assign(struct streams_group *group, int32_t standby_count, in
 {
     struct assigning assigning = {.group = group};
 
-    if (group->member_count > 0) {
+    if (group->base.member_count > 0) {
         arena_init(&assigning.arena, SIZE_MAX / 2);
         gather_seats(&assigning);
         gather_tasks(&assigning, standby_count);
@@ -336,7 +336,5 @@ void streams_group_assign(struct streams_group *group, int32_t standby_count, in
         give(&assigning);
         arena_deinit(&assigning.arena);
     }
-    group->assignment_epoch = group->epoch;
-    group->assignment_ms = wall_ms;
-    group->assignment_changed = true;
+    epoch_group_assigned(&group->base, wall_ms);
 }
