@@ -379,6 +379,14 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
 }
 
+bool fetch_state_has_unsynced_tail(const struct fetch_state *follow)
+{
+    const struct partition *partition = follow->partition;
+
+    return partition->state == PARTITION_ONLINE &&
+           partition_kept_end(partition) < partition_log_end_offset(partition->log);
+}
+
 int64_t fetch_state_offset(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
@@ -421,11 +429,10 @@ static void fetch_state_continue(struct fetch_state *follow)
         follow->load = (struct load_watch){.loaded = fetch_state_loaded};
         list_init(&follow->load.link);
         partition_watch_load(partition, &follow->load);
-    } else if (partition->state == PARTITION_ONLINE &&
-               partition_kept_end(partition) < partition_log_end_offset(partition->log)) {
-        /* The log has an unsynced tail from this node's time as the leader. The fetch offset is the durable end, so the
-         * new leader would check for divergence only up to there, and its high watermark would then commit the
-         * unchecked tail here. Make the whole log durable before fetching. */
+    } else if (fetch_state_has_unsynced_tail(follow)) {
+        /* The tail is from this node's time as the leader, or from a weaker durability class. The fetch offset is the
+         * durable end, so the leader would check for divergence only up to there, and its high watermark would then
+         * commit the unchecked tail here. Make the whole log durable before fetching. */
         fetch_state_persist(follow, 0);
     } else if (partition->state == PARTITION_ONLINE && !fetch_state_wait_for_throttle(follow)) {
         fetcher_add_due(follow);

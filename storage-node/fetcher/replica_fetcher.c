@@ -267,8 +267,9 @@ static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, str
 
         follow->state = FETCH_STATE_REQUESTED;
         list_append(&fetcher->others, &follow->link);
-        if (follow->partition->log == NULL) {
-            /* A worker has taken the log since the partition became due. It becomes due again when the log returns. */
+        if (follow->partition->log == NULL || fetch_state_has_unsynced_tail(follow)) {
+            /* Since the partition became due, a worker has taken the log, or the durability class was raised to fsync.
+             * It becomes due again when the log has returned and is durable. */
             fetch_state_on_disconnect(follow);
             continue;
         }

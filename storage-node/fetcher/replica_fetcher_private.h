@@ -104,6 +104,9 @@ void fetch_state_free(struct fetch_state *follow);
 void fetch_state_update(struct fetch_state *follow);
 /* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
+/* Whether the log is online and ends with records that are not as durable as its class demands. It must not fetch then:
+ * the fetch offset would lie below the log end, and possibly below the leader's log start. */
+bool fetch_state_has_unsynced_tail(const struct fetch_state *follow);
 /* The offset for the next fetch, which acknowledges all records below it as durable. */
 int64_t fetch_state_offset(struct fetch_state *follow);
 /* Handles the partition's part of a response. Borrows its records until the end of the loop iteration. */

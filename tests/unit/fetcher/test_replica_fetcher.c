@@ -825,6 +825,26 @@ static void who_has_led_keeps_its_last_records_before_it_fetches(void **state)
     assert_int_equal(named()->last_fetched_epoch, EPOCH + 1);
 }
 
+/* A fetch offset below the log end may be below the leader's log start, and the follower would then discard its log. */
+static void a_raised_durability_class_does_not_lower_the_fetch_offset(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->log.durability = DURABILITY_MEMORY;
+    replica_set_configure(&fixture->set, topic_id(1), 4, &fixture->config, &fixture->log);
+    tell_five();
+    assert_int_equal(last_fetch_offset(), 5);
+
+    fixture->world.hold_jobs = true;
+    fixture->log.durability = DURABILITY_FSYNC;
+    replica_set_configure(&fixture->set, topic_id(1), 4, &fixture->config, &fixture->log);
+    tell(&(struct told){.high_watermark = 5, .log_start = 3});
+    assert_int_equal(last_fetch_offset(), -1);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_int_equal(last_fetch_offset(), 5);
+}
+
 static void a_failed_disk_is_told_to_the_leader(void **state)
 {
     struct fixture *fixture = *state;
@@ -974,6 +994,7 @@ int main(void)
         FOLLOWS(a_leader_that_keeps_rejecting_the_fetch_is_logged),
         FOLLOWS(who_leads_follows_nobody),
         FOLLOWS(who_has_led_keeps_its_last_records_before_it_fetches),
+        FOLLOWS(a_raised_durability_class_does_not_lower_the_fetch_offset),
         FOLLOWS(a_failed_disk_is_told_to_the_leader),
         FOLLOWS(a_throttled_replica_fetches_what_is_paid_for),
         FOLLOWS(who_is_in_sync_is_not_throttled),
