@@ -271,7 +271,7 @@ static void world_init(struct world *world)
     fuzz_loop_init(&world->loop, &world->net.net);
     for (size_t i = 0; i < count && i < ROUTES_MAX; i++) {
         world->routes[i] =
-            (struct rpc_route){apis[i].key, apis[i].version_min, apis[i].version_max, handle, rpc_for_clients};
+            (struct rpc_route){apis[i].key, apis[i].version_min, apis[i].version_max, handle, rpc_for_clients, NULL};
         options.route_count++;
     }
     world->server = rpc_server_create(&world->loop.env, &options);

@@ -108,9 +108,9 @@ static const char *refusal_text(enum caller_role role, enum rpc_class needed)
     return "Only cluster members may do this: the user of sasl.jaas.config and the principals in super.users.";
 }
 
-bool rpc_access_admits(struct rpc_request *request, const struct rpc_route *route)
+bool rpc_access_admits(struct rpc_request *request)
 {
-    const enum rpc_class needed = route->access(request);
+    const enum rpc_class needed = request->route->access(request);
     const char *why;
 
     if (role_reaches(request->role, needed)) {

@@ -39,6 +39,6 @@ enum caller_role rpc_access_role(const struct rpc_connection *connection, struct
                                  bool server_certificate);
 /* True if the decoded request may go to the route's handler. Otherwise it has been logged and completed: with
  * CLUSTER_AUTHORIZATION_FAILED, or by closing the connection if the response has no place for an error. */
-bool rpc_access_admits(struct rpc_request *request, const struct rpc_route *route);
+bool rpc_access_admits(struct rpc_request *request);
 
 #endif

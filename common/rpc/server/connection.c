@@ -346,16 +346,15 @@ static const uint8_t *rpc_request_keep(struct rpc_request *request, const uint8_
 static void rpc_request_start(struct rpc_request *request)
 {
     struct rpc_connection *connection = request->connection;
-    const struct rpc_route *route = rpc_route_find(connection->server, request->api->key);
     const size_t named = request->named < RPC_REQUEST_ELEMENTS_FEW ? request->named : RPC_REQUEST_ELEMENTS_FEW;
     size_t used = arena_used(&request->arena);
 
     /* What handlers take from now on is in proportion to what was decoded. */
     request->arena.limit = SIZE_MAX / 2;
     connection->server->requests_total++;
-    if (rpc_access_admits(request, route)) {
+    if (rpc_access_admits(request)) {
         rpc_order_begin(request);
-        route->handle(request);
+        request->route->handle(request);
     }
     /* What a handler takes tells what it does, or how much the request names: of one that travels nothing else is
      * known. */
@@ -440,6 +439,7 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
         rpc_connection_reject(connection, refusal, &header);
         return false;
     }
+    request->route = route;
     request->tally = &connection->server->tallies[route - connection->server->options.routes];
     request->version = header.version;
     request->correlation_id = header.correlation_id;
@@ -488,7 +488,8 @@ static void rpc_connection_token(struct rpc_connection *connection, const uint8_
     struct sasl_authenticate_request *body;
 
     request->api = api_find(API_SASL_AUTHENTICATE);
-    request->tally = &server->tallies[rpc_route_find(server, API_SASL_AUTHENTICATE) - server->options.routes];
+    request->route = rpc_route_find(server, API_SASL_AUTHENTICATE);
+    request->tally = &server->tallies[request->route - server->options.routes];
     request->bare = true;
     request->frame_size = size + 4;
     request->arena.limit = RPC_ARENA_BASE;

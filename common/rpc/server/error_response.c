@@ -38,7 +38,7 @@ static void set_message(struct string *field, struct rpc_error error)
 
 /* --- responses with an error for each item of the request --- */
 
-static bool fail_create_topics(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_create_topics(struct rpc_request *request, struct rpc_error error)
 {
     const struct create_topics_request *body = request->body;
     struct create_topics_response *response = request->response;
@@ -56,7 +56,7 @@ static bool fail_create_topics(struct rpc_request *request, struct rpc_error err
     return true;
 }
 
-static bool fail_delete_topics(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_delete_topics(struct rpc_request *request, struct rpc_error error)
 {
     const struct delete_topics_request *body = request->body;
     struct delete_topics_response *response = request->response;
@@ -75,7 +75,7 @@ static bool fail_delete_topics(struct rpc_request *request, struct rpc_error err
     return true;
 }
 
-static bool fail_create_partitions(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_create_partitions(struct rpc_request *request, struct rpc_error error)
 {
     const struct create_partitions_request *body = request->body;
     struct create_partitions_response *response = request->response;
@@ -92,7 +92,7 @@ static bool fail_create_partitions(struct rpc_request *request, struct rpc_error
 }
 
 #define FAIL_EACH_RESOURCE(name, api, rows)                                                                            \
-    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
     {                                                                                                                  \
         const struct api##_request *body = request->body;                                                              \
         struct api##_response *response = request->response;                                                           \
@@ -109,11 +109,11 @@ static bool fail_create_partitions(struct rpc_request *request, struct rpc_error
         return true;                                                                                                   \
     }
 
-FAIL_EACH_RESOURCE(fail_alter_configs, alter_configs, responses)
-FAIL_EACH_RESOURCE(fail_describe_configs, describe_configs, results)
-FAIL_EACH_RESOURCE(fail_incremental_alter_configs, incremental_alter_configs, responses)
+FAIL_EACH_RESOURCE(rpc_fail_alter_configs, alter_configs, responses)
+FAIL_EACH_RESOURCE(rpc_fail_describe_configs, describe_configs, results)
+FAIL_EACH_RESOURCE(rpc_fail_incremental_alter_configs, incremental_alter_configs, responses)
 
-static bool fail_elect_leaders(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_elect_leaders(struct rpc_request *request, struct rpc_error error)
 {
     const struct elect_leaders_request *body = request->body;
     struct elect_leaders_response *response = request->response;
@@ -142,7 +142,7 @@ static bool fail_elect_leaders(struct rpc_request *request, struct rpc_error err
     return true;
 }
 
-static bool fail_alter_user_scram_credentials(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_alter_user_scram_credentials(struct rpc_request *request, struct rpc_error error)
 {
     const struct alter_user_scram_credentials_request *body = request->body;
     struct alter_user_scram_credentials_response *response = request->response;
@@ -160,7 +160,7 @@ static bool fail_alter_user_scram_credentials(struct rpc_request *request, struc
     return true;
 }
 
-static bool fail_fetch(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_fetch(struct rpc_request *request, struct rpc_error error)
 {
     const struct fetch_request *body = request->body;
     struct fetch_response *response = request->response;
@@ -208,7 +208,7 @@ static void fail_marker(const struct write_txn_markers_request_markers *marker,
     }
 }
 
-static bool fail_write_txn_markers(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_write_txn_markers(struct rpc_request *request, struct rpc_error error)
 {
     const struct write_txn_markers_request *body = request->body;
     struct write_txn_markers_response *response = request->response;
@@ -222,7 +222,7 @@ static bool fail_write_txn_markers(struct rpc_request *request, struct rpc_error
 }
 
 /* False if the request is for all topics: the response has errors only for named ones. */
-static bool fail_describe_topic_partitions(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_describe_topic_partitions(struct rpc_request *request, struct rpc_error error)
 {
     const struct describe_topic_partitions_request *body = request->body;
     struct describe_topic_partitions_response *response = request->response;
@@ -240,7 +240,7 @@ static bool fail_describe_topic_partitions(struct rpc_request *request, struct r
 /* --- responses with one error for the whole request --- */
 
 /* False before version 4, which has only errors for partitions. */
-static bool fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_error error)
+bool rpc_fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_error error)
 {
     struct add_partitions_to_txn_response *response = request->response;
 
@@ -249,70 +249,40 @@ static bool fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_e
 }
 
 #define FAIL_WITH_CODE(name, type)                                                                                     \
-    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
     {                                                                                                                  \
         ((struct type *)request->response)->error_code = error.code;                                                   \
         return true;                                                                                                   \
     }
 
-FAIL_WITH_CODE(fail_allocate_producer_ids, allocate_producer_ids_response)
-FAIL_WITH_CODE(fail_alter_partition, alter_partition_response)
-FAIL_WITH_CODE(fail_assign_replicas_to_dirs, assign_replicas_to_dirs_response)
-FAIL_WITH_CODE(fail_broker_heartbeat, broker_heartbeat_response)
-FAIL_WITH_CODE(fail_broker_registration, broker_registration_response)
-FAIL_WITH_CODE(fail_envelope, envelope_response)
-FAIL_WITH_CODE(fail_fetch_snapshot, fetch_snapshot_response)
-FAIL_WITH_CODE(fail_list_config_resources, list_config_resources_response)
+FAIL_WITH_CODE(rpc_fail_allocate_producer_ids, allocate_producer_ids_response)
+FAIL_WITH_CODE(rpc_fail_alter_partition, alter_partition_response)
+FAIL_WITH_CODE(rpc_fail_assign_replicas_to_dirs, assign_replicas_to_dirs_response)
+FAIL_WITH_CODE(rpc_fail_broker_heartbeat, broker_heartbeat_response)
+FAIL_WITH_CODE(rpc_fail_broker_registration, broker_registration_response)
+FAIL_WITH_CODE(rpc_fail_envelope, envelope_response)
+FAIL_WITH_CODE(rpc_fail_fetch_snapshot, fetch_snapshot_response)
+FAIL_WITH_CODE(rpc_fail_list_config_resources, list_config_resources_response)
 
 #define FAIL_WITH_MESSAGE(name, type)                                                                                  \
-    static bool name(struct rpc_request *request, struct rpc_error error)                                              \
+    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
     {                                                                                                                  \
         ((struct type *)request->response)->error_code = error.code;                                                   \
         set_message(&((struct type *)request->response)->error_message, error);                                        \
         return true;                                                                                                   \
     }
 
-FAIL_WITH_MESSAGE(fail_alter_partition_reassignments, alter_partition_reassignments_response)
-FAIL_WITH_MESSAGE(fail_describe_cluster, describe_cluster_response)
-FAIL_WITH_MESSAGE(fail_describe_quorum, describe_quorum_response)
-FAIL_WITH_MESSAGE(fail_describe_user_scram_credentials, describe_user_scram_credentials_response)
-FAIL_WITH_MESSAGE(fail_list_partition_reassignments, list_partition_reassignments_response)
-FAIL_WITH_MESSAGE(fail_unregister_broker, unregister_broker_response)
-FAIL_WITH_MESSAGE(fail_update_features, update_features_response)
-
-static rpc_error_builder *const BUILDERS[API_KEY_MAX + 1] = {
-    [API_ADD_PARTITIONS_TO_TXN] = fail_add_partitions_to_txn,
-    [API_ALLOCATE_PRODUCER_IDS] = fail_allocate_producer_ids,
-    [API_ALTER_CONFIGS] = fail_alter_configs,
-    [API_ALTER_PARTITION] = fail_alter_partition,
-    [API_ALTER_PARTITION_REASSIGNMENTS] = fail_alter_partition_reassignments,
-    [API_ALTER_USER_SCRAM_CREDENTIALS] = fail_alter_user_scram_credentials,
-    [API_ASSIGN_REPLICAS_TO_DIRS] = fail_assign_replicas_to_dirs,
-    [API_BROKER_HEARTBEAT] = fail_broker_heartbeat,
-    [API_BROKER_REGISTRATION] = fail_broker_registration,
-    [API_CREATE_PARTITIONS] = fail_create_partitions,
-    [API_CREATE_TOPICS] = fail_create_topics,
-    [API_DELETE_TOPICS] = fail_delete_topics,
-    [API_DESCRIBE_CLUSTER] = fail_describe_cluster,
-    [API_DESCRIBE_CONFIGS] = fail_describe_configs,
-    [API_DESCRIBE_QUORUM] = fail_describe_quorum,
-    [API_DESCRIBE_TOPIC_PARTITIONS] = fail_describe_topic_partitions,
-    [API_DESCRIBE_USER_SCRAM_CREDENTIALS] = fail_describe_user_scram_credentials,
-    [API_ELECT_LEADERS] = fail_elect_leaders,
-    [API_ENVELOPE] = fail_envelope,
-    [API_FETCH] = fail_fetch,
-    [API_FETCH_SNAPSHOT] = fail_fetch_snapshot,
-    [API_INCREMENTAL_ALTER_CONFIGS] = fail_incremental_alter_configs,
-    [API_LIST_CONFIG_RESOURCES] = fail_list_config_resources,
-    [API_LIST_PARTITION_REASSIGNMENTS] = fail_list_partition_reassignments,
-    [API_UNREGISTER_BROKER] = fail_unregister_broker,
-    [API_UPDATE_FEATURES] = fail_update_features,
-    [API_WRITE_TXN_MARKERS] = fail_write_txn_markers,
-};
+FAIL_WITH_MESSAGE(rpc_fail_alter_partition_reassignments, alter_partition_reassignments_response)
+FAIL_WITH_MESSAGE(rpc_fail_describe_cluster, describe_cluster_response)
+FAIL_WITH_MESSAGE(rpc_fail_describe_quorum, describe_quorum_response)
+FAIL_WITH_MESSAGE(rpc_fail_describe_user_scram_credentials, describe_user_scram_credentials_response)
+FAIL_WITH_MESSAGE(rpc_fail_list_partition_reassignments, list_partition_reassignments_response)
+FAIL_WITH_MESSAGE(rpc_fail_unregister_broker, unregister_broker_response)
+FAIL_WITH_MESSAGE(rpc_fail_update_features, update_features_response)
 
 bool rpc_answer_failure(struct rpc_request *request, int16_t code, const char *message)
 {
-    rpc_error_builder *const fail = BUILDERS[request->api->key];
+    rpc_error_builder *const fail = request->route->fail;
 
     return fail != NULL && fail(request, (struct rpc_error){code, message});
 }

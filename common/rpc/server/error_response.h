@@ -1,25 +1,43 @@
 /* Responses that fail a whole request: one error builder for each API, shared by nodes and controllers. They serve
  * requests that are denied, that cannot be forwarded, and whose metadata records cannot be committed.
  *
- * To add an API: write its builder in error_response.c and list it in BUILDERS. An API needs one if it is forwarded,
- * is a write of the controller, or can be denied. */
+ * To add an API: write its builder in error_response.c, declare it here, and name it in the API's routes. An API needs
+ * one if it is forwarded, is served by controllers, or can be denied. */
 #ifndef RPC_ERROR_RESPONSE_H
 #define RPC_ERROR_RESPONSE_H
 
 #include "common/rpc/server/server.h"
 
-struct rpc_error {
-    int16_t code;
-    const char *message; /* must outlive the request; NULL keeps the schema's default. Some APIs have no message */
-};
-
-/* Puts `error` into the freshly initialised request->response: for each item of the request or for the request as a
- * whole, as the API defines. Allocates from the request's arena and does not complete the request. False if this
- * response cannot carry the error and would read as a success. */
-typedef bool rpc_error_builder(struct rpc_request *request, struct rpc_error error);
-
-/* Calls the error builder of the request's API. False if there is none, or if it returns false. On any thread that has
- * the request. */
+/* Calls the error builder of the request's route. False if there is none, or if it returns false. On any thread that
+ * has the request. */
 bool rpc_answer_failure(struct rpc_request *request, int16_t code, const char *message);
+
+rpc_error_builder rpc_fail_add_partitions_to_txn;
+rpc_error_builder rpc_fail_allocate_producer_ids;
+rpc_error_builder rpc_fail_alter_configs;
+rpc_error_builder rpc_fail_alter_partition;
+rpc_error_builder rpc_fail_alter_partition_reassignments;
+rpc_error_builder rpc_fail_alter_user_scram_credentials;
+rpc_error_builder rpc_fail_assign_replicas_to_dirs;
+rpc_error_builder rpc_fail_broker_heartbeat;
+rpc_error_builder rpc_fail_broker_registration;
+rpc_error_builder rpc_fail_create_partitions;
+rpc_error_builder rpc_fail_create_topics;
+rpc_error_builder rpc_fail_delete_topics;
+rpc_error_builder rpc_fail_describe_cluster;
+rpc_error_builder rpc_fail_describe_configs;
+rpc_error_builder rpc_fail_describe_quorum;
+rpc_error_builder rpc_fail_describe_topic_partitions;
+rpc_error_builder rpc_fail_describe_user_scram_credentials;
+rpc_error_builder rpc_fail_elect_leaders;
+rpc_error_builder rpc_fail_envelope;
+rpc_error_builder rpc_fail_fetch;
+rpc_error_builder rpc_fail_fetch_snapshot;
+rpc_error_builder rpc_fail_incremental_alter_configs;
+rpc_error_builder rpc_fail_list_config_resources;
+rpc_error_builder rpc_fail_list_partition_reassignments;
+rpc_error_builder rpc_fail_unregister_broker;
+rpc_error_builder rpc_fail_update_features;
+rpc_error_builder rpc_fail_write_txn_markers;
 
 #endif

@@ -69,6 +69,7 @@ struct rpc_request {
     void *cancel_context;
 
     /* Private to rpc. */
+    const struct rpc_route *route;
     struct rpc_counters *tally;
     int32_t envelope_correlation_id;
     struct env_message message;
@@ -106,6 +107,16 @@ typedef void (*rpc_handler)(struct rpc_request *request);
 /* Who may send a request; see access.h. */
 enum rpc_class { RPC_CLASS_NOBODY, RPC_CLASS_MEMBERS, RPC_CLASS_CLIENTS, RPC_CLASS_ANYBODY };
 
+struct rpc_error {
+    int16_t code;
+    const char *message; /* must outlive the request; NULL keeps the schema's default. Some APIs have no message */
+};
+
+/* Puts `error` into the freshly initialised request->response: for each item of the request or for the request as a
+ * whole, as the API defines. Allocates from the request's arena and does not complete the request. False if this
+ * response cannot carry the error and would read as a success. */
+typedef bool rpc_error_builder(struct rpc_request *request, struct rpc_error error);
+
 /* An API that this server offers. */
 struct rpc_route {
     int16_t key;
@@ -115,6 +126,7 @@ struct rpc_route {
     /* The class of a decoded request, on the connection's loop. There is no default: rpc_server_create aborts if it is
      * NULL. */
     enum rpc_class (*access)(const struct rpc_request *request);
+    rpc_error_builder *fail; /* from error_response.h; NULL: a request that is denied closes its connection */
 };
 
 /* Of connections that have shown neither certificate nor credentials. */

@@ -2,6 +2,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/metadata/topic_name.h"
+#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/authorized_operations.h"
@@ -108,22 +109,6 @@ static bool partitions_cursor_valid(const struct describe_topic_partitions_reque
     return body->topics_count == 0 && body->cursor->partition_index >= 0;
 }
 
-/* The request as a whole is wrong: there is no other place to say so than with each topic. */
-static void partitions_refuse(struct rpc_request *request)
-{
-    const struct describe_topic_partitions_request *body = request->body;
-    struct describe_topic_partitions_response *response = request->response;
-
-    response->topics_count = body->topics_count;
-    response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
-    for (int32_t i = 0; i < body->topics_count; i++) {
-        describe_topic_partitions_response_topics_init(&response->topics[i]);
-        response->topics[i].name = body->topics[i].name;
-        response->topics[i].error_code = ERROR_INVALID_REQUEST;
-    }
-    rpc_request_complete(request);
-}
-
 static void partitions_look(struct rpc_request *request, const struct image *image)
 {
     struct describe_topic_partitions_request *body = request->body;
@@ -168,7 +153,8 @@ void handle_describe_topic_partitions(struct rpc_request *request)
     struct image *image = shard_of_request(request)->image;
 
     if (!partitions_cursor_valid(body)) {
-        partitions_refuse(request);
+        rpc_answer_failure(request, ERROR_INVALID_REQUEST, NULL);
+        rpc_request_complete(request);
         return;
     }
     /* A page of all topics holds as many partitions as it may, if there are so many. */

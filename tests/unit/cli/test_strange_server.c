@@ -178,12 +178,12 @@ static void handle_describe_configs(struct rpc_request *request)
 static void handle_api_versions(struct rpc_request *request);
 
 static const struct rpc_route all_routes[] = {
-    {API_PRODUCE, 3, 9, handle_produce, rpc_for_clients},
-    {API_FETCH, 4, 12, handle_fetch, rpc_for_clients},
-    {API_LIST_OFFSETS, 1, 7, handle_list_offsets, rpc_for_clients},
-    {API_METADATA, 0, 12, handle_metadata, rpc_for_clients},
-    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody},
-    {API_DESCRIBE_CONFIGS, 1, 4, handle_describe_configs, rpc_for_clients},
+    {API_PRODUCE, 3, 9, handle_produce, rpc_for_clients, NULL},
+    {API_FETCH, 4, 12, handle_fetch, rpc_for_clients, NULL},
+    {API_LIST_OFFSETS, 1, 7, handle_list_offsets, rpc_for_clients, NULL},
+    {API_METADATA, 0, 12, handle_metadata, rpc_for_clients, NULL},
+    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody, NULL},
+    {API_DESCRIBE_CONFIGS, 1, 4, handle_describe_configs, rpc_for_clients, NULL},
 };
 
 static void handle_api_versions(struct rpc_request *request)

@@ -92,10 +92,10 @@ void handle_travel(struct rpc_request *request)
 }
 
 static const struct rpc_route ROUTES_HERE[] = {
-    {API_PRODUCE, 3, 8, handle_hold, rpc_for_clients},
-    {API_METADATA, 0, 12, handle_big, rpc_for_clients},
-    {API_API_VERSIONS, 0, 4, NULL, rpc_for_anybody},
-    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients},
+    {API_PRODUCE, 3, 8, handle_hold, rpc_for_clients, NULL},
+    {API_METADATA, 0, 12, handle_big, rpc_for_clients, NULL},
+    {API_API_VERSIONS, 0, 4, NULL, rpc_for_anybody, NULL},
+    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients, NULL},
 };
 
 struct rpc_route routes[4];

@@ -14,6 +14,7 @@
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/api_versions.h"
 #include "common/rpc/server/envelope.h"
+#include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
 #include "common/wire/error.h"
 #include "tests/unit/rpc/world.h"
@@ -85,13 +86,13 @@ static void handle_api_versions(struct rpc_request *request);
 
 /* The last two are what a server of an older release does not list. */
 static const struct rpc_route ROUTES[] = {
-    {API_PRODUCE, 3, 9, handle, rpc_for_clients},
-    {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody},
-    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody},
-    {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody},
-    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, handle, rpc_credentials_access},
-    {API_ENVELOPE, 0, 0, rpc_handle_envelope, rpc_for_members},
-    {API_BROKER_HEARTBEAT, 0, 0, handle, rpc_for_members},
+    {API_PRODUCE, 3, 9, handle, rpc_for_clients, NULL},
+    {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody, NULL},
+    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody, NULL},
+    {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody, NULL},
+    {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, handle, rpc_credentials_access, rpc_fail_alter_user_scram_credentials},
+    {API_ENVELOPE, 0, 0, rpc_handle_envelope, rpc_for_members, rpc_fail_envelope},
+    {API_BROKER_HEARTBEAT, 0, 0, handle, rpc_for_members, rpc_fail_broker_heartbeat},
 };
 
 static void handle_api_versions(struct rpc_request *request)

@@ -668,7 +668,8 @@ static void handle_create_topics(struct rpc_request *request)
     rpc_request_run_on(request, world_env(&fixture->world, 0), forward_here);
 }
 
-static const struct rpc_route FRONT_ROUTES[] = {{API_CREATE_TOPICS, 2, 5, handle_create_topics, rpc_for_clients}};
+static const struct rpc_route FRONT_ROUTES[] = {
+    {API_CREATE_TOPICS, 2, 5, handle_create_topics, rpc_for_clients, rpc_fail_create_topics}};
 
 static struct fake_stream *open_front(struct fixture *fixture)
 {

@@ -178,9 +178,9 @@ static void handle_produce(struct rpc_request *request)
 static void handle_api_versions(struct rpc_request *request);
 
 static const struct rpc_route ROUTES[] = {
-    {API_PRODUCE, 3, 9, handle_produce, rpc_for_clients},
-    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody},
-    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients},
+    {API_PRODUCE, 3, 9, handle_produce, rpc_for_clients, NULL},
+    {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody, NULL},
+    {API_INIT_PRODUCER_ID, 0, 4, handle_number, rpc_for_clients, NULL},
 };
 
 static void handle_api_versions(struct rpc_request *request)

@@ -108,6 +108,27 @@ static void every_route_has_its_class(void **state)
     check_routes(routes, count, of_controller, ARRAY_COUNT(of_controller));
 }
 
+/* A response without its error would read as a success, and a builder of another API would write to the wrong type. */
+static void routes_that_can_fail_share_their_error_builder(void **state)
+{
+    size_t node_count;
+    size_t controller_count;
+    const struct rpc_route *node = node_routes(&node_count);
+    const struct rpc_route *controller = api_routes(&controller_count);
+
+    (void)state;
+    for (size_t i = 0; i < node_count; i++) {
+        assert_true(node[i].fail != NULL || node[i].access == rpc_for_clients || node[i].access == rpc_for_anybody);
+    }
+    for (size_t i = 0; i < controller_count; i++) {
+        assert_true(controller[i].fail != NULL || controller[i].access == rpc_for_anybody);
+        for (size_t j = 0; j < node_count; j++) {
+            assert_int_equal(node[j].fail == controller[i].fail && node[j].fail != NULL,
+                             node[j].key == controller[i].key && controller[i].fail != NULL);
+        }
+    }
+}
+
 static void a_client_cannot_fetch_as_a_replica(void **state)
 {
     struct fetch_request_topics_partitions partition;
@@ -258,6 +279,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_route_has_its_class),
+        cmocka_unit_test(routes_that_can_fail_share_their_error_builder),
         TEST(a_client_cannot_fetch_as_a_replica),
         TEST(a_client_may_look_up_offsets_with_any_replica_id),
         TEST(a_client_may_abort_but_not_commit_or_speak_for_a_leader),

@@ -52,11 +52,11 @@ static void hold_fetch(struct rpc_request *request)
 static void tell_versions(struct rpc_request *request);
 
 static const struct rpc_route CONTROLLER_ROUTES[] = {
-    {API_FETCH, 4, 17, hold_fetch, rpc_for_clients},
-    {API_API_VERSIONS, 0, 4, tell_versions, rpc_for_anybody},
-    {API_CREATE_TOPICS, 2, 7, hold_creation, rpc_for_clients},
-    {API_BROKER_REGISTRATION, 0, 4, rpc_request_complete, rpc_for_clients},
-    {API_BROKER_HEARTBEAT, 0, 1, rpc_request_complete, rpc_for_clients},
+    {API_FETCH, 4, 17, hold_fetch, rpc_for_clients, NULL},
+    {API_API_VERSIONS, 0, 4, tell_versions, rpc_for_anybody, NULL},
+    {API_CREATE_TOPICS, 2, 7, hold_creation, rpc_for_clients, NULL},
+    {API_BROKER_REGISTRATION, 0, 4, rpc_request_complete, rpc_for_clients, NULL},
+    {API_BROKER_HEARTBEAT, 0, 1, rpc_request_complete, rpc_for_clients, NULL},
 };
 
 static void tell_versions(struct rpc_request *request)
