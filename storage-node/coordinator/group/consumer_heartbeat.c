@@ -96,7 +96,7 @@ static bool assignor_is_there(const struct group_service *service, struct string
 }
 
 void group_consumer_heartbeat(struct group_coordinator *groups, const struct consumer_group_heartbeat_request *request,
-                              const struct classic_client *client, struct group_wait *wait,
+                              const struct group_client *client, struct group_wait *wait,
                               const struct pattern_job *matched)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
@@ -144,7 +144,7 @@ void group_consumer_heartbeat(struct group_coordinator *groups, const struct con
 
 void group_coordinator_consumer_heartbeat(struct group_coordinator *groups,
                                           const struct consumer_group_heartbeat_request *request,
-                                          const struct classic_client *client, struct group_wait *wait)
+                                          const struct group_client *client, struct group_wait *wait)
 {
     const struct group *group = group_table_find(&groups->table, request->group_id);
 

@@ -267,7 +267,7 @@ static int16_t join_error(const struct group_service *service, const struct grou
 }
 
 void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
-                            const struct classic_client *client, struct group_wait *wait)
+                            const struct group_client *client, struct group_wait *wait)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);
     const int16_t error = join_error(groups->service, group, request);

@@ -114,7 +114,7 @@ int16_t group_coordinator_find(struct group_service *service, struct uuid topic_
 /* JoinGroup, SyncGroup and LeaveGroup. Like every call here that takes a `wait`, they fill wait->response, whose type
  * matches the request, and borrow their arguments until `wait` completes. */
 void group_coordinator_join(struct group_coordinator *groups, const struct join_group_request *request,
-                            const struct classic_client *client, struct group_wait *wait);
+                            const struct group_client *client, struct group_wait *wait);
 void group_coordinator_sync(struct group_coordinator *groups, const struct sync_group_request *request,
                             struct group_wait *wait);
 void group_coordinator_leave(struct group_coordinator *groups, const struct leave_group_request *request,
@@ -126,13 +126,13 @@ void group_coordinator_commit(struct group_coordinator *groups, const struct off
 /* ConsumerGroupHeartbeat. `wait` completes once the heartbeat's changes are committed to the log. */
 void group_coordinator_consumer_heartbeat(struct group_coordinator *groups,
                                           const struct consumer_group_heartbeat_request *request,
-                                          const struct classic_client *client, struct group_wait *wait);
+                                          const struct group_client *client, struct group_wait *wait);
 /* StreamsGroupHeartbeat. `wait` completes once the heartbeat's changes are committed to the log. Returns the group's
  * plan, which lists the internal topics to create and is borrowed until the end of the loop iteration; NULL if there is
  * none. */
 const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coordinator *groups,
                                                                const struct streams_group_heartbeat_request *request,
-                                                               const struct classic_client *client,
+                                                               const struct group_client *client,
                                                                struct group_wait *wait);
 /* TxnOffsetCommit: group_coordinator_commit within a producer's transaction. The offsets take effect when the
  * transaction commits. */

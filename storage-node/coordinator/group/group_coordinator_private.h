@@ -64,14 +64,14 @@ struct pattern_job;
 /* Handles a ConsumerGroupHeartbeat whose regular expression, if any, is resolved. `matched` is the job that the
  * heartbeat waited for, or NULL. */
 void group_consumer_heartbeat(struct group_coordinator *groups, const struct consumer_group_heartbeat_request *request,
-                              const struct classic_client *client, struct group_wait *wait,
+                              const struct group_client *client, struct group_wait *wait,
                               const struct pattern_job *matched);
 /* Applies a job's results to the group. Returns true if the topics of a member's regular expression changed. */
 bool group_patterns_take(const struct pattern_job *job, struct consumer_group *group, int64_t wall_ms);
 /* regex_subscriptions.c: starts a job if the heartbeat has a new regular expression or the group's results are stale.
  * Returns true if it did; the job then completes or resumes the heartbeat. `group` may be NULL. */
 bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group *group,
-                        const struct consumer_group_heartbeat_request *request, const struct classic_client *client,
+                        const struct consumer_group_heartbeat_request *request, const struct group_client *client,
                         struct group_wait *wait);
 /* protocol_migration.c: converts a classic group with members to a consumer group. Returns false, with the group
  * unchanged, if the migration policy, the group's size or its members' metadata do not allow that. */

@@ -32,7 +32,7 @@ struct pattern_job {
     /* The heartbeat that waits for the job. */
     struct group_wait *wait;
     const struct consumer_group_heartbeat_request *request;
-    const struct classic_client *client;
+    const struct group_client *client;
 };
 
 /* --- on a worker --- */
@@ -208,7 +208,7 @@ static void job_add_known(struct pattern_job *job, struct consumer_group *group,
 }
 
 bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group *group,
-                        const struct consumer_group_heartbeat_request *request, const struct classic_client *client,
+                        const struct consumer_group_heartbeat_request *request, const struct group_client *client,
                         struct group_wait *wait)
 {
     const struct string text = request->subscribed_topic_regex;

@@ -51,7 +51,7 @@ static void streams_settings(const struct group_coordinator *groups, struct stri
 
 const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coordinator *groups,
                                                                const struct streams_group_heartbeat_request *request,
-                                                               const struct classic_client *client,
+                                                               const struct group_client *client,
                                                                struct group_wait *wait)
 {
     struct group *group = group_table_find(&groups->table, request->group_id);

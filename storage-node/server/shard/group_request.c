@@ -43,9 +43,9 @@ static struct string client_host(struct rpc_request *request)
     return arena_format(&request->arena, "/%.*s", (int)size, peer.data);
 }
 
-struct classic_client *group_request_client(struct rpc_request *request)
+struct group_client *group_request_client(struct rpc_request *request)
 {
-    struct classic_client *client = arena_need(&request->arena, 1, sizeof(*client));
+    struct group_client *client = arena_need(&request->arena, 1, sizeof(*client));
 
     client->id = request->client_id.data != NULL ? request->client_id : STRING("");
     client->host = client_host(request);

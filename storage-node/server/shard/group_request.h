@@ -20,7 +20,7 @@ struct coordinator_location coordinator_location_find(const struct image *image,
                                                       struct string key);
 
 /* The sender's client id and host, which a group records for a joining member. Allocated in the request's arena. */
-struct classic_client *group_request_client(struct rpc_request *request);
+struct group_client *group_request_client(struct rpc_request *request);
 
 struct group_request {
     struct rpc_request *request;

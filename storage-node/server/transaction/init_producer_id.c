@@ -52,7 +52,7 @@ void handle_init_producer_id(struct rpc_request *request)
 {
     const struct init_producer_id_request *body = request->body;
     struct init_producer_id *init = arena_need(&request->arena, 1, sizeof(*init));
-    const struct classic_client *client;
+    const struct group_client *client;
 
     init->request = request;
     if (body->transactional_id.data == NULL) {

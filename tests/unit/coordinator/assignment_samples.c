@@ -103,7 +103,7 @@ static void send(struct samples *samples, struct string id, struct string instan
             names[request.subscribed_topic_names_count++] = arena_format(&samples->arena, "topic-%d", i);
         }
     }
-    consumer_group_heartbeat(samples->group, &request, &(struct classic_client){STRING("c"), STRING("/h")}, &response,
+    consumer_group_heartbeat(samples->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &response,
                              &samples->arena, &step);
     if (response.error_code != 0) {
         fprintf(stderr, "error %d: %.*s\n", response.error_code, STRING_ARGS(response.error_message));

@@ -126,7 +126,7 @@ static void join(struct fixture *fixture, int index, int16_t version)
     client->join = (struct group_wait){
         .arena = &fixture->arena, .response = &client->joined, .version = version, .answered = on_joined};
     list_init(&client->join.link);
-    classic_group_join(&fixture->group, &request, &(struct classic_client){STRING("c"), STRING("/h")}, &client->join,
+    classic_group_join(&fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &client->join,
                        &step);
     carry_out(fixture, &step);
 }
@@ -474,7 +474,7 @@ static void who_speaks_another_protocol_is_refused(void **state)
     stranger->join = (struct group_wait){
         .arena = &fixture->arena, .response = &stranger->joined, .version = 9, .answered = on_joined};
     list_init(&stranger->join.link);
-    classic_group_join(&fixture->group, &request, &(struct classic_client){STRING("c"), STRING("/h")},
+    classic_group_join(&fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")},
                        &stranger->join, &step);
     carry_out(fixture, &step);
     assert_int_equal(stranger->joined.error_code, ERROR_INCONSISTENT_GROUP_PROTOCOL);

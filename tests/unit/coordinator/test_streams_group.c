@@ -277,7 +277,7 @@ static void forget(struct client *client)
 
 static void beat(struct fixture *fixture, struct client *client)
 {
-    const struct classic_client who = {.id = STRING("c"), .host = STRING("/h")};
+    const struct group_client who = {.id = STRING("c"), .host = STRING("/h")};
     struct streams_group_heartbeat_request_user_endpoint endpoint = {STRING("host"), client->port};
     struct streams_group_heartbeat_request request;
     struct streams_group_heartbeat_response response;

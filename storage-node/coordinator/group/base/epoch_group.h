@@ -166,7 +166,7 @@ bool epoch_member_check_epoch(const struct epoch_member *member, int32_t epoch, 
                               const struct heartbeat_error *error);
 /* Applies the fields of a heartbeat; a null rack and a timeout of -1 mean no change. Returns whether any changed. */
 bool epoch_member_update(struct epoch_member *member, struct string rack_id, int32_t rebalance_timeout_ms,
-                         const struct classic_client *client);
+                         const struct group_client *client);
 /* The interval to send to the member: `interval_ms`, or less while it is not reconciled. */
 int32_t epoch_member_heartbeat_ms(const struct epoch_member *member, int32_t interval_ms);
 

@@ -49,7 +49,7 @@ bool epoch_member_check_epoch(const struct epoch_member *member, int32_t epoch, 
 }
 
 bool epoch_member_update(struct epoch_member *member, struct string rack_id, int32_t rebalance_timeout_ms,
-                         const struct classic_client *client)
+                         const struct group_client *client)
 {
     bool changed =
         epoch_member_set_client(member, rack_id.data != NULL ? rack_id : member->rack_id, client->id, client->host);

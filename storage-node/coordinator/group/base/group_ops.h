@@ -55,7 +55,7 @@ struct group_ops {
     /* The requests of the classic protocol; all NULL if the kind has no such members. `wait` is added to the `answered`
      * list of this step or a later one. `heartbeat` returns REBALANCE_IN_PROGRESS if the member must rejoin, and
      * `leave` allocates a result per member in `arena`. */
-    void (*join)(void *state, const struct join_group_request *request, const struct classic_client *client,
+    void (*join)(void *state, const struct join_group_request *request, const struct group_client *client,
                  struct group_wait *wait, struct group_step *step);
     void (*sync)(void *state, const struct sync_group_request *request, struct group_wait *wait,
                  struct group_step *step);

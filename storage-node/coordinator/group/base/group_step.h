@@ -13,7 +13,7 @@ struct image;
 struct streams_limits;
 
 /* The client id and host of the request's sender. Borrowed. */
-struct classic_client {
+struct group_client {
     struct string id;
     struct string host;
 };

@@ -294,7 +294,7 @@ static void restore_member(struct classic_group *group, const struct group_metad
                                                .protocol_type = value->protocol_type,
                                                .protocols_count = value->protocol.data != NULL ? 1 : 0,
                                                .protocols = &protocol};
-    const struct classic_client client = {.id = row->client_id, .host = row->client_host};
+    const struct group_client client = {.id = row->client_id, .host = row->client_host};
     struct classic_member *member;
 
     if (classic_member_find(group, row->member_id) != NULL ||

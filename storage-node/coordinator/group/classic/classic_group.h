@@ -110,7 +110,7 @@ void classic_group_init(struct classic_group *group, const struct classic_limits
 void classic_group_deinit(struct classic_group *group);
 
 /* Operations of struct group_ops, which describes them. `state` is a struct classic_group. */
-void classic_group_join(void *state, const struct join_group_request *request, const struct classic_client *client,
+void classic_group_join(void *state, const struct join_group_request *request, const struct group_client *client,
                         struct group_wait *wait, struct group_step *step);
 void classic_group_sync(void *state, const struct sync_group_request *request, struct group_wait *wait,
                         struct group_step *step);

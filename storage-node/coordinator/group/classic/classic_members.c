@@ -205,7 +205,7 @@ struct classic_member *classic_member_add_pending(struct classic_group *group, s
 }
 
 struct classic_member *classic_member_add(struct classic_group *group, struct classic_member *pending, struct string id,
-                                          const struct join_group_request *request, const struct classic_client *client)
+                                          const struct join_group_request *request, const struct group_client *client)
 {
     struct classic_member *member = pending != NULL ? pending : classic_member_add_pending(group, id);
 

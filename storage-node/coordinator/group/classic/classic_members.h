@@ -13,7 +13,7 @@ struct classic_member *classic_member_add_pending(struct classic_group *group, s
 /* Adds a member, or promotes `pending` to one if it is not NULL. The first member becomes the leader. */
 struct classic_member *classic_member_add(struct classic_group *group, struct classic_member *pending, struct string id,
                                           const struct join_group_request *request,
-                                          const struct classic_client *client);
+                                          const struct group_client *client);
 /* Replaces the member's protocols and timeouts with those of the request. */
 void classic_member_update(struct classic_group *group, struct classic_member *member,
                            const struct join_group_request *request);

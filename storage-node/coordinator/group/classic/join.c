@@ -11,7 +11,7 @@
 #define SKIP_ASSIGNMENT_VERSION 9
 
 /* The instance id, or else the client id, followed by a random UUID. */
-static struct string new_member_id(const struct join_group_request *request, const struct classic_client *client,
+static struct string new_member_id(const struct join_group_request *request, const struct group_client *client,
                                    struct arena *arena, const struct group_step *step)
 {
     const struct string name = request->group_instance_id.data != NULL ? request->group_instance_id : client->id;
@@ -34,7 +34,7 @@ static void member_wait(struct classic_group *group, struct classic_member *memb
 }
 
 static void join_as_new(struct classic_group *group, struct classic_member *pending, struct string id,
-                        const struct join_group_request *request, const struct classic_client *client,
+                        const struct join_group_request *request, const struct group_client *client,
                         struct group_wait *wait, struct group_step *step)
 {
     struct classic_member *member = classic_member_add(group, pending, id, request, client);
@@ -101,7 +101,7 @@ static void join_as_successor(struct classic_group *group, struct classic_member
 }
 
 static void join_without_id(struct classic_group *group, const struct join_group_request *request,
-                            const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+                            const struct group_client *client, struct group_wait *wait, struct group_step *step)
 {
     const struct string id = new_member_id(request, client, wait->arena, step);
     struct classic_member *member;
@@ -135,7 +135,7 @@ static bool join_changes_nothing(const struct classic_group *group, const struct
 }
 
 static void join_with_id(struct classic_group *group, struct classic_member *member,
-                         const struct join_group_request *request, const struct classic_client *client,
+                         const struct join_group_request *request, const struct group_client *client,
                          struct group_wait *wait, struct group_step *step)
 {
     int16_t error;
@@ -174,7 +174,7 @@ static bool group_has_room(const struct classic_group *group, const struct class
 }
 
 void classic_group_join(void *state, const struct join_group_request *request,
-                        const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+                        const struct group_client *client, struct group_wait *wait, struct group_step *step)
 {
     struct classic_group *group = state;
     struct classic_member *member = classic_member_find(group, request->member_id);

@@ -44,7 +44,7 @@ static void renew_session(struct consumer_member *member, const struct group_ste
 
 /* --- JoinGroup --- */
 
-static struct string new_member_id(const struct classic_client *client, struct arena *arena,
+static struct string new_member_id(const struct group_client *client, struct arena *arena,
                                    const struct group_step *step)
 {
     char text[UUID_TEXT_SIZE + 1];
@@ -79,7 +79,7 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
 }
 
 static bool update_joining(struct consumer_group *group, struct consumer_member *member,
-                           const struct join_group_request *request, const struct classic_client *client,
+                           const struct join_group_request *request, const struct group_client *client,
                            const struct classic_subscription *subscription, struct arena *arena)
 {
     struct classic_protocol *protocols = arena_need(arena, (size_t)request->protocols_count, sizeof(*protocols));
@@ -100,7 +100,7 @@ static bool update_joining(struct consumer_group *group, struct consumer_member 
 }
 
 void consumer_group_join_classic(void *state, const struct join_group_request *request,
-                                 const struct classic_client *client, struct group_wait *wait, struct group_step *step)
+                                 const struct group_client *client, struct group_wait *wait, struct group_step *step)
 {
     struct consumer_group *group = state;
     const bool unknown = request->member_id.size == 0;

@@ -18,7 +18,7 @@ struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const
 
 /* Operations of struct group_ops; `state` is a struct consumer_group. `wait` is always added to step->answered. */
 void consumer_group_join_classic(void *state, const struct join_group_request *request,
-                                 const struct classic_client *client, struct group_wait *wait, struct group_step *step);
+                                 const struct group_client *client, struct group_wait *wait, struct group_step *step);
 void consumer_group_sync_classic(void *state, const struct sync_group_request *request, struct group_wait *wait,
                                  struct group_step *step);
 int16_t consumer_group_heartbeat_classic(void *state, const struct heartbeat_request *request,

@@ -28,7 +28,7 @@ enum consumer_assignor consumer_group_assignor(const struct consumer_group *grou
 struct beat {
     struct consumer_group *group;
     const struct consumer_group_heartbeat_request *request;
-    const struct classic_client *client;
+    const struct group_client *client;
     struct consumer_group_heartbeat_response *response;
     struct arena *arena;
     struct group_step *step;
@@ -285,7 +285,7 @@ static void beat_leave(struct beat *beat)
 }
 
 void consumer_group_heartbeat(struct consumer_group *group, const struct consumer_group_heartbeat_request *request,
-                              const struct classic_client *client, struct consumer_group_heartbeat_response *response,
+                              const struct group_client *client, struct consumer_group_heartbeat_response *response,
                               struct arena *arena, struct group_step *step)
 {
     struct beat beat = {.group = group, .request = request, .client = client, .response = response, .arena = arena,

@@ -82,7 +82,7 @@ extern const struct group_ops CONSUMER_GROUP_OPS;
 /* ConsumerGroupHeartbeat: joins, updates, reconciles or removes a member. Fills the response, including any error, with
  * data in `arena`. */
 void consumer_group_heartbeat(struct consumer_group *group, const struct consumer_group_heartbeat_request *request,
-                              const struct classic_client *client, struct consumer_group_heartbeat_response *response,
+                              const struct group_client *client, struct consumer_group_heartbeat_response *response,
                               struct arena *arena, struct group_step *step);
 /* Bumps the group epoch after a change of members or subscriptions, so that a heartbeat computes a new target. */
 void consumer_group_changed(struct consumer_group *group, const struct group_step *step);

@@ -14,7 +14,7 @@
 struct beat {
     struct streams_group *group;
     const struct streams_group_heartbeat_request *request;
-    const struct classic_client *client;
+    const struct group_client *client;
     const struct streams_limits *limits;
     struct streams_group_heartbeat_response *response;
     struct arena *arena;
@@ -351,7 +351,7 @@ static struct streams_tasks *beat_owned(const struct streams_group_heartbeat_req
 }
 
 void streams_group_heartbeat(struct streams_group *group, const struct streams_group_heartbeat_request *request,
-                             const struct classic_client *client, struct streams_group_heartbeat_response *response,
+                             const struct group_client *client, struct streams_group_heartbeat_response *response,
                              struct arena *arena, struct group_step *step)
 {
     const struct streams_limits *limits = step->streams;

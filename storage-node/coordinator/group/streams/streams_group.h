@@ -82,7 +82,7 @@ extern const struct group_ops STREAMS_GROUP_OPS;
  * topology. Fills the response, including any error, with data in `arena`. Afterwards group->plan, if set, lists the
  * missing internal topics. */
 void streams_group_heartbeat(struct streams_group *group, const struct streams_group_heartbeat_request *request,
-                             const struct classic_client *client, struct streams_group_heartbeat_response *response,
+                             const struct group_client *client, struct streams_group_heartbeat_response *response,
                              struct arena *arena, struct group_step *step);
 
 /* --- internal to this folder --- */
