@@ -79,21 +79,22 @@ void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uui
     }
 }
 
-static bool directory_was_moved_to(struct disk *disk, const char *path)
+/* Whether the partition directory `path` has the marker of a move, and when that was written. */
+static bool directory_was_moved_to(struct disk *disk, const char *path, int64_t *written_ms)
 {
     char marker[DISK_PATH_MAX];
-    uint64_t size;
 
     return snprintf(marker, sizeof(marker), "%s/%s", path, LOG_MOVED_NAME) < (int)sizeof(marker) &&
-           disk_file_size(disk, marker, &size) == STATUS_OK;
+           disk_file_time(disk, marker, written_ms) == STATUS_OK;
 }
 
 void moved_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name)
 {
     char path[DISK_PATH_MAX];
+    int64_t written_ms;
 
     snprintf(path, sizeof(path), "%s/%s", log_directory, name);
-    if (directory_was_moved_to(disk, path)) {
+    if (directory_was_moved_to(disk, path, &written_ms)) {
         obsolete_copy_note(disk, log_directory, other_id, name);
     }
 }
@@ -139,86 +140,127 @@ static void last_segment_note(void *context, const char *name, enum disk_kind ki
     }
 }
 
-/* The base offset of the last segment in the partition directory `path`, and its file; -1 if there is none. */
-static int64_t last_segment_find(struct disk *disk, char *path, char file[DISK_PATH_MAX])
-{
-    int64_t last = -1;
+/* One of two copies of a partition, and its claims to be the current one. */
+struct claim {
+    char path[DISK_PATH_MAX];
+    char note[DISK_PATH_MAX];
+    bool moved;         /* it has the marker of a move */
+    bool noted;         /* its log directory has a note that the other copy is obsolete */
+    int64_t claimed_ms; /* wall clock: when the later of the two was written; INT64_MIN: it has neither */
+};
 
-    if (disk_list(disk, path, last_segment_note, &last) != STATUS_OK || last < 0) {
-        return -1;
+static void claim_read(struct disk *disk, const struct copy_location *own, struct uuid other_id, const char *name,
+                       struct claim *claim)
+{
+    int64_t written_ms = INT64_MIN;
+
+    snprintf(claim->path, sizeof(claim->path), "%s/%s", own->path, name);
+    obsolete_note_path(claim->note, own->path, other_id, name);
+    claim->moved = directory_was_moved_to(disk, claim->path, &written_ms);
+    claim->claimed_ms = claim->moved ? written_ms : INT64_MIN;
+    claim->noted = disk_file_time(disk, claim->note, &written_ms) == STATUS_OK;
+    if (claim->noted && written_ms > claim->claimed_ms) {
+        claim->claimed_ms = written_ms;
     }
-    segment_path(&(struct log_files){.directory = path}, last, SEGMENT_LOG, "", file);
-    return last;
 }
 
-/* Whether the source of a move has records after the end of its copy. The copy was complete when it got its marker, so
- * the node has since run without the copy's log directory and appended to the source. Sizes do not tell: the source may
- * end with zero padding. */
-static bool source_has_grown(struct disk *disk, char *source, char *copy)
+/* The index of the stronger claim, or -1. Markers and notes can both outlive the move that they were written for, so
+ * the later claim wins. At equal times a note does, because it names the copy that it is about. */
+static int claims_compare(const struct claim claims[2])
+{
+    if (claims[0].claimed_ms != claims[1].claimed_ms) {
+        return claims[0].claimed_ms > claims[1].claimed_ms ? 0 : 1;
+    }
+    if (claims[0].noted != claims[1].noted) {
+        return claims[0].noted ? 0 : 1;
+    }
+    if (claims[0].moved != claims[1].moved || (claims[0].moved && !claims[0].noted)) {
+        return claims[0].moved ? 0 : 1;
+    }
+    return -1;
+}
+
+/* Finds the base offset of the last segment in the partition directory `path`, or -1, and the name of its file. */
+static enum status last_segment_find(struct disk *disk, char *path, int64_t *last, char file[DISK_PATH_MAX])
+{
+    enum status status;
+
+    *last = -1;
+    status = disk_list(disk, path, last_segment_note, last);
+    if (*last >= 0) {
+        segment_path(&(struct log_files){.directory = path}, *last, SEGMENT_LOG, "", file);
+    }
+    return status;
+}
+
+/* Finds out whether the source of a move has records after the end of its copy. The copy was complete when it got its
+ * marker, so the node has then run without the copy's log directory and appended to the source. Sizes do not tell: the
+ * source may end with zero padding. */
+static enum status source_has_grown(struct disk *disk, char *source, char *copy, bool *grown)
 {
     static const uint8_t padding[RECORD_BATCH_HEADER_SIZE];
     uint8_t next[RECORD_BATCH_HEADER_SIZE];
     char source_file[DISK_PATH_MAX];
     char copy_file[DISK_PATH_MAX];
-    const int64_t source_last = last_segment_find(disk, source, source_file);
-    const int64_t copy_last = last_segment_find(disk, copy, copy_file);
+    int64_t source_last;
+    int64_t copy_last = -1;
     struct file *file;
     uint64_t end;
     size_t got;
-    bool grown;
+    enum status status = last_segment_find(disk, source, &source_last, source_file);
 
-    if (source_last != copy_last || source_last < 0) {
-        return source_last > copy_last;
+    status = status == STATUS_OK ? last_segment_find(disk, copy, &copy_last, copy_file) : status;
+    *grown = source_last > copy_last;
+    if (status != STATUS_OK || source_last != copy_last || source_last < 0) {
+        return status;
     }
-    if (disk_file_size(disk, copy_file, &end) != STATUS_OK ||
-        disk_open(disk, source_file, FILE_READ, &file) != STATUS_OK) {
-        return false;
+    status = disk_file_size(disk, copy_file, &end);
+    status = status == STATUS_OK ? disk_open(disk, source_file, FILE_READ, &file) : status;
+    if (status == STATUS_OK) {
+        status = file_read(file, end, next, sizeof(next), &got);
+        *grown = status == STATUS_OK && memcmp(next, padding, got) != 0;
+        file_unref(file);
     }
-    grown = file_read(file, end, next, sizeof(next), &got) == STATUS_OK && memcmp(next, padding, got) != 0;
-    file_unref(file);
-    return grown;
+    return status;
+}
+
+/* Deletes the source of a completed move. Any other copy may hold records that `kept` lacks, and is only set aside. */
+static enum status copy_discard(struct disk *disk, const struct claim *kept, const struct claim *other,
+                                struct uuid unique)
+{
+    enum status status;
+
+    if (!kept->moved || (other->moved && kept->noted) || other->noted) {
+        return obsolete_copy_set_aside(disk, other->path, unique);
+    }
+    status = partition_directory_remove(disk, other->path);
+    /* The note is deleted next. */
+    return status == STATUS_OK && kept->noted ? disk_sync_parent(disk, other->path) : status;
 }
 
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name)
 {
-    char paths[2][DISK_PATH_MAX];
-    char notes[2][DISK_PATH_MAX];
-    bool moved[2];
-    bool noted[2];
-    enum status status;
-    uint64_t size;
+    struct claim claims[2];
+    bool grown = false;
     int kept;
 
     for (int i = 0; i < 2; i++) {
-        snprintf(paths[i], sizeof(paths[i]), "%s/%s", copies[i].path, name);
-        moved[i] = directory_was_moved_to(disk, paths[i]);
+        claim_read(disk, &copies[i], copies[1 - i].id, name, &claims[i]);
     }
-    for (int i = 0; i < 2; i++) {
-        obsolete_note_path(notes[i], copies[i].path, copies[1 - i].id, name);
-        noted[i] = disk_file_size(disk, notes[i], &size) == STATUS_OK;
-    }
-    /* A note comes first: it names the copy that it is about, whereas a marker may be left from an earlier move.
-     * Markers without a note are of a move that was interrupted before the log went on in the target. */
-    if (noted[0] != noted[1]) {
-        kept = noted[0] ? 0 : 1;
-    } else if (moved[0] != moved[1] || (moved[0] && !noted[0])) {
-        kept = moved[0] ? 0 : 1;
-        kept = source_has_grown(disk, paths[1 - kept], paths[kept]) ? 1 - kept : kept;
-    } else {
+    kept = claims_compare(claims);
+    /* A marker without a note is of a move that was interrupted before the log went on in the target. */
+    if (kept < 0 || (!claims[kept].noted &&
+                     source_has_grown(disk, claims[1 - kept].path, claims[kept].path, &grown) != STATUS_OK)) {
         return -1;
     }
-    if (!moved[kept] || (moved[1 - kept] && noted[kept]) || noted[1 - kept]) {
-        status = obsolete_copy_set_aside(disk, paths[1 - kept], copies[kept].id);
-    } else {
-        status = partition_directory_remove(disk, paths[1 - kept]);
-        if (status == STATUS_OK && noted[kept]) {
-            status = disk_sync_parent(disk, paths[1 - kept]); /* the note is deleted next */
+    kept = grown ? 1 - kept : kept;
+    if (copy_discard(disk, &claims[kept], &claims[1 - kept], copies[kept].id) != STATUS_OK) {
+        return -1;
+    }
+    for (int i = 0; i < 2; i++) {
+        if (claims[i].noted) {
+            (void)!disk_remove(disk, claims[i].note); /* it has no effect without a second copy */
         }
     }
-    for (int i = 0; i < 2 && status == STATUS_OK; i++) {
-        if (noted[i]) {
-            (void)!disk_remove(disk, notes[i]); /* it has no effect without a second copy */
-        }
-    }
-    return status == STATUS_OK ? kept : -1;
+    return kept;
 }

@@ -179,6 +179,22 @@ static void a_note_ends_with_the_copy_that_it_is_about(void **state)
     assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), STATUS_INVALID);
 }
 
+/* The partition has moved to /b/data, whose note about /a stayed, and then back. */
+static void an_old_note_does_not_outweigh_a_later_move(void **state)
+{
+    struct fixture *fixture = *state;
+    int64_t now_ms = 1000;
+
+    fixture->disk.wall_ms = &now_ms;
+    obsolete_copy_note(&fixture->disk.disk, "/b/data", move_without_retiring(fixture), "t-0");
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/b/data/t-0/" LOG_MOVED_NAME), STATUS_OK);
+    now_ms = 2000;
+    write_file(fixture, "/a/t-0/" LOG_MOVED_NAME, "\n");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 0);
+    fixture->disk.wall_ms = NULL;
+}
+
 #define FIRST_SEGMENT "/t-0/00000000000000000000.log"
 
 /* The move was interrupted, and the node then ran without the target's disk. */
@@ -229,6 +245,7 @@ int main(void)
         TEST(an_old_marker_does_not_outweigh_a_later_move),
         TEST(an_old_marker_does_not_outweigh_a_recovered_move),
         TEST(a_note_ends_with_the_copy_that_it_is_about),
+        TEST(an_old_note_does_not_outweigh_a_later_move),
         TEST(a_source_that_has_grown_outweighs_the_marker),
         TEST(a_source_that_has_rolled_outweighs_the_marker),
         TEST(zero_padding_in_the_source_is_no_growth),
