@@ -43,6 +43,7 @@ static void replication_create(struct shard *shard)
     };
 
     shard_create_replicas(shard);
+    shard->replicas.unregistered = true;
     shard->feeds = replica_fetchers_create(&options);
 }
 
@@ -65,6 +66,11 @@ static bool replication_idle(const struct shard *shard)
 
 static void replication_on_image(struct shard *shard)
 {
+    const struct broker_image *own = image_broker(shard->image, shard->node_id);
+
+    if (own != NULL && uuid_equal(own->incarnation_id, node_of_shard(shard)->incarnation.registration.incarnation_id)) {
+        shard->replicas.unregistered = false;
+    }
     replica_fetchers_set_image(shard->feeds, shard->image);
 }
 

@@ -104,6 +104,9 @@ struct replica_set {
     uint64_t failed;  /* a bit for each directory that is out of service */
     uint64_t unclean; /* ... in which a partition could not be opened or shut: its stop is not a clean one */
     uint64_t dropped; /* ... whose disk has told a stop of lost pages, which the system tells once */
+    /* The roles come from metadata that does not have this process's registration yet. After a power cut they may name
+     * this node as the leader in an epoch whose last records it has lost, and it must not replace them. */
+    bool unregistered;
     bool stopping;
     struct replica_tally {    /* for those who watch */
         uint64_t isr_shrinks; /* of partitions that this node leads */

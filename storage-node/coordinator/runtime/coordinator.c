@@ -408,7 +408,8 @@ static int16_t write_append(struct coordinator_write *write)
     if (write->coordinator->state != COORDINATOR_SERVING || !coordinator_leads(write->coordinator)) {
         return ERROR_NOT_COORDINATOR;
     }
-    if (partition_lacks_replicas(partition)) {
+    /* Clients wait until the node is registered, but a coordinator's timeouts do not. */
+    if (partition_lacks_replicas(partition) || partition->set->unregistered) {
         return ERROR_COORDINATOR_NOT_AVAILABLE; /* as for a write that times out */
     }
     if (write->batch.data == NULL) {

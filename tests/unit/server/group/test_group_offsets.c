@@ -348,6 +348,26 @@ static void a_group_that_is_being_deleted_takes_no_offsets(void **state)
     assert_int_equal(take_deletion(fixture), ERROR_NONE);
 }
 
+static void set_unregistered(struct fixture *fixture, bool unregistered)
+{
+    for (uint32_t i = 0; i < fixture->box.service.shard_count; i++) {
+        fixture->box.shards[i].replicas.unregistered = unregistered;
+    }
+}
+
+/* After a power cut, a record in the old leader epoch could take the offset of one that only the followers have. */
+static void a_coordinator_writes_nothing_before_its_node_is_registered(void **state)
+{
+    struct fixture *fixture = *state;
+
+    commit(fixture, 0, 5);
+    set_unregistered(fixture, true);
+    assert_int_equal(delete_group(fixture), ERROR_COORDINATOR_NOT_AVAILABLE);
+    assert_committed(fixture, 0, 5);
+    set_unregistered(fixture, false);
+    assert_int_equal(delete_group(fixture), ERROR_NONE);
+}
+
 static void offset_delete_removes_a_pending_offset(void **state)
 {
     struct fixture *fixture = *state;
@@ -617,6 +637,7 @@ int main(void)
         TEST(a_deleted_group_does_not_come_back_with_its_transaction),
         TEST(a_new_coordinator_deletes_a_group_with_only_pending_offsets),
         TEST(a_group_that_is_being_deleted_takes_no_offsets),
+        TEST(a_coordinator_writes_nothing_before_its_node_is_registered),
         TEST(offset_delete_removes_a_pending_offset),
         TEST(a_deleted_topic_does_not_take_the_pending_offset_of_its_successor),
         TEST(a_pending_offset_of_a_deleted_topic_does_not_displace_newer_ones),
