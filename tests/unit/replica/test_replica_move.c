@@ -173,6 +173,28 @@ static void an_append_that_is_committed_during_a_move_is_acknowledged(void **sta
     assert_int_equal(fixture->waits_status[0], STATUS_OK);
 }
 
+/* A coordinator learns by its watch that it has to leave. Otherwise it serves stale state when the node leads again. */
+static void a_watch_is_woken_when_the_leadership_ends_during_a_move(void **state)
+{
+    static const int32_t NODES[] = {0, 1};
+    const struct partition_role role = {
+        .leader_id = 1, .leader_epoch = 6, .replica_count = 2, .isr_count = 2, .replicas = NODES, .isr = NODES};
+    struct fixture *fixture = *state;
+    struct partition *partition = begin(fixture);
+    static struct watch waiting; /* outlives a failed assertion */
+
+    watch(fixture, partition, &waiting, INT64_MAX);
+    fixture->world.hold_jobs = true;
+    assert_true(replica_set_move(&fixture->set, partition, 1, "/other"));
+    run_for(fixture, 2 * NS_PER_SECOND);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    assert_false(waiting.woken);
+    partition_set_role(partition, &role);
+    fixture->world.hold_jobs = false;
+    world_run(&fixture->world);
+    assert_true(waiting.woken);
+}
+
 static void what_nobody_wrote_to_moves_too(void **state)
 {
     struct fixture *fixture = *state;
@@ -371,6 +393,7 @@ int main(void)
         TEST(a_move_resumes_when_its_throttle_is_removed),
         TEST(batches_that_wait_for_a_cancelled_move_resume),
         TEST(an_append_that_is_committed_during_a_move_is_acknowledged),
+        TEST(a_watch_is_woken_when_the_leadership_ends_during_a_move),
         TEST(what_nobody_wrote_to_moves_too),
         TEST(whoever_changes_his_mind_leaves_nothing),
         TEST(a_stop_does_not_forget_a_move),
