@@ -13,9 +13,10 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
                                         .directories = directories,
                                         .pending = !directories_failed(directories, 0)};
     /* If all directories have a newer epoch, the pending registration or a later one has completed, and it is
-     * outdated. */
+     * outdated. That does not hold for one that reports a loss: the epoch may then be left from before the power cut,
+     * and the directories count as intact as soon as the process that found the loss has recovered them. */
     if (log_directory_registration_read(disk, path, &found) && directories_intact(directories, found.previous_epoch) &&
-        epoch <= found.previous_epoch) {
+        (epoch <= found.previous_epoch || found.previous_epoch < 0)) {
         incarnation->registration = found;
         return STATUS_OK;
     }
@@ -23,8 +24,12 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
         log_directory_registration_write(disk, path, &incarnation->registration) == STATUS_OK) {
         return STATUS_OK;
     }
-    /* A node must be able to start on a full disk, so continue without the file. */
+    /* A node must be able to start on a full disk, so continue without the file. After a loss, nothing would then keep
+     * a successor from sending the epoch from before it. */
     incarnation->pending = false;
+    if (epoch < 0 && log_directory_epoch_remove(disk, path) != STATUS_OK) {
+        return STATUS_IO;
+    }
     return log_directory_registration_remove(disk, path);
 }
 

@@ -318,15 +318,26 @@ enum status log_directory_registration_write(struct disk *disk, const char *dire
                                : status;
 }
 
-enum status log_directory_registration_remove(struct disk *disk, const char *directory)
+/* STATUS_OK also if there is no such file. */
+static enum status small_file_remove(struct disk *disk, const char *directory, const char *name)
 {
     char path[DISK_PATH_MAX];
-    enum status status = path_join(directory, REGISTRATION_NAME, path);
+    enum status status = path_join(directory, name, path);
 
     if (status == STATUS_OK) {
         status = disk_remove(disk, path);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+enum status log_directory_registration_remove(struct disk *disk, const char *directory)
+{
+    return small_file_remove(disk, directory, REGISTRATION_NAME);
+}
+
+enum status log_directory_epoch_remove(struct disk *disk, const char *directory)
+{
+    return small_file_remove(disk, directory, EPOCH_NAME);
 }
 
 int64_t log_directory_epoch_read(struct disk *disk, const char *directory)

@@ -56,6 +56,8 @@ MUST_USE enum status log_directory_life_write(struct disk *disk, const char *dir
  * life has not gone on it tells nothing. */
 int64_t log_directory_epoch_read(struct disk *disk, const char *directory);
 MUST_USE enum status log_directory_epoch_write(struct disk *disk, const char *directory, int64_t broker_epoch);
+/* STATUS_OK also if there is none. */
+MUST_USE enum status log_directory_epoch_remove(struct disk *disk, const char *directory);
 
 /* A registration whose broker epoch has not been written yet. Like the epoch it needs no sync. */
 struct pending_registration {
