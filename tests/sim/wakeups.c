@@ -29,10 +29,10 @@ static void wakeups_look_at(struct wakeups *wakeups, const char *node, const str
     {
         const struct fetch_watch *watch = LIST_ENTRY(link, struct fetch_watch, link);
 
-        /* One that lacked bytes when the high watermark last rose need not be woken by bytes that are not readable. The
-         * partition's counts include the batches that a full disk has refused. */
-        if (partition_watch_is_due(partition, watch) &&
-            (!watch->seen || (!wakeups->disks_fill && partition->bytes_readable >= watch->appended))) {
+        /* A fetch that waits for min.bytes need not be woken by bytes that are not readable yet. Nor need one that has
+         * lacked bytes before be woken by batches that a full disk has refused, which the counts include. */
+        if (partition_watch_is_due(partition, watch) && partition->bytes_readable >= watch->appended &&
+            !(watch->seen && wakeups->disks_fill)) {
             wakeups_fail(wakeups, node, partition, "a fetch waits for records behind", watch->offset);
             return;
         }
