@@ -5,6 +5,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/batch/record_batch.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"
 #include "tests/sim/process.h"
@@ -653,7 +654,13 @@ const struct copies_counts *copies_counts_get(const struct copies *copies)
 
 void copies_replaced(struct copies *copies, unsigned node)
 {
+    const struct node *running = cluster_node_running(copies->cluster, node);
+
     copies->replaced[node] = copies_registration(copies, node);
+    /* No controller may be active, as when one loses power in the same moment. */
+    if (copies->replaced[node] == 0 && running != NULL && running->ready) {
+        copies->replaced[node] = controller_link_broker_epoch(running->service.link);
+    }
     copies_discover(copies);
     for (int i = 0; i < copies_topic_count(copies); i++) {
         for (int32_t j = 0; j < copies_topic(copies, i)->partition_count; j++) {
