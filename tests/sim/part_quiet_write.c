@@ -27,6 +27,7 @@ struct quiet_write {
     struct bulk_order order;
     const struct tailer *tailer; /* NULL: none has to get the batch */
     int64_t end; /* that the high watermark must reach */
+    int32_t leader_epoch; /* before the write */
     uint32_t reroutes; /* tailer_reroutes before the untimed record */
 };
 
@@ -48,11 +49,24 @@ static uint32_t write_reroutes(const struct quiet_write *write)
     return write->tailer != NULL ? tailer_reroutes(write->tailer, write->order.topic, write->order.partition) : 0;
 }
 
+static int32_t write_leader_epoch(const struct quiet_write *write)
+{
+    struct partition_image row;
+
+    return peek_row(write->cluster, write->order.topic->id, write->order.partition, &row) ? row.leader_epoch : -1;
+}
+
+/* With acks=0 and 1, a preferred leader election may lose the batch. */
+static bool write_may_be_lost(const struct quiet_write *write)
+{
+    return write->order.acks != ACKS_ALL && write_leader_epoch(write) > write->leader_epoch;
+}
+
 static bool write_is_delivered(void *context)
 {
     const struct quiet_write *write = context;
 
-    return write->tailer == NULL ||
+    return write->tailer == NULL || write_may_be_lost(write) ||
            tailer_position(write->tailer, write->order.topic, write->order.partition) >= write->end;
 }
 
@@ -62,7 +76,8 @@ static bool write_is_committed(void *context)
     const struct bulk_order *order = &write->order;
 
     return bulk_producer_is_idle(&write->producer) &&
-           peek_high_watermark(write->cluster, order->topic->id, order->partition) >= write->end &&
+           (peek_high_watermark(write->cluster, order->topic->id, order->partition) >= write->end ||
+            write_may_be_lost(write)) &&
            (write_is_delivered(write) || write_reroutes(write) != write->reroutes);
 }
 
@@ -75,6 +90,7 @@ static bool write_within(struct scene *scene, struct quiet_write *write, uint64_
              order->topic->name, order->partition, write->tailer != NULL ? "delivers" : "commits", order->count,
              order->padding, order->acks);
     write->end = peek_high_watermark(write->cluster, order->topic->id, order->partition) + order->count;
+    write->leader_epoch = write_leader_epoch(write);
     bulk_producer_order(&write->producer, order);
     return scene_wait_within(scene, bound_ns, write_is_committed, write, what) &&
            scene_wait(scene, write_is_delivered, write, what);
