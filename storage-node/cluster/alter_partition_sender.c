@@ -25,7 +25,6 @@ struct alter_partition_sender {
     struct controller_link *link;
     uint32_t timeout_ms;
     struct rpc_channel channel;
-    bool open; /* the controller supports the request; stays set while the connection is closing */
     struct list waiting; /* of struct isr_proposal */
     struct list sent;    /* of struct isr_proposal: in the request in flight */
     struct rpc_call call;
@@ -128,7 +127,7 @@ static void sender_on_response(struct rpc_call *call)
     rpc_call_deinit(call);
     if (error != ERROR_NONE) {
         trace_warn("isr_reports_refused", T_TEXT("error", kafka_error_name(error)));
-        alter_partition_sender_reconnect(sender);
+        rpc_channel_close(&sender->channel);
     }
     if (!list_empty(&sender->waiting)) {
         env_at_turn_end(sender->env, &sender->hook);
@@ -183,7 +182,7 @@ static void sender_send(void *context)
     if (sender->calling || list_empty(&sender->waiting)) {
         return;
     }
-    if (!sender->open) {
+    if (!rpc_channel_is_open(&sender->channel)) {
         rpc_channel_connect(&sender->channel);
         return;
     }
@@ -226,7 +225,6 @@ static void sender_opened(void *context)
         rpc_channel_close(&sender->channel);
         return;
     }
-    sender->open = true;
     sender_send(sender);
 }
 
@@ -236,7 +234,6 @@ static void sender_closed(void *context, enum rpc_channel_state was, enum status
 
     (void)was;
     (void)why;
-    sender->open = false;
     if (!list_empty(&sender->waiting)) {
         rpc_channel_retry(&sender->channel);
     }
@@ -262,15 +259,9 @@ static const struct rpc_channel_options SENDER_CHANNEL = {
     .backoff_min_ns = SENDER_RETRY_NS, .backoff_max_ns = SENDER_RETRY_NS,
     .address = sender_address, .opened = sender_opened, .closed = sender_closed};
 
-struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *sender)
+struct rpc_channel *alter_partition_sender_channel(struct alter_partition_sender *sender)
 {
-    rpc_channel_connect(&sender->channel);
-    return sender->open && !sender->channel.stopped ? sender->channel.client : NULL;
-}
-
-void alter_partition_sender_reconnect(struct alter_partition_sender *sender)
-{
-    rpc_channel_close(&sender->channel);
+    return &sender->channel;
 }
 
 struct alter_partition_sender *alter_partition_sender_create(struct env *env, int32_t node_id,

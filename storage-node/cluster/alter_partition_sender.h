@@ -12,7 +12,7 @@
 
 struct controller_link;
 struct alter_partition_sender;
-struct rpc_client;
+struct rpc_channel;
 
 /* One proposal and its outcome. The partition's loop allocates it and gets it back. */
 struct isr_proposal {
@@ -35,12 +35,10 @@ struct alter_partition_sender *alter_partition_sender_create(struct env *env, in
                                                              struct controller_link *link, uint32_t timeout_ms);
 /* Queues the proposal and borrows it until its `done` is called. A stopping sender calls that at once. */
 void alter_partition_sender_add(struct alter_partition_sender *sender, struct isr_proposal *proposal);
-/* The connection to the active controller, for other requests that must go there directly. Valid for the current loop
- * iteration. NULL: it is still being established, or the sender is stopping. */
-struct rpc_client *alter_partition_sender_client(struct alter_partition_sender *sender);
-/* Closes the connection. Call when the controller has rejected a whole request, which means that another controller is
- * active or that this node's registration is lost. */
-void alter_partition_sender_reconnect(struct alter_partition_sender *sender);
+/* The channel to the active controller, for other requests that must go there directly; the sender owns it. Close it
+ * when the controller has rejected a whole request, which means that another controller is active or that this node's
+ * registration is lost. */
+struct rpc_channel *alter_partition_sender_channel(struct alter_partition_sender *sender);
 /* Fails all proposals and closes the connection. Calls `done`, possibly at once, when nothing is in flight any more. */
 void alter_partition_sender_stop(struct alter_partition_sender *sender, void (*done)(void *context), void *context);
 void alter_partition_sender_destroy(struct alter_partition_sender *sender); /* after the stop's `done` */

@@ -7,7 +7,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/image.h"
-#include "common/rpc/client/client.h"
+#include "common/rpc/client/channel.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/alter_partition_sender.h"
@@ -159,7 +159,7 @@ static void places_answered(struct rpc_call *call)
         places_end(reports, response);
     } else {
         trace_debug("places_not_told", T_TEXT("error", kafka_error_name(error)));
-        alter_partition_sender_reconnect(reports->options.controller);
+        rpc_channel_close(alter_partition_sender_channel(reports->options.controller));
         places_wait_again(reports, &reports->sent);
     }
     rpc_call_deinit(call);
@@ -207,16 +207,17 @@ static void places_fill(struct directory_assignments *reports, struct arena *are
 static void places_send(void *context)
 {
     struct directory_assignments *reports = context;
-    struct rpc_client *client = alter_partition_sender_client(reports->options.controller);
+    struct rpc_channel *channel = alter_partition_sender_channel(reports->options.controller);
     struct assign_replicas_to_dirs_request request;
     struct arena arena;
     size_t count = 0;
 
-    if (client == NULL) {
+    if (!rpc_channel_is_open(channel)) {
+        rpc_channel_connect(channel);
         places_later(reports, PLACES_RETRY_NS);
         return;
     }
-    if (rpc_client_version(client, API_ASSIGN_REPLICAS_TO_DIRS, 0) < 0) {
+    if (rpc_client_version(channel->client, API_ASSIGN_REPLICAS_TO_DIRS, 0) < 0) {
         while (!list_empty(&reports->waiting)) { /* the controller does not support assignments by nodes */
             places_end_one(reports, places_take(reports), ERROR_UNSUPPORTED_VERSION);
         }
@@ -233,7 +234,7 @@ static void places_send(void *context)
     places_fill(reports, &arena, count, &request);
     reports->calling = true;
     rpc_call_init(&reports->call, places_answered, reports);
-    rpc_client_call(client, &reports->call, API_ASSIGN_REPLICAS_TO_DIRS, 0, &request,
+    rpc_client_call(channel->client, &reports->call, API_ASSIGN_REPLICAS_TO_DIRS, 0, &request,
                     reports->options.timeout_ms);
     arena_deinit(&arena);
 }

@@ -131,12 +131,43 @@ static void a_completed_reassignment_is_no_refusal(void **state)
     assert_int_equal(wish(*state, ERROR_NONE, ERROR_NEW_LEADER_ELECTED), ISR_UNKNOWN);
 }
 
+static void a_proposal_is_not_handed_to_a_closing_connection(void **state)
+{
+    struct fixture *fixture = *state;
+    struct isr_proposal second = {.owner = fixture, .done = report_done, .partition = 5};
+    struct alter_partition_response response;
+    struct alter_partition_request request;
+
+    fixture->report = (struct isr_proposal){.owner = fixture, .done = report_done, .partition = 4};
+    alter_partition_sender_add(fixture->reports, &fixture->report);
+    world_run(&fixture->world);
+    peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);
+    alter_partition_request_init(&request);
+    assert_true(peer_take(&fixture->controller, &request));
+    alter_partition_sender_add(fixture->reports, &second);
+    alter_partition_response_init(&response);
+    response.error_code = ERROR_NOT_CONTROLLER;
+    peer_answer(&fixture->controller, &response);
+    assert_int_equal(fixture->done, 1);
+
+    peer_deinit(&fixture->controller);
+    world_sleep(&fixture->world, 50 * NS_PER_MS);
+    peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);
+    alter_partition_request_init(&request);
+    assert_true(peer_take(&fixture->controller, &request));
+    assert_int_equal(request.topics[0].partitions[0].partition_index, 5);
+    stream_end(fixture->controller.stream);
+    world_run(&fixture->world);
+    assert_int_equal(fixture->done, 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_controller_that_decides_may_refuse, setup, teardown),
         cmocka_unit_test_setup_teardown(a_deposed_controller_refuses_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(a_completed_reassignment_is_no_refusal, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_proposal_is_not_handed_to_a_closing_connection, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
