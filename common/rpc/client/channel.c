@@ -4,6 +4,10 @@
 #include "common/base/assert.h"
 #include "common/base/backoff.h"
 
+/* A back-off is shortened at random by up to a fifth, so that the nodes that lost the same peer do not all return to it
+ * at the same time. It is never lengthened: the maximum is a setting. */
+#define CHANNEL_JITTER_DIVISOR 5
+
 /* A client that is being closed never reports that it has opened, so this cannot undo rpc_channel_close. */
 static void channel_opened(void *context, struct rpc_client *client)
 {
@@ -107,7 +111,7 @@ uint64_t rpc_channel_take_backoff(struct rpc_channel *channel)
     const uint64_t delay_ns = channel->backoff_ns;
 
     channel->backoff_ns = backoff_next(delay_ns, channel->options.backoff_min_ns, channel->options.backoff_max_ns);
-    return delay_ns;
+    return delay_ns - env_random(channel->env) % (delay_ns / CHANNEL_JITTER_DIVISOR + 1);
 }
 
 void rpc_channel_reset_backoff(struct rpc_channel *channel)

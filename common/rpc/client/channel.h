@@ -38,7 +38,7 @@ struct rpc_channel {
     enum rpc_channel_state state;
     struct rpc_client *client; /* NULL while DISCONNECTED */
     bool stopped;
-    uint64_t backoff_ns; /* the delay of the next retry */
+    uint64_t backoff_ns; /* the delay of the next retry, before jitter shortens it by up to a fifth */
     struct env_timer retry;
     void (*done)(void *context); /* of rpc_channel_stop */
     void *done_context;

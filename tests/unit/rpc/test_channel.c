@@ -102,16 +102,16 @@ static void open_channel(struct fixture *fixture)
     assert_true(rpc_channel_is_open(&fixture->channel));
 }
 
-/* Schedules a retry, which must look the address up after `delay_ms` and not before. */
+/* Schedules a retry, which must look the address up within the last fifth of `delay_ms`. */
 static void assert_retry_after(struct fixture *fixture, uint64_t delay_ms)
 {
     const size_t lookups = fixture->lookups;
 
     rpc_channel_retry(&fixture->channel);
-    world_sleep(&fixture->world, delay_ms > 0 ? delay_ms * NS_PER_MS - 1 : 0);
+    world_sleep(&fixture->world, delay_ms > 0 ? delay_ms * NS_PER_MS / 5 * 4 - 1 : 0);
     rpc_channel_connect(&fixture->channel);
     assert_int_equal(fixture->lookups, lookups);
-    world_sleep(&fixture->world, 1);
+    world_sleep(&fixture->world, delay_ms * NS_PER_MS / 5 + 1);
     assert_int_equal(fixture->lookups, lookups + 1);
 }
 
@@ -200,6 +200,13 @@ static void opening_and_explicit_delays_leave_the_backoff(void **state)
     assert_int_equal(fixture->channel.backoff_ns, 20 * NS_PER_MS);
 }
 
+static void jitter_shortens_the_backoff(void **state)
+{
+    struct fixture *fixture = *state;
+
+    assert_in_range(rpc_channel_take_backoff(&fixture->channel), 8 * NS_PER_MS, 10 * NS_PER_MS - 1);
+}
+
 static void the_first_retry_may_come_at_once(void **state)
 {
     struct fixture *fixture = *state;
@@ -270,6 +277,7 @@ int main(void)
         TEST(a_failed_attempt_and_a_lost_connection_differ),
         TEST(retries_slow_down_until_the_backoff_is_reset),
         TEST(opening_and_explicit_delays_leave_the_backoff),
+        TEST(jitter_shortens_the_backoff),
         TEST(the_first_retry_may_come_at_once),
         TEST(the_owner_may_decide_on_a_due_retry),
         TEST(a_reset_cancels_the_retry),
