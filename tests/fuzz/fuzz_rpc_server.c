@@ -73,7 +73,7 @@ static void finish(struct pending *pending)
 static void cancelled(struct rpc_request *request)
 {
     if ((request->correlation_id & 8) != 0) {
-        finish(request->cancel_context);
+        finish(request->handler_state);
     }
 }
 
@@ -117,7 +117,7 @@ static void handle(struct rpc_request *request)
         pending->request = request;
         list_append(&world->pending, &pending->link);
         request->cancel = cancelled;
-        request->cancel_context = pending;
+        request->handler_state = pending;
         break;
     }
 }

@@ -3,7 +3,6 @@
 
 struct look {
     struct image *image;
-    void *aside; /* the caller's */
     void (*look)(struct rpc_request *request, const struct image *image);
 };
 
@@ -18,7 +17,6 @@ static void look_aside(struct rpc_request *request)
     const struct look look = *(const struct look *)request->aside;
 
     request->forget = NULL;
-    request->aside = look.aside;
     look.look(request, look.image);
     image_unref(look.image);
 }
@@ -33,7 +31,7 @@ void rpc_request_look(struct rpc_request *request, struct image *image, size_t t
         return;
     }
     later = arena_need(&request->arena, 1, sizeof(*later));
-    *later = (struct look){.image = image_ref(image), .aside = request->aside, .look = look};
+    *later = (struct look){.image = image_ref(image), .look = look};
     request->aside = later;
     request->forget = look_forget;
     request->large = true; /* a few bytes may ask for everything: it begins when there is room for that */

@@ -66,7 +66,10 @@ struct rpc_request {
      * memory, or if it holds back others for longer than a connection may be idle: the handler must complete it soon,
      * with what it has. */
     void (*cancel)(struct rpc_request *request);
-    void *cancel_context;
+    /* Where a handler's callbacks find its state; NULL at first, and rpc never touches it. A mechanism that moves the
+     * request between loops takes it over and offers a `context` of its own. */
+    void *handler_state;
+#define cancel_context handler_state /* former name */
 
     /* Private to rpc. */
     const struct rpc_route *route;
@@ -80,7 +83,7 @@ struct rpc_request {
     struct env *at; /* the loop whose handler has it; NULL: a worker. Nobody else looks at it */
     bool away;      /* home's: it is on another loop, at a worker, or on its way */
     void (*run)(struct rpc_request *request);
-    void *aside;    /* for `run` on a worker */
+    void *aside;    /* for rpc's own work on a worker */
     void (*forget)(struct rpc_request *request); /* gives back what `aside` holds if `run` is never called, or NULL */
     struct list link;
     size_t held;    /* of the server's held_bytes */

@@ -5,7 +5,7 @@
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/server/admin/admin_handlers.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/alter_replica_log_dirs.h"
 
@@ -22,13 +22,13 @@ struct wanted_move {
     int32_t partition;
 };
 
-static void move_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+static void move_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    const struct wanted_move *wanted = stop->wanted;
-    struct alter_replica_log_dirs_response_results_partitions *answer = stop->answer;
-    struct partition *partition = replica_set_find(&shard->replicas, stop->topic_id, wanted->partition);
+    const struct wanted_move *wanted = item->wanted;
+    struct alter_replica_log_dirs_response_results_partitions *answer = item->answer;
+    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, wanted->partition);
 
-    (void)tour;
+    (void)scatter;
     if (partition != NULL && partition->state == PARTITION_OFFLINE) {
         answer->error_code = ERROR_KAFKA_STORAGE_ERROR;
     } else if (partition == NULL || shard->replicas.stopping ||
@@ -38,7 +38,7 @@ static void move_visit(struct shard *shard, struct tour *tour, struct tour_stop 
     }
 }
 
-static void reassignment_plan_topic(struct rpc_request *request, const struct image *image, struct tour_stops *stops,
+static void reassignment_plan_topic(struct rpc_request *request, const struct image *image, struct scatter *scatter,
                                     const struct target *target,
                                     const struct alter_replica_log_dirs_request_dirs_topics *topic,
                                     struct alter_replica_log_dirs_response_results *result)
@@ -60,8 +60,8 @@ static void reassignment_plan_topic(struct rpc_request *request, const struct im
             result->partitions[i].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (target->error == ERROR_NONE) {
             wanted[i] = (struct wanted_move){.target = target, .partition = topic->partitions[i]};
-            tour_add_known(request, stops, topic_image_id(known), topic->partitions[i], &wanted[i],
-                           &result->partitions[i]);
+            scatter_add_replica(scatter, topic_image_id(known), topic->partitions[i], &wanted[i],
+                                &result->partitions[i]);
         }
     }
 }
@@ -70,8 +70,8 @@ static void move_plan(struct rpc_request *request, const struct image *image)
 {
     const struct alter_replica_log_dirs_request *body = request->body;
     struct alter_replica_log_dirs_response *response = request->response;
-    const struct target *targets = request->aside;
-    struct tour_stops *stops = tour_plan(request, move_visit);
+    const struct target *targets = request->handler_state;
+    struct scatter *scatter = scatter_create_serial(request, move_visit);
     size_t topics = 0;
 
     for (int32_t i = 0; i < body->dirs_count; i++) {
@@ -80,11 +80,11 @@ static void move_plan(struct rpc_request *request, const struct image *image)
     response->results = arena_need(&request->arena, topics, sizeof(*response->results));
     for (int32_t i = 0; i < body->dirs_count; i++) {
         for (int32_t j = 0; j < body->dirs[i].topics_count; j++) {
-            reassignment_plan_topic(request, image, stops, &targets[i], &body->dirs[i].topics[j],
+            reassignment_plan_topic(request, image, scatter, &targets[i], &body->dirs[i].topics[j],
                                     &response->results[response->results_count++]);
         }
     }
-    tour_begin(request, stops);
+    shard_scatter(request, scatter);
 }
 
 static void move_come_home(struct rpc_request *request)
@@ -111,7 +111,7 @@ static void move_find_targets(struct rpc_request *request)
             }
         }
     }
-    request->aside = targets;
+    request->handler_state = targets;
     rpc_request_run_on(request, request->env, move_come_home);
 }
 

@@ -1,62 +1,36 @@
 /* DeleteRecords (KIP-107): moves the beginning of partitions forward. */
-#include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/server/admin/admin_handlers.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "wire/delete_records.h"
 
 /* So often it is looked whether all replicas have deleted the records. */
 #define DELETE_LOOK_NS (2 * NS_PER_MS)
 
-/* Kafka answers when all replicas have done it: whoever leads next must not show what was deleted. */
-struct delete_wait {
-    struct env_timer timer;
-    struct tour *tour;
-    struct tour_stop *stop;
-};
-
-static void delete_wait_over(void *context)
+/* Kafka answers when all replicas have done it: whoever leads next must not show what was deleted. False: they have had
+ * their time. */
+static bool delete_records_wait(struct shard *shard, const struct rpc_request *request, struct scatter_item *item)
 {
-    struct delete_wait *wait = context;
-    struct tour *tour = wait->tour;
-    struct tour_stop *stop = wait->stop;
+    const struct delete_records_request *body = request->body;
+    const uint64_t timeout_ns = body->timeout_ms > 0 ? (uint64_t)body->timeout_ms * NS_PER_MS : 0;
 
-    memory_free(wait);
-    tour_revisit(tour, stop);
+    item->retry_ns = env_now_ns(shard->env) < request->received_ns + timeout_ns ? DELETE_LOOK_NS : 0;
+    return item->retry_ns > 0;
 }
 
-/* False: they have had their time. */
-static bool delete_records_wait(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+static void delete_records_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    const struct delete_records_request *body = tour->request->body;
-    const uint64_t patience_ns = body->timeout_ms > 0 ? (uint64_t)body->timeout_ms * NS_PER_MS : 0;
-    struct delete_wait *wait;
-
-    if (env_now_ns(shard->env) >= tour->request->received_ns + patience_ns) {
-        return false;
-    }
-    wait = memory_alloc_zero(1, sizeof(*wait));
-    wait->tour = tour;
-    wait->stop = stop;
-    env_timer_init(&wait->timer, delete_wait_over, wait);
-    env_timer_start(shard->env, &wait->timer, DELETE_LOOK_NS);
-    stop->held = true;
-    return true;
-}
-
-static void delete_records_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
-{
-    const struct delete_records_request_topics_partitions *wanted = stop->wanted;
-    struct delete_records_response_topics_partitions *answer = stop->answer;
+    const struct delete_records_request_topics_partitions *wanted = item->wanted;
+    struct delete_records_response_topics_partitions *answer = item->answer;
     const struct log_config *config;
     struct partition *partition;
     int64_t offset = wanted->offset;
     enum status status;
 
-    answer->error_code = shard_partition(shard, stop->topic_id, wanted->partition_index, &partition);
+    answer->error_code = shard_partition(shard, item->topic_id, wanted->partition_index, &partition);
     if (answer->error_code != ERROR_NONE) {
         return;
     }
@@ -88,7 +62,7 @@ static void delete_records_visit(struct shard *shard, struct tour *tour, struct 
         return;
     }
     answer->low_watermark = offset; /* for the later look */
-    if (!delete_records_wait(shard, tour, stop)) {
+    if (!delete_records_wait(shard, scatter->request, item)) {
         answer->error_code = ERROR_REQUEST_TIMED_OUT;
         answer->low_watermark = -1;
     }
@@ -98,7 +72,7 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
 {
     const struct delete_records_request *body = request->body;
     struct delete_records_response *response = request->response;
-    struct tour_stops *stops = tour_plan(request, delete_records_visit);
+    struct scatter *scatter = scatter_create_serial(request, delete_records_visit);
 
     response->topics_count = body->topics_count;
     response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
@@ -112,16 +86,18 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
         answer->partitions_count = topic->partitions_count;
         answer->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
         for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct delete_records_request_topics_partitions *wanted = &topic->partitions[j];
+
             delete_records_response_topics_partitions_init(&answer->partitions[j]);
-            answer->partitions[j].partition_index = topic->partitions[j].partition_index;
+            answer->partitions[j].partition_index = wanted->partition_index;
             answer->partitions[j].low_watermark = -1;
             answer->partitions[j].error_code =
                 internal ? ERROR_INVALID_TOPIC_EXCEPTION
-                         : tour_add(request, image, stops, topic->name, topic->partitions[j].partition_index,
-                                    &topic->partitions[j], &answer->partitions[j]);
+                         : scatter_add_leader(request, image, scatter, topic->name, wanted->partition_index, wanted,
+                                              &answer->partitions[j]);
         }
     }
-    tour_begin(request, stops);
+    shard_scatter(request, scatter);
 }
 
 void handle_delete_records(struct rpc_request *request)

@@ -6,7 +6,7 @@
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/describe.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_log_dirs.h"
 
@@ -41,10 +41,10 @@ static bool log_dirs_is_here(const struct rpc_request *request, const struct par
     return false;
 }
 
-static void log_dirs_add(struct rpc_request *request, struct tour_stops *stops, const struct topic_image *topic,
+static void log_dirs_add(struct rpc_request *request, struct scatter *scatter, const struct topic_image *topic,
                          int32_t index)
 {
-    struct log_dirs *found = stops->context;
+    struct log_dirs *found = scatter->context;
     struct partition_image partition;
     struct log_dir_row *row;
 
@@ -54,44 +54,44 @@ static void log_dirs_add(struct rpc_request *request, struct tour_stops *stops, 
     row = &found->rows[found->count++];
     *row = (struct log_dir_row){
         .topic = topic_image_name(topic), .partition = index, .directory = DIRECTORY_NONE};
-    tour_add_known(request, stops, topic_image_id(topic), index, NULL, row);
+    scatter_add_replica(scatter, topic_image_id(topic), index, NULL, row);
 }
 
-static void log_dirs_add_all(struct rpc_request *request, const struct image *image, struct tour_stops *stops)
+static void log_dirs_add_all(struct rpc_request *request, const struct image *image, struct scatter *scatter)
 {
-    struct log_dirs *found = stops->context;
+    struct log_dirs *found = scatter->context;
 
     found->rows = arena_need(&request->arena, image_partition_count(image), sizeof(*found->rows));
     for (size_t i = 0; i < image_topic_count(image); i++) {
         const struct topic_image *topic = image_topic_at(image, i);
 
         for (int32_t j = 0; j < topic_image_partition_count(topic); j++) {
-            log_dirs_add(request, stops, topic, j);
+            log_dirs_add(request, scatter, topic, j);
         }
     }
 }
 
-static void log_dirs_add_named(struct rpc_request *request, const struct image *image, struct tour_stops *stops)
+static void log_dirs_add_named(struct rpc_request *request, const struct image *image, struct scatter *scatter)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct log_dirs *found = stops->context;
+    struct log_dirs *found = scatter->context;
 
     found->rows = arena_need(&request->arena, request->named, sizeof(*found->rows));
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct topic_image *topic = image_topic_by_name(image, body->topics[i].topic);
 
         for (int32_t j = 0; topic != NULL && j < body->topics[i].partitions_count; j++) {
-            log_dirs_add(request, stops, topic, body->topics[i].partitions[j]);
+            log_dirs_add(request, scatter, topic, body->topics[i].partitions[j]);
         }
     }
 }
 
-static void log_dirs_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+static void log_dirs_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    struct log_dir_row *row = stop->answer;
-    const struct partition *partition = replica_set_find(&shard->replicas, stop->topic_id, row->partition);
+    struct log_dir_row *row = item->answer;
+    const struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, row->partition);
 
-    (void)tour;
+    (void)scatter;
     /* While the node stops a worker may have the logs. */
     if (partition != NULL && partition->state == PARTITION_ONLINE && !shard->replicas.stopping) {
         row->directory = partition->directory;
@@ -185,7 +185,7 @@ static void log_dirs_add_futures(struct rpc_request *request, struct log_dirs *f
 
 static void log_dirs_answer(struct rpc_request *request, const struct image *image)
 {
-    struct log_dirs *found = request->aside;
+    struct log_dirs *found = ((struct scatter *)request->handler_state)->context;
     struct describe_log_dirs_response *response = request->response;
 
     (void)image;
@@ -203,7 +203,7 @@ static void log_dirs_answer(struct rpc_request *request, const struct image *ima
 
 static void log_dirs_come_home(struct rpc_request *request)
 {
-    const struct log_dirs *found = request->aside;
+    const struct log_dirs *found = ((struct scatter *)request->handler_state)->context;
 
     rpc_request_look(request, shard_of_request(request)->image, found->count, log_dirs_answer);
 }
@@ -234,26 +234,25 @@ static void log_dirs_describe(struct rpc_request *request)
     rpc_request_run_on(request, request->env, log_dirs_come_home);
 }
 
-static void log_dirs_visited(struct tour *tour)
+static void log_dirs_visited(struct scatter *scatter)
 {
-    rpc_request_run_on(tour->request, shard_at(tour->home, 0)->env, log_dirs_describe);
+    rpc_request_run_on(scatter->request, shard_at(scatter->home, 0)->env, log_dirs_describe);
 }
 
 static void log_dirs_plan(struct rpc_request *request, const struct image *image)
 {
     const struct describe_log_dirs_request *body = request->body;
-    struct tour_stops *stops = tour_plan(request, log_dirs_visit);
+    struct scatter *scatter = scatter_create_serial(request, log_dirs_visit);
 
     describe_hold_image(image, request);
-    stops->context = arena_need(&request->arena, 1, sizeof(struct log_dirs));
-    stops->finish = log_dirs_visited;
-    request->aside = stops->context;
+    scatter->context = arena_need(&request->arena, 1, sizeof(struct log_dirs));
+    scatter->finish = log_dirs_visited;
     if (body->topics_count < 0) {
-        log_dirs_add_all(request, image, stops);
+        log_dirs_add_all(request, image, scatter);
     } else {
-        log_dirs_add_named(request, image, stops);
+        log_dirs_add_named(request, image, scatter);
     }
-    tour_begin(request, stops);
+    shard_scatter(request, scatter);
 }
 
 void handle_describe_log_dirs(struct rpc_request *request)

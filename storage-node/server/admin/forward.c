@@ -15,8 +15,7 @@
 #define FORWARD_TIMEOUT_MS 30000
 #define FORWARDS_MAX THRESHOLD("forward.in_flight", 4, 1, 2)
 
-/* A request that waits for its turn, then for the controllers; in its arena. It is never cancelled, so that place is
- * free to find this by. */
+/* A request that waits for its turn, then for the controllers; in its arena. */
 struct forward_wait {
     struct forward_wait *next;
     struct rpc_request *request;
@@ -26,7 +25,7 @@ struct forward_wait {
 
 static void forward_amend(struct rpc_request *request)
 {
-    const struct forward_wait *wait = request->cancel_context;
+    const struct forward_wait *wait = request->handler_state;
 
     if (wait->amend != NULL) {
         wait->amend(request, wait->context);
@@ -99,7 +98,7 @@ static void forward_start(struct rpc_request *request)
 {
     struct service *service = shard_of_request(request)->service;
     struct forwards *forwards = &service->forwards;
-    struct forward_wait *wait = request->cancel_context;
+    struct forward_wait *wait = request->handler_state;
 
     if (forwards->first == NULL) {
         forwards->first = wait;
@@ -116,7 +115,7 @@ void forward_and_amend(struct rpc_request *request, void (*amend)(struct rpc_req
     struct forward_wait *wait = arena_need(&request->arena, 1, sizeof(*wait));
 
     *wait = (struct forward_wait){.request = request, .amend = amend, .context = context};
-    request->cancel_context = wait;
+    request->handler_state = wait;
     rpc_request_hold_back(request);
     rpc_request_run_on(request, shard_at(shard_of_request(request), 0)->env, forward_start);
 }

@@ -159,7 +159,7 @@ struct metadata_wishes {
 /* The client asks again; by then they are there. */
 static void metadata_wish(struct rpc_request *request)
 {
-    const struct metadata_wishes *wishes = request->aside;
+    const struct metadata_wishes *wishes = request->handler_state;
 
     for (int32_t i = 0; i < wishes->count; i++) {
         topic_wish(shard_of_request(request), wishes->names[i]);
@@ -232,7 +232,7 @@ static void metadata_look(struct rpc_request *request, const struct image *image
         metadata_named_topics(request, image, wishes);
     }
     if (wishes->count > 0) {
-        request->aside = wishes;
+        request->handler_state = wishes;
         rpc_request_run_on(request, request->env, metadata_wish);
     } else {
         rpc_request_complete(request);

@@ -20,11 +20,6 @@ static void describe_each(struct group_request *group, int16_t error)
     group_request_next(group);
 }
 
-static void describe_finish(struct group_request *group)
-{
-    rpc_request_complete(group->request);
-}
-
 void handle_consumer_group_describe(struct rpc_request *request)
 {
     const struct consumer_group_describe_request *body = request->body;
@@ -36,9 +31,5 @@ void handle_consumer_group_describe(struct rpc_request *request)
         consumer_group_describe_response_groups_init(&response->groups[i]);
         response->groups[i].group_id = body->group_ids[i];
     }
-    if (body->group_ids_count == 0) {
-        rpc_request_complete(request);
-        return;
-    }
-    group_request_start_all(request, body->group_ids, body->group_ids_count, NULL, describe_each, describe_finish);
+    group_request_start_all(request, body->group_ids, body->group_ids_count, NULL, describe_each, NULL);
 }

@@ -4,11 +4,6 @@
 #include "storage-node/server/shard/group_request.h"
 #include "wire/delete_groups.h"
 
-static void delete_answered(struct group_wait *wait)
-{
-    group_request_next(CONTAINER_OF(wait, struct group_request, wait));
-}
-
 static void delete_each(struct group_request *group, int16_t error)
 {
     const struct delete_groups_request *body = group->request->body;
@@ -21,13 +16,7 @@ static void delete_each(struct group_request *group, int16_t error)
         return;
     }
     group->wait.response = &result->error_code;
-    group->wait.answered = delete_answered;
     group_coordinator_delete(group->coordinator, body->groups_names[group->number], &group->wait);
-}
-
-static void delete_finish(struct group_request *group)
-{
-    rpc_request_complete(group->request);
 }
 
 void handle_delete_groups(struct rpc_request *request)
@@ -40,9 +29,5 @@ void handle_delete_groups(struct rpc_request *request)
     for (int32_t i = 0; i < body->groups_names_count; i++) {
         response->results[i].group_id = body->groups_names[i];
     }
-    if (body->groups_names_count == 0) {
-        rpc_request_complete(request);
-        return;
-    }
-    group_request_start_all(request, body->groups_names, body->groups_names_count, NULL, delete_each, delete_finish);
+    group_request_start_all(request, body->groups_names, body->groups_names_count, NULL, delete_each, NULL);
 }

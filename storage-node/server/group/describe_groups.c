@@ -29,11 +29,6 @@ static void describe_each(struct group_request *group, int16_t error)
     group_request_next(group);
 }
 
-static void describe_finish(struct group_request *group)
-{
-    rpc_request_complete(group->request);
-}
-
 void handle_describe_groups(struct rpc_request *request)
 {
     const struct describe_groups_request *body = request->body;
@@ -45,9 +40,5 @@ void handle_describe_groups(struct rpc_request *request)
         describe_groups_response_groups_init(&response->groups[i]);
         response->groups[i].group_id = body->groups[i];
     }
-    if (body->groups_count == 0) {
-        rpc_request_complete(request);
-        return;
-    }
-    group_request_start_all(request, body->groups, body->groups_count, NULL, describe_each, describe_finish);
+    group_request_start_all(request, body->groups, body->groups_count, NULL, describe_each, NULL);
 }

@@ -3,30 +3,28 @@
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
+#include "storage-node/server/shard/coordinator_route.h"
 #include "storage-node/server/shard/describe.h"
-#include "storage-node/server/shard/group_request.h"
 #include "wire/find_coordinator.h"
 
-#define KEY_GROUP 0
-#define KEY_TRANSACTION 1
 #define KEY_SHARE 2
 
-static struct string find_node(struct rpc_request *request, struct string topic, struct string key,
+static struct string find_node(struct rpc_request *request, enum coordinator_key_type type, struct string key,
                                struct find_coordinator_response_coordinators *answer)
 {
     struct shard *shard = shard_of_request(request);
     const struct endpoint_image *endpoint;
-    const struct coordinator_location place = coordinator_location_find(shard->image, topic, key);
+    const struct coordinator_location location = coordinator_location_find(shard->image, type, key);
     const struct broker_image *node;
 
-    answer->error_code = place.error;
-    if (place.error != ERROR_NONE) {
-        if (image_topic_by_name(shard->image, topic) == NULL) {
-            topic_wish(shard, topic);
+    answer->error_code = location.error;
+    if (location.error != ERROR_NONE) {
+        if (image_topic_by_name(shard->image, coordinator_topic(type)) == NULL) {
+            topic_wish(shard, coordinator_topic(type));
         }
         return STRING("The coordinator is not available.");
     }
-    node = image_broker(shard->image, place.leader);
+    node = image_broker(shard->image, location.leader);
     endpoint = node != NULL && !node->fenced && !describe_lost(shard, node)
                    ? describe_endpoint(shard, node, request->listener)
                    : NULL;
@@ -34,7 +32,7 @@ static struct string find_node(struct rpc_request *request, struct string topic,
         answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
         return STRING("The coordinator is not available.");
     }
-    answer->node_id = place.leader;
+    answer->node_id = location.leader;
     answer->host = endpoint->host;
     answer->port = endpoint->port;
     /* Kafka's error message on success, which depends on the version. */
@@ -48,21 +46,14 @@ static void find_one(struct rpc_request *request, int8_t key_type, struct string
     answer->key = key;
     answer->node_id = -1;
     answer->port = -1;
-    switch (key_type) {
-    case KEY_GROUP:
-        answer->error_message = find_node(request, STRING(GROUP_TOPIC), key, answer);
-        break;
-    case KEY_TRANSACTION:
-        answer->error_message = find_node(request, STRING(TRANSACTION_TOPIC), key, answer);
-        break;
-    case KEY_SHARE:
+    if (key_type >= 0 && key_type < COORDINATOR_KEY_TYPES) {
+        answer->error_message = find_node(request, (enum coordinator_key_type)key_type, key, answer);
+    } else if (key_type == KEY_SHARE) {
         answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;
         answer->error_message = STRING("Share groups are not supported.");
-        break;
-    default:
+    } else {
         answer->error_code = ERROR_INVALID_REQUEST;
         answer->error_message = STRING("The key type is unknown.");
-        break;
     }
 }
 

@@ -2,58 +2,31 @@
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/coordinator_route.h"
 
 /* Groups examined per loop iteration. */
 #define GROUPS_PER_TURN THRESHOLD("groups.listed_per_turn", 500, 1, 2)
 
-/* The partial result and the cursor of the listing. */
 struct list_walk {
+    struct coordinator_listing listing;
     struct group_list list;
-    struct group_coordinator *groups; /* the coordinator being listed; NULL: take the next one */
-    size_t coordinator;
-    size_t group;
-    bool loading;
 };
 
-static void list_visit(struct shard *shard, struct tour *tour)
+static bool list_some(struct coordinator_listing *listing, struct rpc_request *request, void *coordinator,
+                      size_t *cursor)
 {
-    struct list_walk *walk = tour->context;
-    struct rpc_request *request = tour->request;
-
-    if (walk->groups != NULL && !group_service_has(&shard->groups, walk->groups)) {
-        walk->groups = NULL; /* the coordinator has ended since the last iteration */
-        walk->loading = true;
-    }
-    for (;;) {
-        if (walk->groups == NULL) {
-            walk->groups = group_service_next(&shard->groups, &walk->coordinator, &walk->loading);
-            walk->group = 0;
-        }
-        if (walk->groups == NULL) {
-            break;
-        }
-        if (group_coordinator_list(walk->groups, request->body, &walk->group, GROUPS_PER_TURN, &request->arena,
-                                   &walk->list)) {
-            tour_pause(tour, list_visit, NULL);
-            return;
-        }
-        walk->groups = NULL;
-    }
-    walk->loading = walk->loading || shard_opens_leader(shard, STRING(GROUP_TOPIC));
-    walk->coordinator = 0;
-    tour_next(tour);
+    return group_coordinator_list(coordinator, request->body, cursor, GROUPS_PER_TURN, &request->arena,
+                                  &CONTAINER_OF(listing, struct list_walk, listing)->list);
 }
 
-static void list_finish(struct tour *tour)
+static void list_finish(struct coordinator_listing *listing, struct rpc_request *request)
 {
-    const struct list_walk *walk = tour->context;
-    struct rpc_request *request = tour->request;
+    const struct list_walk *walk = CONTAINER_OF(listing, struct list_walk, listing);
     struct list_groups_response *response = request->response;
 
-    response->error_code = walk->loading ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : ERROR_NONE;
+    response->error_code = listing->incomplete ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : ERROR_NONE;
     response->groups = arena_need(&request->arena, (size_t)walk->list.count, sizeof(*response->groups));
-    for (const struct group_listed *row = walk->list.first; row != NULL && !walk->loading; row = row->next) {
+    for (const struct group_listed *row = walk->list.first; row != NULL && !listing->incomplete; row = row->next) {
         response->groups[response->groups_count++] = row->group;
     }
     rpc_request_complete(request);
@@ -61,5 +34,9 @@ static void list_finish(struct tour *tour)
 
 void handle_list_groups(struct rpc_request *request)
 {
-    tour_start(request, list_visit, list_finish, arena_need(&request->arena, 1, sizeof(struct list_walk)));
+    struct list_walk *walk = arena_need(&request->arena, 1, sizeof(*walk));
+
+    walk->listing =
+        (struct coordinator_listing){.type = COORDINATOR_KEY_GROUP, .list = list_some, .finish = list_finish};
+    coordinator_listing_start(&walk->listing, request);
 }

@@ -161,10 +161,6 @@ void handle_offset_fetch(struct rpc_request *request)
     if (request->version < 8) {
         fetch_read_old(request, fetch);
     }
-    if (fetch->group_count == 0) {
-        rpc_request_complete(request);
-        return;
-    }
     ids = arena_need(&request->arena, (size_t)fetch->group_count, sizeof(*ids));
     fetch->answers = arena_need(&request->arena, (size_t)fetch->group_count, sizeof(*fetch->answers));
     for (int32_t i = 0; i < fetch->group_count; i++) {

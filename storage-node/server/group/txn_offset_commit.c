@@ -20,7 +20,6 @@ struct txn_offset_commit {
     struct rpc_request *request;
     struct verification visitor;
     struct group_request *group;
-    struct shard *shard; /* the shard that owns the group */
     struct offset_commit_request commit;
     struct offset_commit_response answer;
 };
@@ -72,6 +71,14 @@ static int16_t commit_gate_error(const struct txn_offset_commit *offsets, int16_
     return error == ERROR_NOT_ENOUGH_REPLICAS ? ERROR_COORDINATOR_LOAD_IN_PROGRESS : error; /* clients retry this */
 }
 
+/* Finds the group's partition of __consumer_offsets, if this node still leads it. */
+static bool commit_find_partition(const struct group_request *group, struct partition **partition)
+{
+    const struct coordinator_location *location = &group->route.location;
+
+    return shard_partition(group->route.call.shard, location->topic_id, location->partition, partition) == ERROR_NONE;
+}
+
 /* A large request is written as several batches, and the transaction's marker can arrive between two of them. */
 static int16_t commit_check_write(struct group_wait *wait)
 {
@@ -79,7 +86,7 @@ static int16_t commit_check_write(struct group_wait *wait)
     const struct txn_offset_commit *offsets = group->context;
     struct partition *partition;
 
-    if (shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+    if (!commit_find_partition(group, &partition)) {
         return ERROR_NOT_COORDINATOR;
     }
     return commit_gate_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
@@ -94,13 +101,12 @@ static void commit_passed(struct verification *visitor, int16_t error)
     struct partition *partition = NULL;
 
     error = commit_gate_error(offsets, error);
-    if (error == ERROR_NONE &&
-        shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition) != ERROR_NONE) {
+    if (error == ERROR_NONE && !commit_find_partition(group, &partition)) {
         error = ERROR_NOT_COORDINATOR;
     }
     if (error == ERROR_NONE) {
-        error = group_coordinator_find(&offsets->shard->groups, group->place.topic_id, group->place.partition,
-                                       &group->coordinator);
+        error = group_coordinator_find(&group->route.call.shard->groups, group->route.location.topic_id,
+                                       group->route.location.partition, &group->coordinator);
     }
     if (error != ERROR_NONE) {
         commit_complete(offsets, error);
@@ -115,13 +121,11 @@ static void commit_run(struct group_request *group, int16_t error)
 {
     struct txn_offset_commit *offsets = group->context;
     const struct txn_offset_commit_request *body = group->request->body;
-    struct shard *home = shard_of_request(group->request);
-    struct partition *partition;
+    struct shard *shard = group->route.call.shard;
+    struct partition *partition = NULL;
 
-    if (error == ERROR_NONE) {
-        offsets->shard = shard_at(home, shard_of(home, group->place.topic_id, group->place.partition));
-        error = shard_partition(offsets->shard, group->place.topic_id, group->place.partition, &partition);
-        error = error != ERROR_NONE ? ERROR_NOT_COORDINATOR : error;
+    if (error == ERROR_NONE && !commit_find_partition(group, &partition)) {
+        error = ERROR_NOT_COORDINATOR;
     }
     if (error != ERROR_NONE || body->topics_count == 0) {
         commit_complete(offsets, error);
@@ -137,10 +141,10 @@ static void commit_run(struct group_request *group, int16_t error)
                                              .producer_epoch = body->producer_epoch,
                                              .joins = group->request->version >= JOINING_VERSION,
                                              .passed = commit_passed};
-    if (transaction_verifier_is_open(&offsets->shard->gate, partition, body->producer_id, body->producer_epoch)) {
+    if (transaction_verifier_is_open(&shard->gate, partition, body->producer_id, body->producer_epoch)) {
         commit_passed(&offsets->visitor, ERROR_NONE);
     } else {
-        transaction_verifier_enter(&offsets->shard->gate, partition, &offsets->visitor);
+        transaction_verifier_enter(&shard->gate, partition, &offsets->visitor);
     }
 }
 

@@ -7,20 +7,18 @@
 #include "common/wire/error.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/server/produce/produce_handlers.h"
-#include "storage-node/server/shard/shard.h"
+#include "storage-node/server/shard/scatter.h"
 #include "wire/write_txn_markers.h"
 
 /* How long a response waits for replication. Later responses on the coordinator's connection wait behind it. */
-#define MARKERS_PATIENCE_NS NS_PER_SECOND
+#define MARKERS_TIMEOUT_NS NS_PER_SECOND
 #define MARKER_COST 2
 
-struct markers_part;
-
-/* One marker for one partition. Like the other structures here, it lives in the request's arena. */
+/* One marker for one partition. Lives in the request's arena. */
 struct marker_write {
+    struct scatter_link link;
     struct append_wait wait;
-    struct markers_part *part;
-    struct marker_write *next;
+    struct scatter_part *part;
     struct partition *partition; /* while `waiting` */
     struct uuid topic_id;
     struct transaction_marker marker;
@@ -32,49 +30,7 @@ struct marker_write {
     uint8_t batch[TRANSACTION_MARKER_SIZE];
 };
 
-/* The markers of the request whose partitions one loop owns. */
-struct markers_part {
-    struct env_message message;
-    struct markers *markers;
-    struct shard *shard;
-    struct marker_write *first;
-    struct marker_write *last;
-    struct marker_write *next; /* the next marker to append */
-    struct env_step step;
-    struct env_timer timer;
-    uint32_t pending;
-};
-
-struct markers {
-    struct rpc_request *request;
-    struct markers_part *parts; /* one for each loop, used or not */
-    uint32_t pending;
-};
-
-static void markers_release(struct markers *markers)
-{
-    markers->pending--;
-    if (markers->pending == 0) {
-        rpc_request_complete(markers->request);
-    }
-}
-
-static void part_home(struct env_message *message)
-{
-    markers_release(CONTAINER_OF(message, struct markers_part, message)->markers);
-}
-
-static void part_release(struct markers_part *part)
-{
-    part->pending--;
-    if (part->pending == 0) {
-        env_timer_stop(part->shard->env, &part->timer);
-        part->message.deliver = part_home;
-        env_post(part->markers->request->env, &part->message);
-    }
-}
-
-static void marker_told(void *context, int16_t error)
+static void marker_finish(void *context, int16_t error)
 {
     struct marker_write *write = context;
     struct partition *partition;
@@ -82,11 +38,11 @@ static void marker_told(void *context, int16_t error)
     /* Record the commit before responding. Once the coordinator has the response, the producer's next transaction can
      * begin, and a delayed copy of this marker must by then be recognized as a duplicate. */
     if (error == ERROR_NONE &&
-        shard_partition(write->part->shard, write->topic_id, write->index, &partition) == ERROR_NONE) {
+        shard_partition(write->part->call.shard, write->topic_id, write->index, &partition) == ERROR_NONE) {
         partition_log_marker_committed(partition->log, &write->marker, write->origin);
     }
     *write->error = error;
-    part_release(write->part);
+    scatter_part_release(write->part);
 }
 
 static void marker_written(struct append_wait *wait, enum status status)
@@ -94,20 +50,20 @@ static void marker_written(struct append_wait *wait, enum status status)
     struct marker_write *write = CONTAINER_OF(wait, struct marker_write, wait);
 
     write->waiting = false;
-    marker_told(write, shard_error_of(status));
+    marker_finish(write, shard_error_of(status));
 }
 
 /* A marker for __consumer_offsets is written by the group coordinator, which must apply or discard the transaction's
  * pending offsets. */
-static int16_t marker_tell_groups(struct marker_write *write)
+static int16_t marker_pass_to_groups(struct marker_write *write)
 {
     struct group_coordinator *groups;
     const int16_t error =
-        group_coordinator_find(&write->part->shard->groups, write->topic_id, write->index, &groups);
+        group_coordinator_find(&write->part->call.shard->groups, write->topic_id, write->index, &groups);
 
     if (error == ERROR_NONE) {
         write->part->pending++;
-        group_coordinator_end_transaction(groups, &write->marker, marker_told, write);
+        group_coordinator_end_transaction(groups, &write->marker, marker_finish, write);
     }
     return error;
 }
@@ -141,7 +97,7 @@ static int16_t marker_append(struct marker_write *write)
     const struct space batch = {write->batch, sizeof(write->batch)};
     struct append_result result;
     struct partition *partition;
-    int16_t error = shard_partition(write->part->shard, write->topic_id, write->index, &partition);
+    int16_t error = shard_partition(write->part->call.shard, write->topic_id, write->index, &partition);
 
     if (error != ERROR_NONE || !marker_check(write, partition, &error)) {
         return error;
@@ -149,9 +105,9 @@ static int16_t marker_append(struct marker_write *write)
     if (partition_lacks_replicas(partition)) {
         return ERROR_NOT_ENOUGH_REPLICAS;
     }
-    write->marker.timestamp = env_wall_ms(write->part->shard->env);
+    write->marker.timestamp = env_wall_ms(write->part->call.shard->env);
     if (string_is(string_of(partition->topic->name), GROUP_TOPIC)) {
-        return marker_tell_groups(write);
+        return marker_pass_to_groups(write);
     }
     transaction_marker_write(&write->marker, write->batch);
     write->wait = (struct append_wait){.committed = true, .done = marker_written};
@@ -169,29 +125,29 @@ static int16_t marker_append(struct marker_write *write)
     }
 }
 
-static void part_go_on(struct env_step *step)
+static void part_run(struct scatter_part *part)
 {
-    struct markers_part *part = CONTAINER_OF(step, struct markers_part, step);
-
     while (part->next != NULL) {
-        *part->next->error = marker_append(part->next);
-        part->next = part->next->next;
-        if (part->next != NULL && env_step_spend(part->shard->env, step, MARKER_COST)) {
+        struct marker_write *write = part->next;
+
+        *write->error = marker_append(write);
+        part->next = write->link.next;
+        if (part->next != NULL && env_step_spend(part->call.shard->env, &part->step, MARKER_COST)) {
             return;
         }
     }
     if (part->pending > 1) {
-        env_timer_start(part->shard->env, &part->timer, MARKERS_PATIENCE_NS);
+        env_timer_start(part->call.shard->env, &part->timer, MARKERS_TIMEOUT_NS);
     }
-    part_release(part);
+    scatter_part_release(part);
 }
 
-static void part_time_is_up(void *context)
+static void part_timeout(void *context)
 {
-    struct markers_part *part = context;
+    struct scatter_part *part = context;
 
     part->pending++;
-    for (struct marker_write *write = part->first; write != NULL; write = write->next) {
+    for (struct marker_write *write = part->first; write != NULL; write = write->link.next) {
         if (write->waiting && partition_is_dirty(write->partition)) {
             partition_flush(write->partition); /* the log borrows the batch until it is written */
         }
@@ -200,28 +156,18 @@ static void part_time_is_up(void *context)
             marker_written(&write->wait, STATUS_TIMEOUT);
         }
     }
-    part_release(part);
+    scatter_part_release(part);
 }
 
-static void part_arrive(struct env_message *message)
-{
-    struct markers_part *part = CONTAINER_OF(message, struct markers_part, message);
-
-    part->pending = 1;
-    part->next = part->first;
-    part->step.run = part_go_on;
-    list_init(&part->step.link);
-    env_timer_init(&part->timer, part_time_is_up, part);
-    part_go_on(&part->step);
-}
+static const struct scatter_parallel markers_scatter = {
+    .part_size = sizeof(struct scatter_part), .run = part_run, .timeout = part_timeout};
 
 /* Assigns one marker to the loop that owns its partition, or sets `*error`. */
-static void markers_add(struct markers *markers, const struct write_txn_markers_request_markers *marker,
+static void markers_add(struct scatter *scatter, const struct write_txn_markers_request_markers *marker,
                         struct string topic, int32_t index, int16_t *error)
 {
-    struct shard *home = shard_of_request(markers->request);
+    struct shard *home = scatter->home;
     struct marker_write *write;
-    struct markers_part *part;
     const struct topic_image *found;
     struct partition_image row;
 
@@ -231,7 +177,7 @@ static void markers_add(struct markers *markers, const struct write_txn_markers_
     if (*error != ERROR_NONE) {
         return;
     }
-    write = arena_need(&markers->request->arena, 1, sizeof(*write));
+    write = arena_need(&scatter->request->arena, 1, sizeof(*write));
     write->topic_id = topic_image_id(found);
     write->index = index;
     write->marker = (struct transaction_marker){.commit = marker->transaction_result,
@@ -241,24 +187,17 @@ static void markers_add(struct markers *markers, const struct write_txn_markers_
     /* A client may abort, but a decision offset from it would turn the coordinator's next markers into duplicates. */
     write->origin = (struct marker_origin){
         .transaction_version = marker->transaction_version,
-        .decision_offset = rpc_request_is_from_member(markers->request) ? marker->decision_offset : -1,
-        .from_client = !rpc_request_is_from_member(markers->request)};
+        .decision_offset = rpc_request_is_from_member(scatter->request) ? marker->decision_offset : -1,
+        .from_client = !rpc_request_is_from_member(scatter->request)};
     write->leader_epoch = marker->leader_epoch;
     write->error = error;
-    part = &markers->parts[shard_of(home, write->topic_id, index)];
-    write->part = part;
-    if (part->first == NULL) {
-        part->first = write;
-    } else {
-        part->last->next = write;
-    }
-    part->last = write;
+    write->part = scatter_add(scatter, &write->link, write->topic_id, index);
 }
 
-static void markers_plan(struct markers *markers, const struct write_txn_markers_request_markers *wanted,
+static void markers_plan(struct scatter *scatter, const struct write_txn_markers_request_markers *wanted,
                          struct write_txn_markers_response_markers *answer)
 {
-    struct arena *arena = &markers->request->arena;
+    struct arena *arena = &scatter->request->arena;
 
     answer->producer_id = wanted->producer_id;
     answer->topics_count = wanted->topics_count;
@@ -272,7 +211,7 @@ static void markers_plan(struct markers *markers, const struct write_txn_markers
         row->partitions = arena_need(arena, (size_t)topic->partition_indexes_count, sizeof(*row->partitions));
         for (int32_t j = 0; j < topic->partition_indexes_count; j++) {
             row->partitions[j].partition_index = topic->partition_indexes[j];
-            markers_add(markers, wanted, topic->name, topic->partition_indexes[j], &row->partitions[j].error_code);
+            markers_add(scatter, wanted, topic->name, topic->partition_indexes[j], &row->partitions[j].error_code);
         }
     }
 }
@@ -281,26 +220,13 @@ void handle_write_txn_markers(struct rpc_request *request)
 {
     const struct write_txn_markers_request *body = request->body;
     struct write_txn_markers_response *response = request->response;
-    struct shard *home = shard_of_request(request);
-    struct markers *markers = arena_need(&request->arena, 1, sizeof(*markers));
+    struct scatter *scatter = arena_need(&request->arena, 1, sizeof(*scatter));
 
-    *markers = (struct markers){.request = request, .pending = 1};
-    markers->parts = arena_need(&request->arena, home->count, sizeof(*markers->parts));
+    scatter_init(scatter, request, &markers_scatter);
     response->markers_count = body->markers_count;
     response->markers = arena_need(&request->arena, (size_t)body->markers_count, sizeof(*response->markers));
     for (int32_t i = 0; i < body->markers_count; i++) {
-        markers_plan(markers, &body->markers[i], &response->markers[i]);
+        markers_plan(scatter, &body->markers[i], &response->markers[i]);
     }
-    for (uint32_t i = 0; i < home->count; i++) {
-        struct markers_part *part = &markers->parts[i];
-
-        if (part->first != NULL) {
-            part->markers = markers;
-            part->shard = shard_at(home, i);
-            part->message.deliver = part_arrive;
-            markers->pending++;
-            env_post(part->shard->env, &part->message);
-        }
-    }
-    markers_release(markers);
+    shard_scatter(request, scatter);
 }

@@ -1,4 +1,4 @@
-/* Something that every loop does once. */
+/* See broadcast.h. */
 #include "storage-node/server/shard/broadcast.h"
 
 #include "common/base/assert.h"
@@ -6,96 +6,92 @@
 #include "storage-node/server/shard/service.h"
 
 struct round_visit {
-    struct env_message message;
-    struct round *round;
-    struct shard *shard;
-    struct round_visit *next; /* waits for this one */
+    struct shard_call call;
+    struct broadcast *broadcast;
+    struct round_visit *next; /* blocked on the same shard, and next to run */
 };
 
-static void round_report(struct env_message *message)
+static void call_returned(struct shard_call *call)
 {
-    struct round *round = CONTAINER_OF(message, struct round_visit, message)->round;
+    struct broadcast *broadcast = CONTAINER_OF(call, struct round_visit, call)->broadcast;
 
-    round->pending--;
-    if (round->pending == 0) {
-        round->finish(round);
+    broadcast->pending--;
+    if (broadcast->pending == 0) {
+        broadcast->finish(broadcast);
     }
 }
 
-static void round_arrive(struct env_message *message)
+/* Runs the call, or queues it after the one that blocks this shard. */
+static void call_arrived(struct shard_call *call)
 {
-    struct round_visit *visit = CONTAINER_OF(message, struct round_visit, message);
-    struct round_visit *last = visit->shard->rounds;
+    struct round_visit *arrived = CONTAINER_OF(call, struct round_visit, call);
+    struct round_visit *last = call->shard->rounds;
 
+    arrived->next = NULL;
     if (last == NULL) {
-        visit->round->each(visit->shard, visit->round);
+        arrived->broadcast->each(call->shard, arrived->broadcast);
         return;
     }
     while (last->next != NULL) {
         last = last->next;
     }
-    last->next = visit;
+    last->next = arrived;
 }
 
-void round_hold_others(struct shard *shard, struct round *round)
+void broadcast_block_later(struct shard *shard, struct broadcast *broadcast)
 {
     ASSERT(shard->rounds == NULL);
-    shard->rounds = &round->visits[shard->index];
+    shard->rounds = &broadcast->calls[shard->index];
 }
 
-/* Starts those that have waited, up to the next one that holds the others. */
-static void round_let_others(struct shard *shard, struct round_visit *waiting)
+/* Runs the calls that were blocked, up to the next one that blocks the others. */
+static void unblock(struct shard *shard, struct round_visit *blocked)
 {
     shard->rounds = NULL;
-    while (waiting != NULL && shard->rounds == NULL) {
-        struct round_visit *visit = waiting;
+    while (blocked != NULL && shard->rounds == NULL) {
+        struct shard_call *call = &blocked->call;
 
-        waiting = visit->next;
-        visit->next = NULL;
-        visit->round->each(visit->shard, visit->round);
+        blocked = blocked->next;
+        call_arrived(call);
     }
-    if (waiting != NULL) {
-        shard->rounds->next = waiting;
+    if (blocked != NULL) {
+        shard->rounds->next = blocked;
     }
 }
 
-void round_start(struct service *service, void (*each)(struct shard *shard, struct round *round),
-                 void (*finish)(struct round *round), void *context)
+void shard_broadcast(struct service *service, void (*each)(struct shard *shard, struct broadcast *broadcast),
+                     void (*finish)(struct broadcast *broadcast), void *context)
 {
-    struct round *round = memory_alloc_zero(1, sizeof(*round));
+    struct broadcast *broadcast = memory_alloc(sizeof(*broadcast));
     const uint32_t count = service->shard_count;
 
-    *round = (struct round){.service = service, .context = context, .each = each, .finish = finish, .pending = count};
-    round->visits = memory_alloc_zero(count, sizeof(*round->visits));
+    *broadcast =
+        (struct broadcast){.service = service, .context = context, .each = each, .finish = finish, .pending = count};
+    broadcast->calls = memory_alloc_zero(count, sizeof(*broadcast->calls));
+    /* Not direct: on the first shard the call would overtake earlier broadcasts that are still in its queue. */
     for (uint32_t i = 0; i < count; i++) {
-        struct round_visit *visit = &round->visits[i];
-
-        visit->round = round;
-        visit->shard = &service->shards[i];
-        visit->message.deliver = round_arrive;
-    }
-    /* The first loop's share last and by message too: rounds that are started one after the other stay in order
-     * everywhere. */
-    for (uint32_t i = 0; i < count; i++) {
-        env_post(service->shards[i].env, &round->visits[i].message);
+        broadcast->calls[i].broadcast = broadcast;
+        broadcast->calls[i].call = (struct shard_call){
+            .home = &service->shards[0], .shard = &service->shards[i], .run = call_arrived, .done = call_returned};
+        shard_call(&broadcast->calls[i].call);
     }
 }
 
-void round_done(struct shard *shard, struct round *round)
+void broadcast_done(struct shard *shard, struct broadcast *broadcast)
 {
-    struct round_visit *visit = &round->visits[shard->index];
-    struct round_visit *waiting = visit->next;
-    const bool held = shard->rounds == visit;
+    /* Read first: once the call has returned, the first shard may destroy the broadcast. */
+    struct round_visit *own = &broadcast->calls[shard->index];
+    struct round_visit *blocked = own->next;
+    const bool blocks = shard->rounds == own;
 
-    visit->message.deliver = round_report;
-    env_post(round->service->shards[0].env, &visit->message);
-    if (held) {
-        round_let_others(shard, waiting);
+    shard_call_return(&own->call);
+    if (blocks) {
+        unblock(shard, blocked);
     }
 }
 
-void round_destroy(struct round *round)
+void broadcast_destroy(struct broadcast *broadcast)
 {
-    memory_free(round->visits);
-    memory_free(round);
+    memory_free(broadcast->calls);
+    memory_free(broadcast);
 }

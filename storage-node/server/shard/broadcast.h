@@ -1,28 +1,33 @@
-/* Something that every loop of the node does, once, in no particular order; then something at the first loop. */
+/* Runs a function once on every shard of the node, in parallel, and then another on the first shard. Every shard begins
+ * broadcasts in the order in which they were started. */
 #ifndef SERVER_BROADCAST_H
 #define SERVER_BROADCAST_H
 
-#include "storage-node/server/shard/shard.h"
+#include "storage-node/server/shard/call.h"
 
-struct round;
-
-struct round {
+struct broadcast {
     struct service *service;
-    void *context;
-    /* On each loop. Calls round_done when its share is done: at once, or later from that loop. */
-    void (*each)(struct shard *shard, struct round *round);
-    /* On the first loop when all are done; frees the round with round_destroy. */
-    void (*finish)(struct round *round);
+    void *context; /* for the caller's use */
+    /* Private. */
+    void (*each)(struct shard *shard, struct broadcast *broadcast);
+    void (*finish)(struct broadcast *broadcast);
     uint32_t pending;
-    struct round_visit *visits;
+    struct round_visit *calls; /* one for each shard */
 };
 
-/* Starts a round; call it on the first loop. */
-void round_start(struct service *service, void (*each)(struct shard *shard, struct round *round),
-                 void (*finish)(struct round *round), void *context);
-void round_done(struct shard *shard, struct round *round);
-/* For `each`, when its share takes several turns and no later round may see half of it: those wait until round_done. */
-void round_hold_others(struct shard *shard, struct round *round);
-void round_destroy(struct round *round);
+/* Call on the first shard. `each` is called on every shard, never inside this function, and calls broadcast_done there,
+ * at once or later. When all have, `finish` is called on the first shard and must call broadcast_destroy. */
+void shard_broadcast(struct service *service, void (*each)(struct shard *shard, struct broadcast *broadcast),
+                     void (*finish)(struct broadcast *broadcast), void *context);
+void broadcast_done(struct shard *shard, struct broadcast *broadcast);
+/* For an `each` that takes several loop iterations: later broadcasts wait on this shard until broadcast_done, so that
+ * none of them sees its work half done. */
+void broadcast_block_later(struct shard *shard, struct broadcast *broadcast);
+void broadcast_destroy(struct broadcast *broadcast);
 
+#define round broadcast /* former name */
+#define round_start shard_broadcast /* former name */
+#define round_done broadcast_done /* former name */
+#define round_hold_others broadcast_block_later /* former name */
+#define round_destroy broadcast_destroy /* former name */
 #endif

@@ -4,35 +4,21 @@
 #ifndef SERVER_GROUP_REQUEST_H
 #define SERVER_GROUP_REQUEST_H
 
-#include "storage-node/server/shard/shard.h"
-
-/* The partition of an internal topic that stores a group or a transactional id, and its leader. */
-struct coordinator_location {
-    struct uuid topic_id;
-    int32_t partition;
-    int32_t leader;
-    int16_t error; /* COORDINATOR_NOT_AVAILABLE: the topic does not exist, or the partition has no leader */
-};
-
-struct coordinator_location group_location_find(const struct image *image, struct string group_id);
-/* Like group_location_find, for any coordinator's `key` and internal `topic`. */
-struct coordinator_location coordinator_location_find(const struct image *image, struct string topic,
-                                                      struct string key);
+#include "storage-node/server/shard/coordinator_route.h"
 
 /* The sender's client id and host, which a group records for a joining member. Allocated in the request's arena. */
 struct group_client *group_request_client(struct rpc_request *request);
 
 struct group_request {
     struct rpc_request *request;
-    struct group_wait wait;                /* by default its `answered` completes the request */
+    struct group_wait wait;                /* by default its `answered` calls group_request_next */
     struct group_coordinator *coordinator; /* valid only on the loop that owns the group */
-    struct coordinator_location place;
+    struct coordinator_route route;
     void *context; /* for the handler's use */
     void (*run)(struct group_request *group, int16_t error);
-    /* Only for a request about several groups; `number` is the index of the current one. */
-    int32_t number;
+    int32_t number; /* the index of the current group */
     int32_t count;
-    const struct coordinator_location *places;
+    const struct coordinator_location *locations;
     void (*finish)(struct group_request *group);
 };
 
@@ -41,9 +27,9 @@ struct group_request {
  * COORDINATOR_LOAD_IN_PROGRESS), it may be on any loop, has no coordinator and only completes the request. */
 void group_request_start(struct rpc_request *request, struct string group_id, void *context,
                          void (*run)(struct group_request *group, int16_t error));
-/* Starts a request about several groups; `count` must be at least 1. `each` is called for one group after the other,
- * like `run` of group_request_start, and must call group_request_next on the same loop, at once or later. After the
- * last group `finish` is called, on any loop, to complete the request. */
+/* Starts a request about several groups. `each` is called for one group after the other, like `run` of
+ * group_request_start, and must call group_request_next on the same loop, at once or later. After the last group
+ * `finish` is called, on any loop, to complete the request. If it is NULL or `count` is 0, the request is completed. */
 void group_request_start_all(struct rpc_request *request, const struct string *group_ids, int32_t count, void *context,
                              void (*each)(struct group_request *group, int16_t error),
                              void (*finish)(struct group_request *group));

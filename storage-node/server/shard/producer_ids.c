@@ -15,22 +15,14 @@ struct producer_id_call {
     struct shard *shard;
 };
 
-static void producer_id_home(struct env_message *message)
-{
-    struct producer_id_request *wish = CONTAINER_OF(message, struct producer_id_request, message);
-
-    wish->taken(wish);
-}
-
 /* Completes the oldest waiting request. */
 static void producer_id_give(struct shard *shard, int64_t id)
 {
-    struct producer_id_request *wish =
+    struct producer_id_request *request =
         LIST_ENTRY(list_take_first(&shard->producer_ids.waiting), struct producer_id_request, link);
 
-    wish->id = id;
-    wish->message.deliver = producer_id_home;
-    env_post(wish->home->env, &wish->message);
+    request->id = id;
+    shard_call_return(&request->call);
 }
 
 static void producer_ids_fail(struct shard *shard)
@@ -40,7 +32,7 @@ static void producer_ids_fail(struct shard *shard)
     }
 }
 
-static void producer_ids_look(struct shard *shard);
+static void producer_ids_serve(struct shard *shard);
 
 static void producer_ids_answered(struct rpc_call *base)
 {
@@ -57,7 +49,7 @@ static void producer_ids_answered(struct rpc_call *base)
     }
     rpc_call_deinit(base);
     memory_free(call);
-    producer_ids_look(shard);
+    producer_ids_serve(shard);
 }
 
 static void producer_ids_ask(struct shard *shard)
@@ -84,7 +76,7 @@ static void producer_ids_ask(struct shard *shard)
     rpc_client_call(client, &call->call, API_ALLOCATE_PRODUCER_IDS, 0, &ask, PRODUCER_IDS_TIMEOUT_MS);
 }
 
-static void producer_ids_look(struct shard *shard)
+static void producer_ids_serve(struct shard *shard)
 {
     while (!list_empty(&shard->producer_ids.waiting)) {
         if (shard->producer_ids.next >= shard->producer_ids.end) {
@@ -95,19 +87,16 @@ static void producer_ids_look(struct shard *shard)
     }
 }
 
-static void producer_id_arrive(struct env_message *message)
+static void producer_id_arrived(struct shard_call *call)
 {
-    struct producer_id_request *wish = CONTAINER_OF(message, struct producer_id_request, message);
-    struct shard *shard = shard_at(wish->home, 0);
-
-    list_append(&shard->producer_ids.waiting, &wish->link);
-    producer_ids_look(shard);
+    list_append(&call->shard->producer_ids.waiting, &CONTAINER_OF(call, struct producer_id_request, call)->link);
+    producer_ids_serve(call->shard);
 }
 
-void producer_id_take(struct shard *home, struct producer_id_request *wish)
+void producer_id_take(struct shard *home, struct producer_id_request *request, void (*done)(struct shard_call *call))
 {
-    wish->home = home;
-    wish->message.deliver = producer_id_arrive;
-    list_init(&wish->link);
-    env_post(shard_at(home, 0)->env, &wish->message);
+    request->call =
+        (struct shard_call){.home = home, .shard = shard_at(home, 0), .run = producer_id_arrived, .done = done};
+    list_init(&request->link);
+    shard_call(&request->call);
 }

@@ -4,19 +4,16 @@
 #ifndef SERVER_PRODUCER_IDS_H
 #define SERVER_PRODUCER_IDS_H
 
-#include "storage-node/server/shard/shard.h"
+#include "storage-node/server/shard/call.h"
 
-/* A request for one producer id. Embedded in its owner, which sets `taken`. */
+/* A request for one producer id. Embedded in its owner. */
 struct producer_id_request {
-    struct env_message message;
+    struct shard_call call;
     struct list link;
-    struct shard *home;
-    /* Called on the requesting loop, never inside producer_id_take. `id` is an unused producer id, or -1 if no block
-     * could be obtained from the controllers. */
-    void (*taken)(struct producer_id_request *wish);
-    int64_t id;
+    int64_t id; /* the result: an unused producer id, or -1 if no block could be obtained from the controllers */
 };
 
-void producer_id_take(struct shard *home, struct producer_id_request *wish);
+/* `done` is called with request->call on `home`, never inside this function. */
+void producer_id_take(struct shard *home, struct producer_id_request *request, void (*done)(struct shard_call *call));
 
 #endif

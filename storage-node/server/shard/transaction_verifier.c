@@ -9,7 +9,7 @@
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/peer/peer_queue.h"
-#include "storage-node/server/shard/group_request.h"
+#include "storage-node/server/shard/coordinator_route.h"
 #include "wire/add_partitions_to_txn.h"
 
 #define QUESTIONS_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
@@ -94,7 +94,7 @@ static void question_put_off(struct transaction_verifier *verifier, struct gate_
 
 static void question_ask(struct transaction_verifier *verifier, struct gate_question *question)
 {
-    const struct coordinator_location place = coordinator_location_find(*verifier->image, STRING(TRANSACTION_TOPIC),
+    const struct coordinator_location place = coordinator_location_find(*verifier->image, COORDINATOR_KEY_TRANSACTION,
                                                                         question_first(question)->transactional_id);
 
     if (verifier->stopping ||

@@ -5,31 +5,24 @@
 #include "wire/add_offsets_to_txn.h"
 
 struct add_offsets {
-    struct transaction_request visit;
-    struct rpc_request *request;
+    struct transaction_request operation;
     int32_t partition;
 };
 
-static void add_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
+static void add_ask(struct transaction_request *operation, struct transaction_coordinator *coordinator)
 {
-    struct add_offsets *add = CONTAINER_OF(visit, struct add_offsets, visit);
-    const struct add_offsets_to_txn_request *body = add->request->body;
+    struct add_offsets *add = CONTAINER_OF(operation, struct add_offsets, operation);
+    const struct add_offsets_to_txn_request *body = operation->request->body;
     const struct transaction_producer producer = {.id = body->producer_id, .epoch = body->producer_epoch};
     const struct transaction_topic topic = {
         .topic = STRING(GROUP_TOPIC), .partition_ids = &add->partition, .partition_ids_count = 1};
 
-    transaction_coordinator_join(coordinator, visit->id, producer, &topic, 1, 1, &visit->wait);
+    transaction_coordinator_join(coordinator, operation->id, producer, &topic, 1, 1, &operation->wait);
 }
 
-static void add_answered(struct transaction_request *visit)
+static void add_answered(struct transaction_request *operation)
 {
-    struct rpc_request *request = CONTAINER_OF(visit, struct add_offsets, visit)->request;
-    struct add_offsets_to_txn_response *response = request->response;
-
-    response->error_code = visit->wait.error == ERROR_PRODUCER_FENCED && request->version < 2
-                               ? ERROR_INVALID_PRODUCER_EPOCH
-                               : visit->wait.error;
-    rpc_request_complete(request);
+    ((struct add_offsets_to_txn_response *)operation->request->response)->error_code = operation->wait.error;
 }
 
 void handle_add_offsets_to_txn(struct rpc_request *request)
@@ -45,11 +38,8 @@ void handle_add_offsets_to_txn(struct rpc_request *request)
         rpc_request_complete(request);
         return;
     }
-    add->request = request;
     add->partition = group_partition(body->group_id, topic_image_partition_count(topic));
-    add->visit.id = body->transactional_id;
-    add->visit.patient = true;
-    add->visit.ask = add_ask;
-    add->visit.answered = add_answered;
-    transaction_request_start(home, &add->visit);
+    add->operation = (struct transaction_request){
+        .id = body->transactional_id, .retries = true, .fenced_version = 2, .ask = add_ask, .answered = add_answered};
+    transaction_request_start(request, &add->operation);
 }

@@ -10,12 +10,9 @@
 #define topic_result add_partitions_to_txn_response_results_by_transaction_topic_results
 #define partition_result add_partitions_to_txn_response_results_by_transaction_topic_results_results_by_partition
 
-struct add_partitions;
-
 /* One transaction of the request. */
 struct add_row {
-    struct transaction_request visit;
-    struct add_partitions *add;
+    struct transaction_request operation;
     struct transaction_producer producer;
     struct transaction_topic *topics;
     int32_t topics_count;
@@ -25,19 +22,11 @@ struct add_row {
 
 struct add_partitions {
     struct rpc_request *request;
-    int32_t pending;
+    struct transaction_request **last; /* where the next operation is linked */
 };
 
-static void add_release(struct add_partitions *add)
-{
-    add->pending--;
-    if (add->pending == 0) {
-        rpc_request_complete(add->request);
-    }
-}
-
 /* Sets `error` for every partition that has no error yet. */
-static void row_tell(const struct add_row *row, int16_t error)
+static void row_set_error(const struct add_row *row, int16_t error)
 {
     for (int32_t i = 0; i < row->topics_count; i++) {
         for (int32_t j = 0; j < row->results[i].results_by_partition_count; j++) {
@@ -49,32 +38,25 @@ static void row_tell(const struct add_row *row, int16_t error)
     }
 }
 
-static void row_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
+static void row_ask(struct transaction_request *operation, struct transaction_coordinator *coordinator)
 {
-    const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
+    const struct add_row *row = CONTAINER_OF(operation, struct add_row, operation);
 
     if (row->verify_only) {
-        transaction_coordinator_verify(coordinator, visit->id, row->producer, row->topics, row->topics_count,
-                                       &visit->wait);
+        transaction_coordinator_verify(coordinator, operation->id, row->producer, row->topics, row->topics_count,
+                                       &operation->wait);
     } else {
-        transaction_coordinator_join(coordinator, visit->id, row->producer, row->topics, row->topics_count,
-                                     row->add->request->version >= SEVERAL_VERSION ? 2 : 1, &visit->wait);
+        transaction_coordinator_join(coordinator, operation->id, row->producer, row->topics, row->topics_count,
+                                     operation->request->version >= SEVERAL_VERSION ? 2 : 1, &operation->wait);
     }
 }
 
-static void row_answered(struct transaction_request *visit)
+static void row_answered(struct transaction_request *operation)
 {
-    const struct add_row *row = CONTAINER_OF(visit, struct add_row, visit);
-    const int16_t version = row->add->request->version;
-    int16_t error = visit->wait.error;
+    const bool old_client = operation->wait.error == ERROR_TRANSACTION_ABORTABLE && operation->request->version < 5;
 
-    if (error == ERROR_PRODUCER_FENCED && version < 2) {
-        error = ERROR_INVALID_PRODUCER_EPOCH;
-    } else if (error == ERROR_TRANSACTION_ABORTABLE && version < 5) {
-        error = ERROR_INVALID_TXN_STATE;
-    }
-    row_tell(row, error);
-    add_release(row->add);
+    row_set_error(CONTAINER_OF(operation, struct add_row, operation),
+                  old_client ? ERROR_INVALID_TXN_STATE : operation->wait.error);
 }
 
 /* Allocates the results. Returns false if a partition does not exist, in which case none is added. */
@@ -105,20 +87,18 @@ static bool row_resolve(struct add_row *row, const struct image *image, struct a
     return good;
 }
 
-static void row_start(struct add_partitions *add, struct add_row *row)
+static void row_prepare(struct add_partitions *add, struct add_row *row)
 {
-    struct shard *home = shard_of_request(add->request);
-
-    if (!row_resolve(row, home->image, &add->request->arena)) {
-        row_tell(row, ERROR_OPERATION_NOT_ATTEMPTED);
+    if (!row_resolve(row, shard_of_request(add->request)->image, &add->request->arena)) {
+        row_set_error(row, ERROR_OPERATION_NOT_ATTEMPTED);
         return;
     }
-    row->add = add;
-    row->visit.patient = add->request->version < SEVERAL_VERSION; /* leaders retry by themselves */
-    row->visit.ask = row_ask;
-    row->visit.answered = row_answered;
-    add->pending++;
-    transaction_request_start(home, &row->visit);
+    row->operation.fenced_version = 2;
+    row->operation.retries = add->request->version < SEVERAL_VERSION; /* leaders retry by themselves */
+    row->operation.ask = row_ask;
+    row->operation.answered = row_answered;
+    *add->last = &row->operation;
+    add->last = &row->operation.next;
 }
 
 /* A macro, because the two request forms have the same fields in different generated types. */
@@ -139,11 +119,11 @@ static void add_one(struct add_partitions *add)
     struct add_partitions_to_txn_response *response = add->request->response;
     struct add_row *row = arena_need(&add->request->arena, 1, sizeof(*row));
 
-    row->visit.id = body->v3_and_below_transactional_id;
+    row->operation.id = body->v3_and_below_transactional_id;
     row->producer = (struct transaction_producer){.id = body->v3_and_below_producer_id,
                                                   .epoch = body->v3_and_below_producer_epoch};
     ROW_TAKE_TOPICS(row, body->v3_and_below_topics, body->v3_and_below_topics_count, &add->request->arena);
-    row_start(add, row);
+    row_prepare(add, row);
     /* The two generated result types have the same layout. */
     response->results_by_topic_v3_and_below = (void *)row->results;
     response->results_by_topic_v3_and_below_count = row->topics_count;
@@ -163,12 +143,12 @@ static void add_several(struct add_partitions *add)
         const struct add_partitions_to_txn_request_transactions *transaction = &body->transactions[i];
         struct add_row *row = &rows[i];
 
-        row->visit.id = transaction->transactional_id;
+        row->operation.id = transaction->transactional_id;
         row->producer =
             (struct transaction_producer){.id = transaction->producer_id, .epoch = transaction->producer_epoch};
         row->verify_only = transaction->verify_only;
         ROW_TAKE_TOPICS(row, transaction->topics, transaction->topics_count, arena);
-        row_start(add, row);
+        row_prepare(add, row);
         response->results_by_transaction[i].transactional_id = transaction->transactional_id;
         response->results_by_transaction[i].topic_results = row->results;
         response->results_by_transaction[i].topic_results_count = row->topics_count;
@@ -177,13 +157,13 @@ static void add_several(struct add_partitions *add)
 
 void handle_add_partitions_to_txn(struct rpc_request *request)
 {
-    struct add_partitions *add = arena_need(&request->arena, 1, sizeof(*add));
+    struct transaction_request *first = NULL;
+    struct add_partitions add = {.request = request, .last = &first};
 
-    *add = (struct add_partitions){.request = request, .pending = 1};
     if (request->version >= SEVERAL_VERSION) {
-        add_several(add);
+        add_several(&add);
     } else {
-        add_one(add);
+        add_one(&add);
     }
-    add_release(add);
+    transaction_request_start(request, first);
 }

@@ -3,7 +3,7 @@
 
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "wire/describe_producers.h"
 
 /* Producers in an answer at most: a request may name a partition as often as it likes. */
@@ -36,10 +36,10 @@ static void producers_each(void *context, const struct producer_view *producer)
 }
 
 /* Any replica knows its producers. */
-static int16_t producers_partition(const struct shard *shard, const struct tour_stop *stop, int32_t index,
+static int16_t producers_partition(const struct shard *shard, const struct scatter_item *item, int32_t index,
                                    struct partition **partition)
 {
-    const int16_t error = shard_partition(shard, stop->topic_id, index, partition);
+    const int16_t error = shard_partition(shard, item->topic_id, index, partition);
 
     return error == ERROR_NOT_LEADER_OR_FOLLOWER && *partition != NULL && !shard->replicas.stopping &&
                    (*partition)->state == PARTITION_ONLINE
@@ -47,17 +47,17 @@ static int16_t producers_partition(const struct shard *shard, const struct tour_
                : error;
 }
 
-static void producers_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+static void producers_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    struct describe_producers_response_topics_partitions *answer = stop->answer;
-    struct producers_told *told = ((struct tour_stops *)tour->context)->context;
+    struct describe_producers_response_topics_partitions *answer = item->answer;
+    struct producers_told *told = scatter->context;
     struct partition *partition;
     int32_t count;
 
     if (told->left == 0) {
         return;
     }
-    answer->error_code = producers_partition(shard, stop, answer->partition_index, &partition);
+    answer->error_code = producers_partition(shard, item, answer->partition_index, &partition);
     if (answer->error_code != ERROR_NONE) {
         answer->active_producers_count = 0; /* it has gone since the last turn */
         told->at = 0;
@@ -68,23 +68,23 @@ static void producers_visit(struct shard *shard, struct tour *tour, struct tour_
 
         told->room = all < (size_t)told->left ? (int32_t)all : told->left;
         answer->active_producers =
-            arena_need(&tour->request->arena, (size_t)told->room, sizeof(*answer->active_producers));
+            arena_need(&scatter->request->arena, (size_t)told->room, sizeof(*answer->active_producers));
     }
     count = told->room - answer->active_producers_count;
     count = count < ENV_TURN_PART * PRODUCERS_PER_COST ? count : ENV_TURN_PART * PRODUCERS_PER_COST;
-    tour_spend(tour, (uint32_t)count / PRODUCERS_PER_COST);
-    stop->again = partition_log_producers(partition->log, &told->at, (size_t)count, producers_each, answer) &&
+    scatter_spend(scatter, (uint32_t)count / PRODUCERS_PER_COST);
+    item->again = partition_log_producers(partition->log, &told->at, (size_t)count, producers_each, answer) &&
                   answer->active_producers_count < told->room;
-    if (!stop->again) {
+    if (!item->again) {
         told->left -= answer->active_producers_count;
         told->at = 0;
     }
 }
 
-static void producers_told_all(struct tour *tour)
+static void producers_told_all(struct scatter *scatter)
 {
-    tour->request->borrowed = 0; /* now they are in its arena */
-    rpc_request_complete(tour->request);
+    scatter->request->borrowed = 0; /* now they are in its arena */
+    rpc_request_complete(scatter->request);
 }
 
 /* On a worker, which begins when there is room for such an answer: how many producers there are only the partitions'
@@ -93,7 +93,7 @@ static void producers_plan(struct rpc_request *request, const struct image *imag
 {
     const struct describe_producers_request *body = request->body;
     struct describe_producers_response *response = request->response;
-    struct tour_stops *stops = tour_plan(request, producers_visit);
+    struct scatter *scatter = scatter_create_serial(request, producers_visit);
     struct producers_told *told;
     struct partition_image row;
 
@@ -116,16 +116,16 @@ static void producers_plan(struct rpc_request *request, const struct image *imag
                 answer->partitions[j].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
                 continue;
             }
-            tour_add_known(request, stops, topic_image_id(known), topic->partition_indexes[j], NULL,
-                           &answer->partitions[j]);
+            scatter_add_replica(scatter, topic_image_id(known), topic->partition_indexes[j], NULL,
+                                &answer->partitions[j]);
         }
     }
     told = arena_need(&request->arena, 1, sizeof(*told));
     told->left = PRODUCERS_MAX;
-    stops->context = told;
-    stops->finish = producers_told_all;
+    scatter->context = told;
+    scatter->finish = producers_told_all;
     request->borrowed = PRODUCERS_MAX * PRODUCER_BYTES;
-    tour_begin(request, stops);
+    shard_scatter(request, scatter);
 }
 
 void handle_describe_producers(struct rpc_request *request)

@@ -5,36 +5,27 @@
 #include "storage-node/server/transaction/transaction_handlers.h"
 #include "wire/describe_transactions.h"
 
-struct describe;
-
 struct describe_row {
-    struct transaction_request visit;
-    struct describe *describe;
+    struct transaction_request operation;
     struct describe_transactions_response_transaction_states *answer;
     struct transaction_copy copy;
 };
 
-struct describe {
-    struct rpc_request *request;
-    struct describe_row *rows;
-    int32_t pending;
-};
-
 static void describe_release(struct rpc_request *request)
 {
-    const struct describe *describe = request->release_context;
+    struct describe_row *rows = request->release_context;
     const struct describe_transactions_request *body = request->body;
 
     for (int32_t i = 0; i < body->transactional_ids_count; i++) {
-        transaction_copy_free(&describe->rows[i].copy);
+        transaction_copy_free(&rows[i].copy);
     }
 }
 
-static void row_ask(struct transaction_request *visit, struct transaction_coordinator *coordinator)
+static void row_ask(struct transaction_request *operation, struct transaction_coordinator *coordinator)
 {
-    struct describe_row *row = CONTAINER_OF(visit, struct describe_row, visit);
+    struct describe_row *row = CONTAINER_OF(operation, struct describe_row, operation);
 
-    transaction_coordinator_copy(coordinator, visit->id, &row->copy, &visit->wait);
+    transaction_coordinator_copy(coordinator, operation->id, &row->copy, &operation->wait);
 }
 
 static void row_fill(struct describe_row *row, struct arena *arena)
@@ -60,49 +51,36 @@ static void row_fill(struct describe_row *row, struct arena *arena)
     }
 }
 
-static void describe_done(struct describe *describe)
+static void row_answered(struct transaction_request *operation)
 {
-    describe->pending--;
-    if (describe->pending == 0) {
-        rpc_request_complete(describe->request);
-    }
-}
+    struct describe_row *row = CONTAINER_OF(operation, struct describe_row, operation);
 
-static void row_answered(struct transaction_request *visit)
-{
-    struct describe_row *row = CONTAINER_OF(visit, struct describe_row, visit);
-
-    row->answer->error_code = visit->wait.error;
-    if (visit->wait.error == ERROR_NONE) {
-        row_fill(row, &row->describe->request->arena);
+    row->answer->error_code = operation->wait.error;
+    if (operation->wait.error == ERROR_NONE) {
+        row_fill(row, &operation->request->arena);
     }
-    describe_done(row->describe);
 }
 
 void handle_describe_transactions(struct rpc_request *request)
 {
     const struct describe_transactions_request *body = request->body;
     struct describe_transactions_response *response = request->response;
-    struct describe *describe = arena_need(&request->arena, 1, sizeof(*describe));
     const size_t count = (size_t)body->transactional_ids_count;
+    struct describe_row *rows = arena_need(&request->arena, count, sizeof(*rows));
 
-    *describe = (struct describe){.request = request, .pending = 1};
-    describe->rows = arena_need(&request->arena, count, sizeof(*describe->rows));
     response->transaction_states_count = body->transactional_ids_count;
     response->transaction_states = arena_need(&request->arena, count, sizeof(*response->transaction_states));
     request->release = describe_release;
-    request->release_context = describe;
+    request->release_context = rows;
     for (int32_t i = 0; i < body->transactional_ids_count; i++) {
-        struct describe_row *row = &describe->rows[i];
+        struct describe_row *row = &rows[i];
 
-        row->describe = describe;
         row->answer = &response->transaction_states[i];
         row->answer->transactional_id = body->transactional_ids[i];
-        row->visit.id = body->transactional_ids[i];
-        row->visit.ask = row_ask;
-        row->visit.answered = row_answered;
-        describe->pending++;
-        transaction_request_start(shard_of_request(request), &row->visit);
+        row->operation.id = body->transactional_ids[i];
+        row->operation.ask = row_ask;
+        row->operation.answered = row_answered;
+        row->operation.next = i + 1 < body->transactional_ids_count ? &row[1].operation : NULL;
     }
-    describe_done(describe);
+    transaction_request_start(request, count > 0 ? &rows->operation : NULL);
 }

@@ -11,7 +11,7 @@
 
 static void on_cancel(struct rpc_request *request)
 {
-    struct fixture *fixture = request->cancel_context;
+    struct fixture *fixture = request->handler_state;
 
     fixture->cancelled++;
     if (fixture->cancel_completes) {
@@ -41,7 +41,7 @@ static void handle_hold(struct rpc_request *request)
         rpc_request_hold_back(request);
     }
     request->cancel = on_cancel;
-    request->cancel_context = fixture;
+    request->handler_state = fixture;
     request->release = on_release;
     request->release_context = fixture;
     *rpc_request_session(request, on_session_gone) = fixture;

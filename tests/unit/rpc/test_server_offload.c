@@ -553,7 +553,7 @@ static struct image *looked_at;
 static void look(struct rpc_request *request, const struct image *image)
 {
     assert_ptr_equal(image, looked_at);
-    assert_ptr_equal(request->aside, looked_at);
+    assert_ptr_equal(request->handler_state, looked_at);
     ((struct fixture *)request->service)->handled++;
     rpc_request_complete(request);
 }
@@ -561,7 +561,7 @@ static void look(struct rpc_request *request, const struct image *image)
 /* InitProducerId: looks at as many things as it says. */
 static void handle_look(struct rpc_request *request)
 {
-    request->aside = looked_at;
+    request->handler_state = looked_at;
     rpc_request_look(request, looked_at, (size_t)request->correlation_id, look);
 }
 

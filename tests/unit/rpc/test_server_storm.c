@@ -47,7 +47,7 @@ static bool chance(uint32_t of)
 
 static void finish(struct rpc_request *request)
 {
-    struct pending *pending = request->cancel_context;
+    struct pending *pending = request->handler_state;
 
     list_remove(&pending->link);
     memory_free(pending);
@@ -68,7 +68,7 @@ static void finish_large(struct rpc_request *request)
 
 static void step(struct rpc_request *request)
 {
-    struct pending *pending = request->cancel_context;
+    struct pending *pending = request->handler_state;
 
     if (pending->steps-- > 0) {
         rpc_request_run_later(request, step);
@@ -79,7 +79,7 @@ static void step(struct rpc_request *request)
 
 static void end_somehow(struct rpc_request *request)
 {
-    list_remove(&((struct pending *)request->cancel_context)->link);
+    list_remove(&((struct pending *)request->handler_state)->link);
     switch (prng_next(&storm->prng) % 5) {
     case 0:
         rpc_request_run_aside(request, finish_aside);
@@ -101,7 +101,7 @@ static void end_somehow(struct rpc_request *request)
 
 static void cancel(struct rpc_request *request)
 {
-    if (!list_empty(&((struct pending *)request->cancel_context)->link)) {
+    if (!list_empty(&((struct pending *)request->handler_state)->link)) {
         end_somehow(request);
     }
 }
@@ -125,7 +125,7 @@ static void handle(struct rpc_request *request)
     list_append(&storm->pending, &pending->link);
     /* Without it the request could end unseen while it waits for a worker. */
     request->cancel = cancel;
-    request->cancel_context = pending;
+    request->handler_state = pending;
     if (!storm->fixture->options.side_by_side && chance(4)) {
         rpc_request_hold_back(request);
     }

@@ -1,4 +1,4 @@
-/* Rounds over the loops of a node: in order, and alone where one asks for it. */
+/* Broadcasts over the loops of a node: in order, and alone where one asks for it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +27,7 @@ struct visitor {
     struct fixture *fixture;
     size_t number;
     bool slow;
-    struct round *round;
+    struct broadcast *broadcast;
 };
 
 static int setup(void **state)
@@ -55,44 +55,44 @@ static int teardown(void **state)
     return 0;
 }
 
-static void visit(struct shard *shard, struct round *round)
+static void visit(struct shard *shard, struct broadcast *broadcast)
 {
-    struct visitor *visitor = round->context;
+    struct visitor *visitor = broadcast->context;
     struct fixture *fixture = visitor->fixture;
 
     if (shard->index == 1) {
         assert_true(fixture->seen_count < VISITS_MAX);
         fixture->seen[fixture->seen_count++] = visitor->number;
         if (visitor->slow) {
-            visitor->round = round;
-            round_hold_others(shard, round);
+            visitor->broadcast = broadcast;
+            broadcast_block_later(shard, broadcast);
             return;
         }
     }
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
-static void finish(struct round *round)
+static void finish(struct broadcast *broadcast)
 {
-    struct visitor *visitor = round->context;
+    struct visitor *visitor = broadcast->context;
 
     visitor->fixture->finished++;
-    round_destroy(round);
+    broadcast_destroy(broadcast);
 }
 
 static void begin(struct fixture *fixture, struct visitor *visitor, size_t number, bool slow)
 {
     *visitor = (struct visitor){.fixture = fixture, .number = number, .slow = slow};
-    round_start(&fixture->service, visit, finish, visitor);
+    shard_broadcast(&fixture->service, visit, finish, visitor);
 }
 
 static void end(struct fixture *fixture, struct visitor *visitor)
 {
-    round_done(&fixture->service.shards[1], visitor->round);
+    broadcast_done(&fixture->service.shards[1], visitor->broadcast);
     world_run(&fixture->world);
 }
 
-static void later_rounds_wait_for_one_that_holds_them(void **state)
+static void later_broadcasts_wait_for_one_that_holds_them(void **state)
 {
     struct fixture *fixture = *state;
     struct visitor visitors[6];
@@ -119,7 +119,7 @@ static void later_rounds_wait_for_one_that_holds_them(void **state)
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(later_rounds_wait_for_one_that_holds_them, setup, teardown),
+        cmocka_unit_test_setup_teardown(later_broadcasts_wait_for_one_that_holds_them, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
