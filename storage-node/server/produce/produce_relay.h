@@ -1,6 +1,6 @@
 /* Relays Produce requests from a former leader to the new one, for a moment after a leader change. A producer that
  * learns of the change from an error backs off before it retries. With the relay it gets a successful response instead,
- * which from version 10 on also names the new leader. Each loop has one relay; produce.c decides when to use it. */
+ * which from version 10 on also names the new leader. Each loop has one relay; handover.c decides on its use. */
 #ifndef SERVER_PRODUCE_RELAY_H
 #define SERVER_PRODUCE_RELAY_H
 

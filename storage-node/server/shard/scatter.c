@@ -75,10 +75,14 @@ static void part_arrived(struct shard_call *call)
 void scatter_part_release(struct scatter_part *part)
 {
     part->pending--;
-    if (part->pending == 0) {
-        env_timer_stop(part->call.shard->env, &part->timer);
-        shard_call_return(&part->call);
+    if (part->pending > 0) {
+        return;
     }
+    env_timer_stop(part->call.shard->env, &part->timer);
+    if (part->scatter->parallel->leave != NULL) {
+        part->scatter->parallel->leave(part);
+    }
+    shard_call_return(&part->call);
 }
 
 static void part_returned(struct shard_call *call)

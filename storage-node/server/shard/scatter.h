@@ -37,6 +37,7 @@ struct scatter_parallel {
     /* Called on the part's shard. Starts the items from part->next on, then calls scatter_part_release. */
     void (*run)(struct scatter_part *part);
     void (*timeout)(void *part);
+    void (*leave)(struct scatter_part *part); /* called on its shard just before the part returns home; may be NULL */
 };
 
 /* An item of a serial scatter. */
