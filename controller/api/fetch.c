@@ -155,7 +155,7 @@ static void expired(void *context)
 /* The connection is gone. It is being taken apart, so the request ends with the turn. */
 static void cancelled(struct rpc_request *request)
 {
-    struct fetch_wait *wait = request->cancel_context;
+    struct fetch_wait *wait = request->handler_state;
 
     wait->cancelled = true;
     machine_wake_watches(api_machine(request));
@@ -173,7 +173,7 @@ static void wait_for_more(struct rpc_request *request)
     env_timer_init(&wait->timer, expired, wait);
     env_timer_start(request->env, &wait->timer, (uint64_t)ms * NS_PER_MS);
     request->cancel = cancelled;
-    request->cancel_context = wait;
+    request->handler_state = wait;
     machine_watch(api_machine(request), &wait->watch);
 }
 

@@ -152,7 +152,7 @@ static void deliberated(struct rpc_request *request);
 
 static void deliberate_aside(struct rpc_request *request)
 {
-    struct api_pending *pending = request->aside;
+    struct api_pending *pending = request->handler_state;
 
     decide(pending);
     if (pending->kind->by_log_ends) {
@@ -179,7 +179,7 @@ static void deliberate(struct api_pending *pending)
         pending->decision.log_ends = &pending->log_ends;
     }
     pending->request->cancel = stay;
-    pending->request->aside = pending;
+    pending->request->handler_state = pending;
     rpc_request_run_aside(pending->request, deliberate_aside);
 }
 
@@ -211,7 +211,7 @@ static bool is_stale(const struct api_pending *pending, const struct machine *ma
 
 static void deliberated(struct rpc_request *request)
 {
-    struct api_pending *pending = request->aside;
+    struct api_pending *pending = request->handler_state;
     struct machine *machine = api_machine(request);
     const bool active = machine_is_active(machine);
 

@@ -24,7 +24,7 @@ struct checkpoint_lines {
 struct checkpoint_walk {
     struct replica_walk walk;
     struct shard *shard;
-    struct round *round;
+    struct broadcast *broadcast;
 };
 
 /* One for each loop and directory: loops fill their own. */
@@ -79,7 +79,7 @@ static void checkpoint_add_unasked(void *context, uint16_t directory, struct str
 static uint32_t checkpoint_add_partition(struct replica_walk *base, struct partition *partition)
 {
     struct checkpoint_walk *walk = CONTAINER_OF(base, struct checkpoint_walk, walk);
-    struct checkpoint *checkpoint = walk->round->context;
+    struct checkpoint *checkpoint = walk->broadcast->context;
     struct checkpoint_lines *lines = checkpoint_lines_of(checkpoint, walk->shard->index, partition->directory);
     struct checkpoint_entry entry = {.topic = string_of(partition->topic->name),
                                      .partition = partition->index,
@@ -108,15 +108,15 @@ static void checkpoint_added_all(struct replica_walk *base)
 {
     struct checkpoint_walk *walk = CONTAINER_OF(base, struct checkpoint_walk, walk);
 
-    round_done(walk->shard, walk->round);
+    broadcast_done(walk->shard, walk->broadcast);
 }
 
-static void shard_collect_checkpoint(struct shard *shard, struct round *round)
+static void shard_collect_checkpoint(struct shard *shard, struct broadcast *broadcast)
 {
-    struct checkpoint_walk *walk = &((struct checkpoint *)round->context)->walks[shard->index];
+    struct checkpoint_walk *walk = &((struct checkpoint *)broadcast->context)->walks[shard->index];
 
     walk->shard = shard;
-    walk->round = round;
+    walk->broadcast = broadcast;
     replica_walk_init(&walk->walk, &shard->replicas, checkpoint_add_partition, checkpoint_added_all);
     replica_walk_start(&walk->walk);
 }
@@ -231,14 +231,14 @@ static void checkpoint_finished(struct env_job *job)
     }
 }
 
-static void checkpoint_collected(struct round *round)
+static void checkpoint_collected(struct broadcast *broadcast)
 {
-    struct checkpoint *checkpoint = round->context;
+    struct checkpoint *checkpoint = broadcast->context;
 
     checkpoint->job.work = checkpoint_work;
     checkpoint->job.done = checkpoint_finished;
     env_submit(checkpoint->node->env, ENV_LANE_BACKGROUND, &checkpoint->job);
-    round_destroy(round);
+    broadcast_destroy(broadcast);
 }
 
 void node_checkpoint_start(struct node *node, void (*done)(struct node *node))
@@ -274,7 +274,7 @@ void node_checkpoint_start(struct node *node, void (*done)(struct node *node))
         checkpoint->skip[i] = directories_failed(node->service.directories, i);
         checkpoint->asked[i] = directories_may_be_clean(node->service.directories, i);
     }
-    round_start(&node->service, shard_collect_checkpoint, checkpoint_collected, checkpoint);
+    shard_broadcast(&node->service, shard_collect_checkpoint, checkpoint_collected, checkpoint);
 }
 
 static void node_checkpoint_due(void *context)

@@ -35,7 +35,7 @@
 struct publication_share {
     struct env_step step;
     struct shard *shard;
-    struct round *round;
+    struct broadcast *broadcast;
     const struct replica_action *next;
 };
 
@@ -159,7 +159,7 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
 static void shard_go_on(struct env_step *step)
 {
     struct publication_share *share = CONTAINER_OF(step, struct publication_share, step);
-    const struct publication_part *part = share->round->context;
+    const struct publication_part *part = share->broadcast->context;
     const struct publication *publication = part->publication;
     struct shard *shard = share->shard;
 
@@ -177,19 +177,19 @@ static void shard_go_on(struct env_step *step)
         shard->image = image_ref(publication->image);
         shard_components_on_image(shard);
     }
-    round_done(shard, share->round);
+    broadcast_done(shard, share->broadcast);
 }
 
-static void shard_take_publication(struct shard *shard, struct round *round)
+static void shard_take_publication(struct shard *shard, struct broadcast *broadcast)
 {
-    const struct publication_part *part = round->context;
+    const struct publication_part *part = broadcast->context;
     struct publication_share *share = &part->shares[shard->index];
 
     *share = (struct publication_share){
-        .step.run = shard_go_on, .shard = shard, .round = round, .next = part->actions[shard->index].first};
+        .step.run = shard_go_on, .shard = shard, .broadcast = broadcast, .next = part->actions[shard->index].first};
     list_init(&share->step.link);
     /* A checkpoint must not tell of a topic on one loop and of its successor on another. */
-    round_hold_others(shard, round);
+    broadcast_block_later(shard, broadcast);
     shard_go_on(&share->step);
 }
 
@@ -242,10 +242,10 @@ static void node_publish_later(struct node *node)
     }
 }
 
-static void publication_part_finish(struct round *round)
+static void publication_part_finish(struct broadcast *broadcast)
 {
-    struct node *node = CONTAINER_OF(round->service, struct node, service);
-    const struct publication_part *part = round->context;
+    struct node *node = CONTAINER_OF(broadcast->service, struct node, service);
+    const struct publication_part *part = broadcast->context;
 
     if (part->last) {
         node_published(node, part->publication->image);
@@ -253,7 +253,7 @@ static void publication_part_finish(struct round *round)
         node_sync_check(node, part->publication->image);
     }
     publication_release(part->publication);
-    round_destroy(round);
+    broadcast_destroy(broadcast);
     node->publishing--;
     node_publish_later(node);
 }
@@ -273,7 +273,7 @@ static bool publication_go_on(struct publication *publication, struct node *node
                                  publication->caught_up ? node->options.partitions_at_once : SIZE_MAX, part->actions);
     publication->parts++;
     node->publishing++;
-    round_start(service, shard_take_publication, publication_part_finish, part);
+    shard_broadcast(service, shard_take_publication, publication_part_finish, part);
     return !part->last;
 }
 

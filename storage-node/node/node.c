@@ -71,10 +71,10 @@ static void node_hand_over(struct node *node, struct waiting_connection *waiting
     env_post(waiting->shard->env, &waiting->message);
 }
 
-static void shard_make_room(struct shard *shard, struct round *round)
+static void shard_make_room(struct shard *shard, struct broadcast *broadcast)
 {
     rpc_server_make_room(shard->server);
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
 static void node_accepted(void *context, struct net_accepted *accepted)
@@ -89,7 +89,7 @@ static void node_accepted(void *context, struct net_accepted *accepted)
     }
     if (place == NULL) {
         if (node->state == NODE_RUNNING && rpc_gate_wants_room(&node->gate)) {
-            round_start(&node->service, shard_make_room, round_destroy, NULL);
+            shard_broadcast(&node->service, shard_make_room, broadcast_destroy, NULL);
         }
         net_refuse(node->env->net, accepted);
         return;
@@ -221,18 +221,18 @@ struct directory_failure {
     enum status status;
 };
 
-static void shard_fail_directory(struct shard *shard, struct round *round)
+static void shard_fail_directory(struct shard *shard, struct broadcast *broadcast)
 {
-    const struct directory_failure *failure = round->context;
+    const struct directory_failure *failure = broadcast->context;
 
     replica_set_fail_directory(&shard->replicas, failure->directory);
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
-static void directory_failure_finish(struct round *round)
+static void directory_failure_finish(struct broadcast *broadcast)
 {
-    memory_free(round->context);
-    round_destroy(round);
+    memory_free(broadcast->context);
+    broadcast_destroy(broadcast);
 }
 
 static void node_directory_failed(struct env_message *message)
@@ -262,7 +262,7 @@ static void node_directory_failed(struct env_message *message)
         }
         controller_link_offline_dirs(node->service.link, failed, count);
     }
-    round_start(&node->service, shard_fail_directory, directory_failure_finish, failure);
+    shard_broadcast(&node->service, shard_fail_directory, directory_failure_finish, failure);
 }
 
 static void shard_directory_failed(void *context, uint16_t directory, enum status status)
@@ -755,7 +755,7 @@ static void node_mark_clean(struct node *node)
 struct shard_stop {
     struct env_job job;
     struct shard *shard;
-    struct round *round;
+    struct broadcast *broadcast;
     struct env_timer timer;
 };
 
@@ -763,10 +763,10 @@ static void shard_stop_done(struct env_job *job)
 {
     struct shard_stop *stop = CONTAINER_OF(job, struct shard_stop, job);
     struct shard *shard = stop->shard;
-    struct round *round = stop->round;
+    struct broadcast *broadcast = stop->broadcast;
 
     memory_free(stop);
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
 static void shard_shut_logs(struct env_job *job)
@@ -799,12 +799,12 @@ static void shard_server_stopped(void *context)
     env_timer_start(stop->shard->env, &stop->timer, 0);
 }
 
-static void shard_stop(struct shard *shard, struct round *round)
+static void shard_stop(struct shard *shard, struct broadcast *broadcast)
 {
     struct shard_stop *stop = memory_alloc_zero(1, sizeof(*stop));
 
     stop->shard = shard;
-    stop->round = round;
+    stop->broadcast = broadcast;
     shard_components_stop(shard);
     rpc_server_stop(shard->server, shard_server_stopped, stop);
 }
@@ -825,11 +825,11 @@ static void node_note_dropped(struct node *node)
     }
 }
 
-static void node_shards_stopped(struct round *round)
+static void node_shards_stopped(struct broadcast *broadcast)
 {
-    struct node *node = CONTAINER_OF(round->service, struct node, service);
+    struct node *node = CONTAINER_OF(broadcast->service, struct node, service);
 
-    round_destroy(round);
+    broadcast_destroy(broadcast);
     node_note_dropped(node);
     node_checkpoint_start(node, node_mark_clean);
 }
@@ -856,7 +856,7 @@ static void node_stop_shards(struct node *node)
         rpc_place_leave(waiting->place, node->env);
         memory_free(waiting);
     }
-    round_start(&node->service, shard_stop, node_shards_stopped, NULL);
+    shard_broadcast(&node->service, shard_stop, node_shards_stopped, NULL);
 }
 
 void node_stop(struct node *node, void (*done)(void *context), void *context)

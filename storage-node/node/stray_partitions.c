@@ -206,9 +206,9 @@ struct name_inquiry {
     bool used; /* atomic */
 };
 
-static void shard_inquire_name(struct shard *shard, struct round *round)
+static void shard_inquire_name(struct shard *shard, struct broadcast *broadcast)
 {
-    struct name_inquiry *inquiry = round->context;
+    struct name_inquiry *inquiry = broadcast->context;
     const struct stray *stray = inquiry->stray;
     const struct uuid topic_id = stray_names_topic(stray) ? stray->identity.topic_id : UUID_ZERO;
 
@@ -216,13 +216,13 @@ static void shard_inquire_name(struct shard *shard, struct round *round)
         replica_set_removes(&shard->replicas, stray->path)) {
         __atomic_store_n(&inquiry->used, true, __ATOMIC_RELAXED);
     }
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
-static void name_inquiry_finish(struct round *round)
+static void name_inquiry_finish(struct broadcast *broadcast)
 {
-    struct node *node = CONTAINER_OF(round->service, struct node, service);
-    struct name_inquiry *inquiry = round->context;
+    struct node *node = CONTAINER_OF(broadcast->service, struct node, service);
+    struct name_inquiry *inquiry = broadcast->context;
     const struct partition_identity *asked = &inquiry->stray->identity;
 
     if (node->state == NODE_RUNNING && !__atomic_load_n(&inquiry->used, __ATOMIC_RELAXED)) {
@@ -237,7 +237,7 @@ static void name_inquiry_finish(struct round *round)
     }
     memory_free(inquiry->stray);
     memory_free(inquiry);
-    round_destroy(round);
+    broadcast_destroy(broadcast);
 }
 
 void node_free_name(struct node *node, const char *path, bool late)
@@ -261,7 +261,7 @@ void node_free_name(struct node *node, const char *path, bool late)
             struct name_inquiry *inquiry = memory_alloc_zero(1, sizeof(*inquiry));
 
             inquiry->stray = stray;
-            round_start(&node->service, shard_inquire_name, name_inquiry_finish, inquiry);
+            shard_broadcast(&node->service, shard_inquire_name, name_inquiry_finish, inquiry);
             return;
         }
         stray_free_name(node, stray, stray_judge(node, stray));

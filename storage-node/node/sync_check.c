@@ -67,9 +67,9 @@ static void list_replicas(struct shard *shard, struct unsynced_list *list)
     }
 }
 
-static void shard_check(struct shard *shard, struct round *round)
+static void shard_check(struct shard *shard, struct broadcast *broadcast)
 {
-    const struct sync_check *check = round->context;
+    const struct sync_check *check = broadcast->context;
     struct unsynced_list *list = &check->lists[shard->index];
     size_t left = 0;
 
@@ -82,15 +82,15 @@ static void shard_check(struct shard *shard, struct round *round)
         }
     }
     list->count = left;
-    round_done(shard, round);
+    broadcast_done(shard, broadcast);
 }
 
-static void round_finished(struct round *round)
+static void round_finished(struct broadcast *broadcast)
 {
-    struct sync_check *check = round->context;
+    struct sync_check *check = broadcast->context;
     struct node *node = check->node;
 
-    round_destroy(round);
+    broadcast_destroy(broadcast);
     check->in_round = false;
     if (node->sync_check != check) {
         sync_check_free(check); /* it was cancelled during the round */
@@ -110,7 +110,7 @@ static void start_round(void *context)
     struct sync_check *check = context;
 
     check->in_round = true;
-    round_start(&check->node->service, shard_check, round_finished, check);
+    shard_broadcast(&check->node->service, shard_check, round_finished, check);
 }
 
 void node_sync_check_cancel(struct node *node)

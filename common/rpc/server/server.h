@@ -69,7 +69,6 @@ struct rpc_request {
     /* Where a handler's callbacks find its state; NULL at first, and rpc never touches it. A mechanism that moves the
      * request between loops takes it over and offers a `context` of its own. */
     void *handler_state;
-#define cancel_context handler_state /* former name */
 
     /* Private to rpc. */
     const struct rpc_route *route;

@@ -448,13 +448,3 @@ void transaction_service_on_role_change(struct transaction_service *service, con
 {
     coordinators_on_role_change(&service->coordinators, partition);
 }
-
-int16_t transaction_coordinator_find(struct transaction_service *service, struct uuid topic_id, int32_t partition,
-                                     struct transaction_coordinator **coordinator)
-{
-    void *machine = NULL;
-    const int16_t error = coordinators_find(&service->coordinators, topic_id, partition, &machine);
-
-    *coordinator = machine;
-    return error;
-}

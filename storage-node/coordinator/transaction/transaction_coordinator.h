@@ -36,9 +36,6 @@ void transaction_service_deinit(struct transaction_service *service);
 /* Call when a partition comes online or changes its role. If it belongs to __transaction_state and this node leads it,
  * its transactions are loaded, and the markers of those in a prepare state are sent again. */
 void transaction_service_on_role_change(struct transaction_service *service, const struct partition *partition);
-/* Finds the coordinator of a __transaction_state partition: 0, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS. */
-int16_t transaction_coordinator_find(struct transaction_service *service, struct uuid topic_id, int32_t partition,
-                                     struct transaction_coordinator **coordinator);
 
 /* A request to the coordinator and its result. Embedded in its owner, and must stay valid until `answered`. */
 struct transaction_wait {
@@ -92,12 +89,6 @@ struct transaction_list {
 bool transaction_coordinator_list(struct transaction_coordinator *transactions,
                                   const struct list_transactions_request *request, size_t *at, size_t count,
                                   struct arena *arena, struct transaction_list *list);
-/* Iterates over the loop's serving coordinators; see coordinators_next. */
-struct transaction_coordinator *transaction_service_next(const struct transaction_service *service, size_t *at,
-                                                         bool *loading);
-/* Whether a coordinator that was found in an earlier loop iteration still serves. */
-bool transaction_service_has(const struct transaction_service *service,
-                             const struct transaction_coordinator *transactions);
 /* EndTxn. Responds once the decision is committed to the log; the markers are sent afterwards. */
 void transaction_coordinator_end(struct transaction_coordinator *transactions, struct string id,
                                  struct transaction_producer producer, bool commit, int16_t version,

@@ -84,22 +84,3 @@ bool transaction_coordinator_list(struct transaction_coordinator *transactions,
     }
     return count == 0;
 }
-
-struct transaction_coordinator *transaction_service_next(const struct transaction_service *service, size_t *at,
-                                                         bool *loading)
-{
-    return coordinators_next(&service->coordinators, at, loading);
-}
-
-bool transaction_service_has(const struct transaction_service *service,
-                             const struct transaction_coordinator *transactions)
-{
-    const struct transaction_coordinator *other;
-    bool loading = false;
-    size_t at = 0;
-
-    do {
-        other = transaction_service_next(service, &at, &loading);
-    } while (other != NULL && other != transactions);
-    return other != NULL;
-}

@@ -24,6 +24,9 @@
 #include "storage-node/server/shard/service.h"
 #include "wire/fetch.h"
 
+static const struct scatter_parallel fetch_scatter = {
+    .part_size = sizeof(struct fetch_part), .direct = true, .run = fetch_part_read};
+
 static void fetch_read(struct fetch *fetch);
 
 /* How many bytes must come to one of the partitions at least before there may be enough: a fetch that waits for much is
@@ -35,7 +38,7 @@ static int64_t fetch_bytes_each(const struct fetch *fetch, int64_t bytes)
     for (uint32_t i = 0; i < fetch->home->count; i++) {
         const struct fetch_part *part = &fetch->parts[i];
 
-        each = part->items != NULL && part->room < each ? part->room : each;
+        each = part->base.first != NULL && part->room < each ? part->room : each;
     }
     return each > 1 ? each : 1;
 }
@@ -50,8 +53,9 @@ static void fetch_drop_slices(struct fetch_part *part)
 }
 
 /* All parts have read: is it enough? */
-static void fetch_judge(struct fetch *fetch)
+static void fetch_judge(struct scatter *scatter)
 {
+    struct fetch *fetch = CONTAINER_OF(scatter, struct fetch, scatter);
     const uint64_t now_ns = env_now_ns(fetch->home->env);
     const uint64_t patience_ns = fetch->request->received_ns + SHARD_LOAD_PATIENCE_NS;
     uint64_t deadline_ns = fetch->deadline_ns;
@@ -85,26 +89,16 @@ static void fetch_judge(struct fetch *fetch)
     for (uint32_t i = 0; i < fetch->home->count; i++) {
         struct fetch_part *part = &fetch->parts[i];
 
-        if (part->items == NULL) {
+        if (part->base.first == NULL) {
             continue;
         }
         fetch_drop_slices(part);
-        if (part->shard == fetch->home) {
+        if (part->base.call.shard == fetch->home) {
             fetch_part_watch(&part->watch);
         } else {
             part->watch.deliver = fetch_part_watch;
-            env_post(part->shard->env, &part->watch);
+            env_post(part->base.call.shard->env, &part->watch);
         }
-    }
-}
-
-void fetch_part_was_read(struct env_message *message)
-{
-    struct fetch *fetch = CONTAINER_OF(message, struct fetch_part, message)->fetch;
-
-    fetch->pending--;
-    if (fetch->pending == 0) {
-        fetch_judge(fetch);
     }
 }
 
@@ -132,7 +126,7 @@ void fetch_part_woke(struct env_message *message)
     struct fetch_part *part = CONTAINER_OF(message, struct fetch_part, wake);
     struct fetch *fetch = part->fetch;
 
-    if (part->shard == fetch->home) {
+    if (part->base.call.shard == fetch->home) {
         fetch->home_wake = false;
     }
     fetch_wake(fetch);
@@ -148,32 +142,13 @@ static void fetch_time_is_up(void *context)
 
 static void fetch_cancel(struct rpc_request *request)
 {
-    fetch_time_is_up(request->cancel_context);
+    fetch_time_is_up(request->handler_state);
 }
 
 static void fetch_read(struct fetch *fetch)
 {
     fetch->state = FETCH_READING;
-    /* One more than the parts, so that none of them ends the round before all have their order. */
-    fetch->pending = 1;
-    for (uint32_t i = 0; i < fetch->home->count; i++) {
-        struct fetch_part *part = &fetch->parts[i];
-
-        if (part->items == NULL) {
-            continue;
-        }
-        fetch->pending++;
-        if (part->shard == fetch->home) {
-            fetch_part_read(&part->message);
-        } else {
-            part->message.deliver = fetch_part_read;
-            env_post(part->shard->env, &part->message);
-        }
-    }
-    fetch->pending--;
-    if (fetch->pending == 0) {
-        fetch_judge(fetch);
-    }
+    shard_scatter(fetch->request, &fetch->scatter);
 }
 
 /* What the metadata says of the item's partition. */
@@ -213,9 +188,6 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
 /* Puts one partition to the loop that owns it. */
 static void fetch_add(struct fetch *fetch, const struct image *image, struct fetch_item *item)
 {
-    struct shard *home = fetch->home;
-    struct fetch_part *part;
-
     item->result = read_result_of(ERROR_NONE);
     if (item->position.bytes_max < 0) {
         item->position.bytes_max = 0;
@@ -228,17 +200,8 @@ static void fetch_add(struct fetch *fetch, const struct image *image, struct fet
         fetch->refused |= fetch_error_hurries(item);
         return;
     }
-    part = &fetch->parts[shard_of(home, item->position.topic_id, item->position.partition)];
-    part->fetch = fetch;
-    part->shard = shard_at(home, (uint32_t)(part - fetch->parts));
-    item->part = part;
-    if (part->items == NULL) {
-        part->items = item;
-        list_init(&part->step.link);
-    } else {
-        part->last->next = item;
-    }
-    part->last = item;
+    item->part = scatter_add(&fetch->scatter, &item->link, item->position.topic_id, item->position.partition);
+    item->part->fetch = fetch;
 }
 
 static void fetch_add_request(struct fetch *fetch, const struct image *image, const struct fetch_request *body)
@@ -377,11 +340,13 @@ void handle_fetch(struct rpc_request *request)
     list_init(&fetch->wake.link);
     fetch->wake.look = fetch_woken;
     env_timer_init(&fetch->timer, fetch_time_is_up, fetch);
-    fetch->parts = arena_need(&request->arena, home->count, sizeof(*fetch->parts));
+    scatter_init(&fetch->scatter, request, &fetch_scatter);
+    fetch->scatter.finish = fetch_judge;
+    fetch->parts = fetch->scatter.parts;
     request->release = fetch_release;
     request->release_context = fetch;
     request->cancel = fetch_cancel;
-    request->cancel_context = fetch;
+    request->handler_state = fetch;
     if (fetch->session != NULL) {
         fetch_update(request);
     } else {

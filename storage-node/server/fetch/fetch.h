@@ -7,6 +7,7 @@
 #include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/fetch/response_builder.h"
 #include "storage-node/server/fetch/wakeups.h"
+#include "storage-node/server/shard/scatter.h"
 
 /* Slices of one share: each holds a file open until the answer is sent. What is left out comes with the next fetch. */
 #define FETCH_SLICES_MAX THRESHOLD("fetch.slices", 512, 1, 3)
@@ -19,10 +20,10 @@ struct fetch_part;
 
 /* One partition of the fetch. Lives in the request's arena. */
 struct fetch_item {
+    struct scatter_link link;
     struct fetch_watch watch;
     struct load_watch load;
     struct fetch_part *part; /* NULL: `error` was plain at home */
-    struct fetch_item *next; /* of the same part */
     struct fetch_item *next_sliced; /* of the same part, with a slice, or with none after all */
     struct session_partition *session;
     struct string topic;
@@ -41,15 +42,11 @@ struct fetch_item {
 
 /* What one loop does of a fetch. */
 struct fetch_part {
-    struct env_message message; /* the order to read, and the report that it is done */
+    struct scatter_part base;   /* the order to read, and the report that it is done */
     struct env_message watch;   /* the order to watch; nothing is reported, the next order to read comes behind it */
     struct env_message wake;    /* something is readable */
     struct fetch *fetch;
-    struct shard *shard;
-    struct fetch_item *items;
-    struct fetch_item *last;
     struct fetch_item *unread; /* where the READ, or the watching, goes on */
-    struct env_step step;      /* does that in a later turn */
     struct prefetch prefetch;  /* brings into memory what look-ups need */
     uint32_t warmings;         /* of this READ */
     bool woken;                /* since the watch began, or not to be woken */
@@ -67,6 +64,7 @@ struct fetch_part {
 };
 
 struct fetch {
+    struct scatter scatter;
     struct rpc_request *request;
     struct shard *home;
     struct fetch_session *session;
@@ -84,7 +82,6 @@ struct fetch {
     struct prefetch prefetch;
     size_t prefetched; /* entries of `sliced` that the prefetch has passed */
     struct response_builder builder;
-    uint32_t pending; /* parts with an order */
     enum fetch_state state;
     bool home_wake; /* a wake-up of the home part is in this loop's queue: the next READ starts when it arrives */
     struct session_place place; /* how far the session knows what the request says */
@@ -95,12 +92,11 @@ struct fetch {
 };
 
 /* Orders to a part, delivered on the loop that owns its partitions. READ: what can be had now, then
- * `fetch_part_was_read` at home. */
-void fetch_part_read(struct env_message *message);
+ * the part returns home. */
+void fetch_part_read(struct scatter_part *base);
 /* WATCH: `fetch_part_woke` at home, once, when one of them has something new, or has already. */
 void fetch_part_watch(struct env_message *message);
 /* What they report, in fetch.c. */
-void fetch_part_was_read(struct env_message *message);
 void fetch_part_woke(struct env_message *message);
 
 /* Whether the item's error must be told now. One that lasts is no reason to end the wait for other partitions: the

@@ -39,12 +39,12 @@ static bool fetch_part_has_room(const struct fetch_part *part)
 
 static struct partition *fetch_item_partition(const struct fetch_item *item)
 {
-    return replica_set_find(&item->part->shard->replicas, item->position.topic_id, item->position.partition);
+    return replica_set_find(&item->part->base.call.shard->replicas, item->position.topic_id, item->position.partition);
 }
 
 static struct partition_read fetch_item_arguments(const struct fetch_item *item, const struct partition *partition)
 {
-    return (struct partition_read){.shard = item->part->shard,
+    return (struct partition_read){.shard = item->part->base.call.shard,
                                    .partition = partition,
                                    .position = &item->position,
                                    .isolation = item->part->fetch->committed ? READ_COMMITTED : READ_UNCOMMITTED,
@@ -68,16 +68,6 @@ static void fetch_item_read(struct fetch_item *item)
         item->readable = partition->bytes_readable;
         item->high_watermark = partition->high_watermark;
     }
-}
-
-static void fetch_part_report(struct fetch_part *part, void (*deliver)(struct env_message *message))
-{
-    if (part->shard == part->fetch->home) {
-        deliver(&part->message);
-        return;
-    }
-    part->message.deliver = deliver;
-    env_post(part->fetch->home->env, &part->message);
 }
 
 static void fetch_part_list(struct fetch_part *part, struct fetch_item *item)
@@ -125,7 +115,7 @@ static void fetch_part_sum(struct fetch_part *part, struct fetch_item *item)
 /* Looks at one item; what that cost of the turn's share. */
 static uint32_t fetch_part_look(struct fetch_part *part, struct fetch_item *item)
 {
-    const struct file_cache *files = part->shard->replicas.files;
+    const struct file_cache *files = part->base.call.shard->replicas.files;
     const uint64_t opened = file_cache_opened(files);
 
     fetch_item_read(item);
@@ -156,18 +146,18 @@ static void fetch_part_prefetched(void *context);
 static void fetch_part_end_read(struct fetch_part *part)
 {
     if (!part->cold) {
-        fetch_part_report(part, fetch_part_was_read);
+        scatter_part_release(&part->base);
         return;
     }
     part->unread = part->sliced;
     part->prefetch = (struct prefetch){.next = fetch_part_next_cold, .done = fetch_part_prefetched, .context = part};
-    prefetch_start(part->shard->env, part->drive, &part->prefetch);
+    prefetch_start(part->base.call.shard->env, part->drive, &part->prefetch);
 }
 
 /* Repeats the look-ups that could not go on. */
 static void fetch_part_repeat(struct env_step *step)
 {
-    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, step);
+    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, base.step);
 
     while (part->unread != NULL) {
         uint32_t cost = 1;
@@ -177,7 +167,7 @@ static void fetch_part_repeat(struct env_step *step)
             cost = fetch_part_look(part, part->unread);
         }
         part->unread = part->unread->next_sliced;
-        if (part->unread != NULL && env_step_spend(part->shard->env, step, cost)) {
+        if (part->unread != NULL && env_step_spend(part->base.call.shard->env, step, cost)) {
             return;
         }
     }
@@ -191,25 +181,25 @@ static void fetch_part_prefetched(void *context)
     part->warmings++;
     part->cold = false;
     part->unread = part->sliced;
-    part->step.run = fetch_part_repeat;
-    fetch_part_repeat(&part->step);
+    part->base.step.run = fetch_part_repeat;
+    fetch_part_repeat(&part->base.step);
 }
 
 /* Does what there is for all of the part's items, from now on: the large ones of many clients may begin in one turn. */
 static void fetch_part_go(struct fetch_part *part, void (*run)(struct env_step *step))
 {
-    part->unread = part->items;
-    part->step.run = run;
+    part->unread = part->base.first;
+    part->base.step.run = run;
     if (part->fetch->item_count > ENV_TURN_PART) {
-        env_step_later(part->shard->env, &part->step);
+        env_step_later(part->base.call.shard->env, &part->base.step);
     } else {
-        run(&part->step);
+        run(&part->base.step);
     }
 }
 
 static void fetch_part_read_on(struct env_step *step)
 {
-    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, step);
+    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, base.step);
 
     while (part->unread != NULL) {
         struct fetch_item *item = part->unread;
@@ -218,20 +208,20 @@ static void fetch_part_read_on(struct env_step *step)
         item->listed = false;
         const uint32_t cost = fetch_part_look(part, item);
 
-        part->unread = item->next;
-        if (part->unread != NULL && env_step_spend(part->shard->env, step, cost)) {
+        part->unread = item->link.next;
+        if (part->unread != NULL && env_step_spend(part->base.call.shard->env, step, cost)) {
             return;
         }
     }
     fetch_part_end_read(part);
 }
 
-void fetch_part_read(struct env_message *message)
+void fetch_part_read(struct scatter_part *base)
 {
-    struct fetch_part *part = CONTAINER_OF(message, struct fetch_part, message);
+    struct fetch_part *part = CONTAINER_OF(base, struct fetch_part, base);
 
     /* It may not have watched all of them yet. */
-    env_step_cancel(&part->step);
+    env_step_cancel(&part->base.step);
     /* A READ of several turns must not be woken by what it has yet to see. */
     part->woken = true;
     part->sliced = NULL;
@@ -256,7 +246,7 @@ static void fetch_item_wake_part(struct fetch_item *item)
     }
     part->woken = true;
     part->wake.deliver = fetch_part_woke;
-    if (part->shard == part->fetch->home) {
+    if (part->base.call.shard == part->fetch->home) {
         part->fetch->home_wake = true;
     }
     /* As a message also at home: the turn that moved the high watermark finishes its appends first. */
@@ -323,14 +313,14 @@ static bool fetch_item_watch(struct fetch_item *item)
 
 static void fetch_part_watch_on(struct env_step *step)
 {
-    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, step);
+    struct fetch_part *part = CONTAINER_OF(step, struct fetch_part, base.step);
 
     while (part->unread != NULL && !part->woken) {
         if (!fetch_item_watch(part->unread)) {
             fetch_item_wake_part(part->unread);
         }
-        part->unread = part->unread->next;
-        if (part->unread != NULL && !part->woken && env_step_spend(part->shard->env, step, 1)) {
+        part->unread = part->unread->link.next;
+        if (part->unread != NULL && !part->woken && env_step_spend(part->base.call.shard->env, step, 1)) {
             return;
         }
     }

@@ -12,7 +12,7 @@
 #include "storage-node/server/fetch/fetch_handlers.h"
 #include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/fetch/record_time.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "wire/list_offsets.h"
 
 #include <stdlib.h>
@@ -40,7 +40,7 @@ struct offsets_item {
     struct uuid topic_id;
     struct load_watch load; /* while its partition is being opened */
     struct env_timer patience;
-    struct tour *tour;
+    struct scatter *scatter;
     int32_t shard;
     int64_t time;
     const int64_t *read_from; /* of the request */
@@ -59,7 +59,7 @@ struct offsets_item {
 /* A look into the records of one batch, on a worker. */
 struct offsets_job {
     struct env_job job;
-    struct tour *tour;
+    struct scatter *scatter;
     struct offsets_item *item;
     struct log_slice slice;
     int64_t time; /* TIME_MAX: the record with the largest timestamp */
@@ -70,8 +70,8 @@ struct offsets_job {
     enum status status;
 };
 
-static void offsets_continue(struct shard *shard, struct tour *tour, struct offsets_item *item);
-static void offsets_go_on_later(struct shard *shard, struct tour *tour);
+static void offsets_continue(struct shard *shard, struct scatter *scatter, struct offsets_item *item);
+static void offsets_go_on_later(struct shard *shard, struct scatter *scatter);
 
 /* The records of a batch that nobody had to look into may be larger than is looked into: its header has to do. A reader
  * that starts at its first record misses nothing. */
@@ -173,7 +173,7 @@ static void offsets_done(struct env_job *base)
 {
     struct offsets_job *job = CONTAINER_OF(base, struct offsets_job, job);
     struct list_offsets_response_topics_partitions *answer = job->item->answer;
-    struct tour *tour = job->tour;
+    struct scatter *scatter = job->scatter;
     struct offsets_item *next = job->item->next;
 
     file_unref(job->slice.file);
@@ -190,7 +190,7 @@ static void offsets_done(struct env_job *base)
         next = job->item;
     }
     memory_free(job);
-    offsets_continue(tour_shard(tour), tour, next);
+    offsets_continue(scatter_shard(scatter), scatter, next);
 }
 
 static void offsets_prefetched(void *context)
@@ -198,32 +198,34 @@ static void offsets_prefetched(void *context)
     struct offsets_item *item = context;
 
     item->warmings++;
-    offsets_continue(tour_shard(item->tour), item->tour, item);
+    offsets_continue(scatter_shard(item->scatter), item->scatter, item);
 }
 
 /* What leaders before us have shown may end later than what we know to be committed: then there is no answer yet. */
-static bool offsets_end_is_known(const struct tour *tour, struct offsets_item *item, const struct partition *partition)
+static bool offsets_end_is_known(const struct scatter *scatter, struct offsets_item *item,
+                                 const struct partition *partition)
 {
     if (!partition_end_is_known(partition)) {
         item->answer->error_code =
-            tour->request->version >= 5 ? ERROR_OFFSET_NOT_AVAILABLE : ERROR_LEADER_NOT_AVAILABLE;
+            scatter->request->version >= 5 ? ERROR_OFFSET_NOT_AVAILABLE : ERROR_LEADER_NOT_AVAILABLE;
         return false;
     }
     return true;
 }
 
 /* What this reader may see ends there: who wants nothing of open transactions stops in front of the first. */
-static int64_t offsets_end(const struct tour *tour, const struct partition *partition)
+static int64_t offsets_end(const struct scatter *scatter, const struct partition *partition)
 {
-    const struct list_offsets_request *request = tour->request->body;
+    const struct list_offsets_request *request = scatter->request->body;
 
     return request->isolation_level == 1 ? partition_stable_end(partition) : partition->high_watermark;
 }
 
 /* Starts a look-up by time. False: the answer is plain already. */
-static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_item *item, struct partition *partition)
+static bool offsets_find(struct shard *shard, struct scatter *scatter, struct offsets_item *item,
+                         struct partition *partition)
 {
-    const int64_t end = offsets_end(tour, partition);
+    const int64_t end = offsets_end(scatter, partition);
     struct offsets_job *job;
     struct log_slice slice = {0};
     struct log_slice cold;
@@ -240,17 +242,17 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
                  : partition_log_find_time(partition->log, item->time, item->after, end, &slice);
     partition_log_avoid_disk(partition->log, NULL);
     if (status == STATUS_COLD) {
-        item->tour = tour;
+        item->scatter = scatter;
         prefetch_slice(shard->env, &cold, offsets_prefetched, item);
         return true;
     }
     if (status == STATUS_BUSY) {
         item->after = slice.next_offset;
-        tour_pause(tour, offsets_go_on_later, item);
+        scatter_pause(scatter, offsets_go_on_later, item);
         return true;
     }
     if (status == STATUS_NOT_FOUND) {
-        if (offsets_end_is_known(tour, item, partition) && item->remainder_start > 0) {
+        if (offsets_end_is_known(scatter, item, partition) && item->remainder_start > 0) {
             offsets_answer_with(item, &item->remainder);
         }
         return false;
@@ -260,7 +262,7 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
         return false;
     }
     job = memory_alloc_zero(1, sizeof(*job));
-    job->tour = tour;
+    job->scatter = scatter;
     job->item = item;
     job->slice = slice;
     job->time = item->time;
@@ -276,25 +278,25 @@ static bool offsets_find(struct shard *shard, struct tour *tour, struct offsets_
 }
 
 /* What other nodes ask for beside the end: see storage-node/lag. */
-static void offsets_tell_times(struct shard *shard, struct tour *tour, struct offsets_item *item,
+static void offsets_tell_times(struct shard *shard, struct scatter *scatter, struct offsets_item *item,
                                const struct partition *partition)
 {
-    item->answer->read_times = arena_need(&tour->request->arena, (size_t)item->read_from_count, sizeof(int64_t));
+    item->answer->read_times = arena_need(&scatter->request->arena, (size_t)item->read_from_count, sizeof(int64_t));
     item->answer->read_times_count = item->read_from_count;
     for (int32_t i = 0; i < item->read_from_count; i++) {
         item->answer->read_times[i] = record_time(shard, partition, item->read_from[i]);
     }
-    tour_spend(tour, (uint32_t)item->read_from_count * RECORD_TIME_COST);
+    scatter_spend(scatter, (uint32_t)item->read_from_count * RECORD_TIME_COST);
 }
 
 /* Its partition is opened, or time is up: on the loop of the partition. */
 static void offsets_go_on(struct offsets_item *item)
 {
-    struct shard *shard = shard_at(item->tour->home, (uint32_t)item->shard);
+    struct shard *shard = shard_at(item->scatter->home, (uint32_t)item->shard);
 
     list_remove(&item->load.link);
     env_timer_stop(shard->env, &item->patience);
-    offsets_continue(shard, item->tour, item);
+    offsets_continue(shard, item->scatter, item);
 }
 
 static void offsets_loaded(struct load_watch *load)
@@ -308,16 +310,16 @@ static void offsets_impatient(void *context)
 }
 
 /* All partitions of a request are waited for together, not one after the other. */
-static bool offsets_park(struct shard *shard, struct tour *tour, struct offsets_item *item)
+static bool offsets_park(struct shard *shard, struct scatter *scatter, struct offsets_item *item)
 {
     struct partition *partition = shard_partition_loading(shard, item->topic_id, item->answer->partition_index);
     const uint64_t now_ns = env_now_ns(shard->env);
-    const uint64_t end_ns = tour->request->received_ns + SHARD_LOAD_PATIENCE_NS;
+    const uint64_t end_ns = scatter->request->received_ns + SHARD_LOAD_PATIENCE_NS;
 
     if (partition == NULL || now_ns >= end_ns) {
         return false;
     }
-    item->tour = tour;
+    item->scatter = scatter;
     item->load.loaded = offsets_loaded;
     list_init(&item->load.link);
     partition_watch_load(partition, &item->load);
@@ -327,12 +329,12 @@ static bool offsets_park(struct shard *shard, struct tour *tour, struct offsets_
 }
 
 /* False: it goes on when the partition is opened, or when a worker is through with it. */
-static bool offsets_answer(struct shard *shard, struct tour *tour, struct offsets_item *item)
+static bool offsets_answer(struct shard *shard, struct scatter *scatter, struct offsets_item *item)
 {
     struct list_offsets_response_topics_partitions *answer = item->answer;
     struct partition *partition;
 
-    if (offsets_park(shard, tour, item)) {
+    if (offsets_park(shard, scatter, item)) {
         return false;
     }
     answer->error_code = shard_partition(shard, item->topic_id, answer->partition_index, &partition);
@@ -344,13 +346,13 @@ static bool offsets_answer(struct shard *shard, struct tour *tour, struct offset
     }
     switch (item->time) {
     case TIME_LATEST:
-        if (!offsets_end_is_known(tour, item, partition)) {
+        if (!offsets_end_is_known(scatter, item, partition)) {
             return true;
         }
-        answer->offset = offsets_end(tour, partition);
+        answer->offset = offsets_end(scatter, partition);
         answer->leader_epoch = partition->role.leader_epoch;
         if (item->read_from_count > 0) {
-            offsets_tell_times(shard, tour, item, partition);
+            offsets_tell_times(shard, scatter, item, partition);
         }
         return true;
     case TIME_EARLIEST:
@@ -363,53 +365,53 @@ static bool offsets_answer(struct shard *shard, struct tour *tour, struct offset
         /* Nothing is tiered: as Kafka says where tiering is off. */
         return true;
     default:
-        if (env_now_ns(shard->env) > tour->request->received_ns + LOOK_NS_MAX) {
+        if (env_now_ns(shard->env) > scatter->request->received_ns + LOOK_NS_MAX) {
             answer->error_code = ERROR_REQUEST_TIMED_OUT;
             return true;
         }
-        return (item->time == TIME_MAX && !offsets_end_is_known(tour, item, partition)) ||
-               !offsets_find(shard, tour, item, partition);
+        return (item->time == TIME_MAX && !offsets_end_is_known(scatter, item, partition)) ||
+               !offsets_find(shard, scatter, item, partition);
     }
 }
 
-static void offsets_go_on_later(struct shard *shard, struct tour *tour)
+static void offsets_go_on_later(struct shard *shard, struct scatter *scatter)
 {
-    offsets_continue(shard, tour, tour->rest);
+    offsets_continue(shard, scatter, scatter->rest);
 }
 
 /* A look-up by time has a turn of its own: where nothing is found, it may have gone over many batches. */
-static void offsets_continue(struct shard *shard, struct tour *tour, struct offsets_item *item)
+static void offsets_continue(struct shard *shard, struct scatter *scatter, struct offsets_item *item)
 {
     for (; item != NULL; item = item->next) {
         if (item->shard != (int32_t)shard->index || item->answer->error_code != ERROR_NONE) {
             continue;
         }
-        if (tour_has_had_its_turn(tour)) {
-            tour_pause(tour, offsets_go_on_later, item);
+        if (scatter_budget_spent(scatter)) {
+            scatter_pause(scatter, offsets_go_on_later, item);
             return;
         }
-        if (!offsets_answer(shard, tour, item)) {
+        if (!offsets_answer(shard, scatter, item)) {
             return;
         }
-        tour_spend(tour, item->time >= 0 || item->time == TIME_MAX ? ENV_TURN_PART : 1);
+        scatter_spend(scatter, item->time >= 0 || item->time == TIME_MAX ? ENV_TURN_PART : 1);
     }
-    tour_next(tour);
+    scatter_next(scatter);
 }
 
-static void offsets_visit(struct shard *shard, struct tour *tour)
+static void offsets_visit(struct shard *shard, struct scatter *scatter)
 {
-    offsets_continue(shard, tour, tour->context);
+    offsets_continue(shard, scatter, scatter->context);
 }
 
-static void offsets_finish(struct tour *tour)
+static void offsets_finish(struct scatter *scatter)
 {
-    if (tour->request->version < 4) {
+    if (scatter->request->version < 4) {
         /* Those versions have no place for the epoch. */
-        for (struct offsets_item *item = tour->context; item != NULL; item = item->next) {
+        for (struct offsets_item *item = scatter->context; item != NULL; item = item->next) {
             item->answer->leader_epoch = -1;
         }
     }
-    rpc_request_complete(tour->request);
+    rpc_request_complete(scatter->request);
 }
 
 /* The first version that knows a special time; INT16_MAX: none does. */
@@ -550,7 +552,7 @@ static void offsets_plan(struct rpc_request *request, const struct image *image)
             last = &item->next;
         }
     }
-    tour_start(request, offsets_visit, offsets_finish, items);
+    shard_scatter_all(request, offsets_visit, offsets_finish, items);
 }
 
 void handle_list_offsets(struct rpc_request *request)

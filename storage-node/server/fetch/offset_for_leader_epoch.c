@@ -3,16 +3,16 @@
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
-#include "storage-node/server/shard/serial_visit.h"
+#include "storage-node/server/shard/scatter.h"
 #include "wire/offset_for_leader_epoch.h"
 
-static void epoch_visit(struct shard *shard, struct tour *tour, struct tour_stop *stop)
+static void epoch_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *stop)
 {
     const struct offset_for_leader_epoch_request_topics_partitions *wanted = stop->wanted;
     struct offset_for_leader_epoch_response_topics_partitions *answer = stop->answer;
     struct partition *partition;
 
-    (void)tour;
+    (void)scatter;
     answer->error_code = shard_partition(shard, stop->topic_id, wanted->partition, &partition);
     if (answer->error_code == ERROR_NONE) {
         answer->error_code = shard_check_epoch(partition, wanted->current_leader_epoch);
@@ -35,7 +35,7 @@ static void epoch_plan(struct rpc_request *request, const struct image *image)
 {
     const struct offset_for_leader_epoch_request *body = request->body;
     struct offset_for_leader_epoch_response *response = request->response;
-    struct tour_stops *stops = tour_plan(request, epoch_visit);
+    struct scatter *stops = scatter_create_serial(request, epoch_visit);
 
     response->topics_count = body->topics_count;
     response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
@@ -53,11 +53,11 @@ static void epoch_plan(struct rpc_request *request, const struct image *image)
             answer->partitions[j].leader_epoch = -1;
             answer->partitions[j].end_offset = -1;
             answer->partitions[j].error_code =
-                tour_add(request, image, stops, topic->topic, topic->partitions[j].partition, &topic->partitions[j],
-                         &answer->partitions[j]);
+                scatter_add_leader(request, image, stops, topic->topic, topic->partitions[j].partition,
+                                   &topic->partitions[j], &answer->partitions[j]);
         }
     }
-    tour_begin(request, stops);
+    shard_scatter(request, stops);
 }
 
 void handle_offset_for_leader_epoch(struct rpc_request *request)

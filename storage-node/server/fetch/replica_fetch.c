@@ -71,7 +71,7 @@ static void session_timed_out(void *context)
 
 static void replica_fetch_cancel(struct rpc_request *request)
 {
-    struct replica_session *session = request->cancel_context;
+    struct replica_session *session = request->handler_state;
 
     while (session->waiting_count > 0) {
         session_respond(session);
@@ -224,7 +224,7 @@ void handle_replica_fetch(struct rpc_request *request)
     session->wait_ns = wait_ms > 0 ? (uint64_t)wait_ms * NS_PER_MS : 0;
     session->bytes_max = body->max_bytes;
     request->cancel = replica_fetch_cancel;
-    request->cancel_context = session;
+    request->handler_state = session;
     if (session->waiting_count == 1) {
         env_timer_start(session->reader.home->env, &session->timer, session->wait_ns);
     }

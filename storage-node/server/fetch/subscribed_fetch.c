@@ -209,7 +209,7 @@ static void consumer_timed_out(void *context)
 
 static void consumer_cancel(struct rpc_request *request)
 {
-    struct consumer *consumer = request->cancel_context;
+    struct consumer *consumer = request->handler_state;
 
     if (consumer->request == request) {
         consumer_timed_out(consumer);
@@ -248,7 +248,7 @@ static void consumer_add_position(struct consumer *consumer, struct session_part
 
 static void consumer_send_positions(struct rpc_request *request)
 {
-    struct consumer *consumer = request->cancel_context;
+    struct consumer *consumer = request->handler_state;
     const struct fetch_request *body = request->body;
     int32_t left = FETCH_SESSION_UPDATE_MAX;
 
@@ -334,7 +334,7 @@ void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *s
     request->release = fetch_subscriber_release;
     request->release_context = NULL;
     request->cancel = consumer_cancel;
-    request->cancel_context = consumer;
+    request->handler_state = consumer;
     env_timer_start(home->env, &consumer->timer, (uint64_t)body->max_wait_ms * NS_PER_MS);
     consumer_send_positions(request);
 }

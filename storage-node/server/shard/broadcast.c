@@ -5,15 +5,15 @@
 #include "common/base/memory.h"
 #include "storage-node/server/shard/service.h"
 
-struct round_visit {
+struct broadcast_call {
     struct shard_call call;
     struct broadcast *broadcast;
-    struct round_visit *next; /* blocked on the same shard, and next to run */
+    struct broadcast_call *next; /* blocked on the same shard, and next to run */
 };
 
 static void call_returned(struct shard_call *call)
 {
-    struct broadcast *broadcast = CONTAINER_OF(call, struct round_visit, call)->broadcast;
+    struct broadcast *broadcast = CONTAINER_OF(call, struct broadcast_call, call)->broadcast;
 
     broadcast->pending--;
     if (broadcast->pending == 0) {
@@ -24,8 +24,8 @@ static void call_returned(struct shard_call *call)
 /* Runs the call, or queues it after the one that blocks this shard. */
 static void call_arrived(struct shard_call *call)
 {
-    struct round_visit *arrived = CONTAINER_OF(call, struct round_visit, call);
-    struct round_visit *last = call->shard->rounds;
+    struct broadcast_call *arrived = CONTAINER_OF(call, struct broadcast_call, call);
+    struct broadcast_call *last = call->shard->blocking;
 
     arrived->next = NULL;
     if (last == NULL) {
@@ -40,22 +40,22 @@ static void call_arrived(struct shard_call *call)
 
 void broadcast_block_later(struct shard *shard, struct broadcast *broadcast)
 {
-    ASSERT(shard->rounds == NULL);
-    shard->rounds = &broadcast->calls[shard->index];
+    ASSERT(shard->blocking == NULL);
+    shard->blocking = &broadcast->calls[shard->index];
 }
 
 /* Runs the calls that were blocked, up to the next one that blocks the others. */
-static void unblock(struct shard *shard, struct round_visit *blocked)
+static void unblock(struct shard *shard, struct broadcast_call *blocked)
 {
-    shard->rounds = NULL;
-    while (blocked != NULL && shard->rounds == NULL) {
+    shard->blocking = NULL;
+    while (blocked != NULL && shard->blocking == NULL) {
         struct shard_call *call = &blocked->call;
 
         blocked = blocked->next;
         call_arrived(call);
     }
     if (blocked != NULL) {
-        shard->rounds->next = blocked;
+        shard->blocking->next = blocked;
     }
 }
 
@@ -80,9 +80,9 @@ void shard_broadcast(struct service *service, void (*each)(struct shard *shard, 
 void broadcast_done(struct shard *shard, struct broadcast *broadcast)
 {
     /* Read first: once the call has returned, the first shard may destroy the broadcast. */
-    struct round_visit *own = &broadcast->calls[shard->index];
-    struct round_visit *blocked = own->next;
-    const bool blocks = shard->rounds == own;
+    struct broadcast_call *own = &broadcast->calls[shard->index];
+    struct broadcast_call *blocked = own->next;
+    const bool blocks = shard->blocking == own;
 
     shard_call_return(&own->call);
     if (blocks) {

@@ -12,7 +12,7 @@ struct broadcast {
     void (*each)(struct shard *shard, struct broadcast *broadcast);
     void (*finish)(struct broadcast *broadcast);
     uint32_t pending;
-    struct round_visit *calls; /* one for each shard */
+    struct broadcast_call *calls; /* one for each shard */
 };
 
 /* Call on the first shard. `each` is called on every shard, never inside this function, and calls broadcast_done there,
@@ -25,9 +25,4 @@ void broadcast_done(struct shard *shard, struct broadcast *broadcast);
 void broadcast_block_later(struct shard *shard, struct broadcast *broadcast);
 void broadcast_destroy(struct broadcast *broadcast);
 
-#define round broadcast /* former name */
-#define round_start shard_broadcast /* former name */
-#define round_done broadcast_done /* former name */
-#define round_hold_others broadcast_block_later /* former name */
-#define round_destroy broadcast_destroy /* former name */
 #endif

@@ -21,7 +21,7 @@ struct replica_fetchers;
 struct marker_sender;
 struct produce_relay;
 struct service;
-struct round_visit;
+struct broadcast_call;
 struct wakes;
 
 struct shard {
@@ -44,7 +44,7 @@ struct shard {
     struct transaction_service transactions;
     struct transaction_verifier gate;
     struct produce_relay *relay;
-    struct round_visit *rounds;     /* those that wait until the first has done its share; NULL: none does */
+    struct broadcast_call *blocking; /* the broadcast that blocks later ones, which are linked to it; NULL: none */
     struct producer_id_block {
         int64_t next; /* first unused id */
         int64_t end;
