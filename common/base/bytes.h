@@ -35,7 +35,7 @@ struct string {
 
 static inline struct bytes bytes_of(const void *data, size_t size)
 {
-    return (struct bytes){data, size};
+    return (struct bytes){(const uint8_t *)data, size};
 }
 
 /* A view of the zero-terminated `text`; NULL gives the null string. */

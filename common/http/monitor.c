@@ -5,6 +5,7 @@
 #include "common/base/version.h"
 #include "common/http/http.h"
 #include "common/http/process_metrics.h"
+#include "common/json/json.h"
 #include "common/trace/trace.h"
 
 #include <stdarg.h>
@@ -35,27 +36,12 @@ void health_add(struct health *health, const char *name, bool ok, const char *re
     va_end(arguments);
 }
 
-/* Reasons are our own sentences, perhaps with a path in them. */
-static void append_json_text(struct buffer *out, const char *text)
-{
-    buffer_append(out, "\"", 1);
-    for (; *text != '\0'; text++) {
-        const unsigned char letter = (unsigned char)*text;
-
-        if (letter < 0x20) {
-            buffer_append_format(out, "\\u%04x", letter);
-        } else {
-            buffer_append_format(out, letter == '"' || letter == '\\' ? "\\%c" : "%c", letter);
-        }
-    }
-    buffer_append(out, "\"", 1);
-}
-
 static void answer_health(const struct monitor *monitor, enum health_question question, bool verbose,
                           struct http_response *answer)
 {
     struct health health = {.count = 0};
     const char *wrong = NULL;
+    struct json_writer json;
 
     monitor->pages->health(monitor->context, question, &health);
     for (size_t i = 0; i < health.count && wrong == NULL; i++) {
@@ -67,14 +53,21 @@ static void answer_health(const struct monitor *monitor, enum health_question qu
         return;
     }
     answer->type = "application/json";
-    buffer_append_format(answer->body, "{\"ok\":%s,\"checks\":[", wrong == NULL ? "true" : "false");
+    json_writer_init(&json, answer->body);
+    json_begin_object(&json);
+    json_member_bool(&json, "ok", wrong == NULL);
+    json_name(&json, "checks");
+    json_begin_array(&json);
     for (size_t i = 0; i < health.count; i++) {
-        buffer_append_format(answer->body, "%s{\"name\":\"%s\",\"ok\":%s,\"reason\":", i > 0 ? "," : "",
-                             health.checks[i].name, health.checks[i].ok ? "true" : "false");
-        append_json_text(answer->body, health.checks[i].reason);
-        buffer_append(answer->body, "}", 1);
+        json_begin_object(&json);
+        json_member_text(&json, "name", health.checks[i].name);
+        json_member_bool(&json, "ok", health.checks[i].ok);
+        json_member_text(&json, "reason", health.checks[i].reason);
+        json_end_object(&json);
     }
-    buffer_append_format(answer->body, "]}\n");
+    json_end_array(&json);
+    json_end_object(&json);
+    buffer_append(answer->body, "\n", 1);
 }
 
 static double seconds_now(void)

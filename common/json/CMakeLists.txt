@@ -1,2 +1,4 @@
-# JSON, read and written.
-millrace_library(json SOURCES json_reader.c json_writer.c LINK base)
+# JSON, read and written by RapidJSON, which consists of headers.
+millrace_library(json SOURCES json_reader.cc json_writer.cc LINK base)
+# The C headers use compound literals, and give a function the name of a structure.
+target_compile_options(json PRIVATE -fno-exceptions -Wno-pedantic -Wno-shadow)

@@ -1,6 +1,6 @@
-/* JSON in both directions. The writer appends to a buffer and puts the commas itself; what it writes is always valid,
- * also when a record's bytes are not UTF-8: those become {"base64": "..."}. The reader takes one value from a text that
- * nobody vouches for, bounded in depth and by the caller's arena. */
+/* Reads and writes JSON, with RapidJSON. The writer appends one value to a buffer and inserts the punctuation; its
+ * output is valid UTF-8 without control characters, whatever the input. The reader parses one value from untrusted
+ * text, within a limit on depth and within the caller's arena. */
 #ifndef JSON_JSON_H
 #define JSON_JSON_H
 
@@ -11,13 +11,12 @@
 /* Nesting beyond it is refused. */
 #define JSON_DEPTH_MAX 64
 
+/* Opaque. Points into itself, so it must not be copied. Owns no memory. */
 struct json_writer {
-    struct buffer *out; /* borrowed */
-    unsigned depth;
-    uint64_t filled; /* bit n: the container at depth n has a member already */
-    bool named;      /* a member's name was written, its value follows */
+    size_t state[2 * JSON_DEPTH_MAX + 16];
 };
 
+/* `out` is borrowed. Call it again for each top-level value. Calls that would not form JSON abort. */
 void json_writer_init(struct json_writer *json, struct buffer *out);
 void json_begin_object(struct json_writer *json);
 void json_end_object(struct json_writer *json);

@@ -61,10 +61,10 @@ def is_shell(path):
 def checkers(build, files):
     """What runs over which of the files."""
     outside = [path for path in files if not path.startswith("tests/")]
-    headers = "|".join(re.escape(path) for path in files if path.endswith(".h")) or "-"
+    headers = "|".join(re.escape(path) for path in files if path.endswith((".h", ".hh"))) or "-"
     tidy = ["clang-tidy", "--quiet", "--config-file=.clang-tidy", "-p", build, f"--header-filter=/({headers})$"]
     return [
-        Checker(tidy, [path for path in outside if path.endswith(".c")], alone=True),
+        Checker(tidy, [path for path in outside if path.endswith((".c", ".cc"))], alone=True),
         # The analyzer does not know that an assertion of cmocka that fails does not return.
         Checker([*tidy, "--checks=-clang-analyzer-*"],
                 [path for path in files if path.endswith(".c") and path not in outside], alone=True),

@@ -1,4 +1,4 @@
-// The one file in C++: RE2 has no other interface. See docs/decisions/0011-patterns-by-re2.md.
+// RE2 has only a C++ interface. See docs/decisions/0011-patterns-by-re2.md.
 #include "storage-node/coordinator/runtime/topic_pattern.h"
 
 #include <re2/re2.h>

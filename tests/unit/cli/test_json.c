@@ -184,6 +184,34 @@ static void what_is_no_json_is_refused(void **state)
     }
 }
 
+/* `produce -J` sends these values as they were written. */
+static void values_keep_their_source_text(void **state)
+{
+    static const char *const values[] = {
+        "1e400", "-0.0E-99999999999", "100000000000000000000000000000000000001", "0e0", "false", "null",
+        "\"\xff\xed\xb0\x80\\n\"", "\"\\\\\"", "\"12\\\"34, [\"", "{ \"a\\u0000\" :[ ], \"\": {}}", "[[],[10]]",
+    };
+    struct fixture *fixture = *state;
+
+    for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
+        const struct string text = arena_format(&fixture->arena, "[%s,\t%s ]", values[i], values[i]);
+
+        assert_int_equal(read_text(fixture, text.data), STATUS_OK);
+        assert_string(fixture->value->first->source, values[i]);
+        assert_string(fixture->value->first->next->source, values[i]);
+        assert_null(fixture->value->first->next->next);
+    }
+    assert_int_equal(json_read(STRING("1\0"), &fixture->arena, &fixture->value, &fixture->error_at), STATUS_INVALID);
+}
+
+static void escapes_keep_their_released_spelling(void **state)
+{
+    struct fixture *fixture = *state;
+
+    json_string(&fixture->json, STRING("\b\f\x1b\0 \\b AF\xc3"));
+    assert_text(&fixture->out, "\"\\u0008\\u000c\\u001b\\u0000 \\\\b AF\xef\xbf\xbd\"");
+}
+
 static void depth_and_memory_are_bounded(void **state)
 {
     struct fixture *fixture = *state;
@@ -233,6 +261,8 @@ int test_json(void)
         cmocka_unit_test_setup_teardown(escapes_are_resolved, setup, teardown),
         cmocka_unit_test_setup_teardown(integers_reach_their_limits_and_no_further, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_no_json_is_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(values_keep_their_source_text, setup, teardown),
+        cmocka_unit_test_setup_teardown(escapes_keep_their_released_spelling, setup, teardown),
         cmocka_unit_test_setup_teardown(depth_and_memory_are_bounded, setup, teardown),
         cmocka_unit_test_setup_teardown(no_prefix_reads_beyond_itself, setup, teardown),
     };

@@ -1,0 +1,20 @@
+// Includes RapidJSON and the C headers for the C++ files of this folder. See docs/decisions/0020-json-by-rapidjson.md.
+#ifndef JSON_LIBRARY_HH
+#define JSON_LIBRARY_HH
+
+extern "C" {
+#include "common/base/assert.h"
+#include "common/base/base64.h"
+#include "common/base/encoding.h"
+#include "common/json/json.h"
+}
+
+// Every reader and writer is given its allocator, so the programs need no C++ runtime for JSON.
+#define RAPIDJSON_ASSERT(condition) ASSERT(condition)
+#define RAPIDJSON_NEW(type) nullptr
+#define RAPIDJSON_DELETE(pointer) ASSERT((pointer) == nullptr)
+
+#include <rapidjson/reader.h>
+#include <rapidjson/writer.h>
+
+#endif
