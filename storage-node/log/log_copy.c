@@ -153,11 +153,6 @@ int64_t log_copy_lag(const struct log_copy *copy)
 
 /* --- copying --- */
 
-static enum status copy_path(const char *directory, const char *name, char path[DISK_PATH_MAX])
-{
-    return snprintf(path, DISK_PATH_MAX, "%s/%s", directory, name) < DISK_PATH_MAX ? STATUS_OK : STATUS_TOO_LARGE;
-}
-
 /* The source and the destination of a file copy. */
 struct copy_file {
     struct file *from;
@@ -168,11 +163,11 @@ static enum status copy_open(const struct log_copy *copy, const char *name, stru
 {
     char from[DISK_PATH_MAX];
     char to[DISK_PATH_MAX];
-    enum status status = copy_path(copy->source, name, from);
+    enum status status = path_join(copy->source, name, from);
 
     *file = (struct copy_file){0};
     if (status == STATUS_OK) {
-        status = copy_path(copy->making, name, to);
+        status = path_join(copy->making, name, to);
     }
     if (status == STATUS_OK) {
         status = disk_open(copy->disk, from, FILE_READ, &file->from);
@@ -352,7 +347,7 @@ static void copy_drop_name(void *context, const char *name, enum disk_kind kind)
 
     if (kind == DISK_FILE && rest->status == STATUS_OK && segment_name_parse(name, &offset, &part) &&
         part != SEGMENT_SNAPSHOT && copy_find(rest->copy, offset) == NULL) {
-        rest->status = copy_path(rest->copy->making, name, path);
+        rest->status = path_join(rest->copy->making, name, path);
         if (rest->status == STATUS_OK) {
             rest->status = disk_remove(rest->copy->disk, path);
         }
@@ -369,7 +364,7 @@ static enum status copy_note_trimmed(const struct log_copy *copy, const struct p
     if (log->config.durability != DURABILITY_FSYNC || log->head_doubtful || log->segments[0]->base_offset == 0) {
         return STATUS_OK;
     }
-    status = copy_path(copy->making, TRIMMED_FILE_NAME, path);
+    status = path_join(copy->making, TRIMMED_FILE_NAME, path);
     return status == STATUS_OK ? path_probe(copy->disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
 
@@ -401,7 +396,7 @@ static enum status copy_rest(struct log_copy *copy, const struct partition_log *
 static enum status copy_name(struct log_copy *copy)
 {
     char path[DISK_PATH_MAX];
-    enum status status = copy_path(copy->making, LOG_MOVED_NAME, path);
+    enum status status = path_join(copy->making, LOG_MOVED_NAME, path);
 
     if (status == STATUS_OK) {
         status = disk_write_file(copy->disk, path, FILE_WRITE | FILE_CREATE, bytes_of("\n", 1));
@@ -499,7 +494,7 @@ enum status log_copy_settle(struct log_copy *copy)
         return STATUS_OK;
     }
     status = copy->name_unsynced ? STATUS_IO : copy_retire_source(copy);
-    if (status == STATUS_OK && copy_path(copy->directory, LOG_MOVED_NAME, path) == STATUS_OK) {
+    if (status == STATUS_OK && path_join(copy->directory, LOG_MOVED_NAME, path) == STATUS_OK) {
         (void)!disk_remove(copy->disk, path); /* after a failure the next start removes it */
     }
     return status;

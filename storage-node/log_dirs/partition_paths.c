@@ -84,7 +84,7 @@ static bool directory_was_moved_to(struct disk *disk, const char *path, int64_t 
 {
     char marker[DISK_PATH_MAX];
 
-    return snprintf(marker, sizeof(marker), "%s/%s", path, LOG_MOVED_NAME) < (int)sizeof(marker) &&
+    return path_join(path, LOG_MOVED_NAME, marker) == STATUS_OK &&
            disk_file_time(disk, marker, written_ms) == STATUS_OK;
 }
 

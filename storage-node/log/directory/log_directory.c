@@ -25,11 +25,6 @@
 #define SMALL_FILE_MAX 65536
 #define RETIRED_DIGITS 32
 
-static enum status path_join(const char *directory, const char *name, char path[DISK_PATH_MAX])
-{
-    return snprintf(path, DISK_PATH_MAX, "%s/%s", directory, name) < DISK_PATH_MAX ? STATUS_OK : STATUS_TOO_LARGE;
-}
-
 static enum status small_file_read(struct disk *disk, const char *directory, const char *name, struct buffer *text)
 {
     char path[DISK_PATH_MAX];
@@ -46,6 +41,25 @@ static enum status small_file_read(struct disk *disk, const char *directory, con
         memory_free(data);
     }
     return status == STATUS_TOO_LARGE ? STATUS_CORRUPT : status;
+}
+
+/* Writes the file in place. Not synced. */
+static enum status small_file_write(struct disk *disk, const char *directory, const char *name, const char *text)
+{
+    const unsigned flags = FILE_WRITE | FILE_CREATE | FILE_TRUNCATE;
+    char path[DISK_PATH_MAX];
+    const enum status status = path_join(directory, name, path);
+
+    return status == STATUS_OK ? disk_write_file(disk, path, flags, bytes_of(text, strlen(text))) : status;
+}
+
+/* STATUS_OK also if there is no such file. */
+static enum status small_file_remove(struct disk *disk, const char *directory, const char *name)
+{
+    char path[DISK_PATH_MAX];
+    const enum status status = path_join(directory, name, path);
+
+    return status == STATUS_OK ? path_remove(disk, path) : status;
 }
 
 enum status log_directory_lock(struct disk *disk, const char *directory, struct file **lock)
@@ -240,16 +254,9 @@ enum status log_directory_clean_write(struct disk *disk, const char *directory, 
 
 enum status log_directory_clean_remove(struct disk *disk, const char *directory)
 {
-    char path[DISK_PATH_MAX];
-    enum status status = path_join(directory, CLEAN_NAME, path);
+    const enum status status = small_file_remove(disk, directory, CLEAN_NAME);
 
-    if (status == STATUS_OK) {
-        status = disk_remove(disk, path);
-    }
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
-        status = disk_sync_directory(disk, directory);
-    }
-    return status;
+    return status == STATUS_OK ? disk_sync_directory(disk, directory) : status;
 }
 
 bool log_directory_life_goes_on(struct disk *disk, const char *directory)
@@ -270,15 +277,11 @@ bool log_directory_life_goes_on(struct disk *disk, const char *directory)
 
 enum status log_directory_life_write(struct disk *disk, const char *directory)
 {
-    char path[DISK_PATH_MAX];
     char life[DISK_LIFE_MAX];
     enum status status = disk_life(disk, directory, life);
 
     if (status == STATUS_OK) {
-        status = path_join(directory, LIFE_NAME, path);
-    }
-    if (status == STATUS_OK) {
-        status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, bytes_of(life, strlen(life)));
+        status = small_file_write(disk, directory, LIFE_NAME, life);
     }
     return status == STATUS_UNSUPPORTED ? STATUS_OK : status;
 }
@@ -306,28 +309,12 @@ bool log_directory_registration_read(struct disk *disk, const char *directory, s
 enum status log_directory_registration_write(struct disk *disk, const char *directory,
                                              const struct pending_registration *registration)
 {
-    char path[DISK_PATH_MAX];
     char id[UUID_TEXT_SIZE + 1];
     char text[UUID_TEXT_SIZE + 32];
-    const int size = snprintf(text, sizeof(text), "%s %" PRId64 "\n", uuid_format(registration->incarnation_id, id),
-                              registration->previous_epoch);
-    const enum status status = path_join(directory, REGISTRATION_NAME, path);
 
-    return status == STATUS_OK ? disk_write_file(disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
-                                                 bytes_of(text, (size_t)size))
-                               : status;
-}
-
-/* STATUS_OK also if there is no such file. */
-static enum status small_file_remove(struct disk *disk, const char *directory, const char *name)
-{
-    char path[DISK_PATH_MAX];
-    enum status status = path_join(directory, name, path);
-
-    if (status == STATUS_OK) {
-        status = disk_remove(disk, path);
-    }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    snprintf(text, sizeof(text), "%s %" PRId64 "\n", uuid_format(registration->incarnation_id, id),
+             registration->previous_epoch);
+    return small_file_write(disk, directory, REGISTRATION_NAME, text);
 }
 
 enum status log_directory_registration_remove(struct disk *disk, const char *directory)
@@ -356,14 +343,10 @@ int64_t log_directory_epoch_read(struct disk *disk, const char *directory)
 
 enum status log_directory_epoch_write(struct disk *disk, const char *directory, int64_t broker_epoch)
 {
-    char path[DISK_PATH_MAX];
     char text[32];
-    const int size = snprintf(text, sizeof(text), "%" PRId64 "\n", broker_epoch);
-    const enum status status = path_join(directory, EPOCH_NAME, path);
 
-    return status == STATUS_OK ? disk_write_file(disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE,
-                                                 bytes_of(text, (size_t)size))
-                               : status;
+    snprintf(text, sizeof(text), "%" PRId64 "\n", broker_epoch);
+    return small_file_write(disk, directory, EPOCH_NAME, text);
 }
 
 enum status log_directory_life_forget(struct disk *disk, const char *directory)
@@ -375,10 +358,9 @@ enum status log_directory_life_forget(struct disk *disk, const char *directory)
         return status;
     }
     for (int tries = 0; tries < LIFE_FORGET_TRIES; tries++) {
-        status = disk_remove(disk, path);
+        status = path_remove(disk, path);
         /* Or a byte over the text, which is in memory already: that asks nothing of the disk. */
-        if (status == STATUS_OK || status == STATUS_NOT_FOUND ||
-            disk_write_file(disk, path, FILE_WRITE, bytes_of("-", 1)) == STATUS_OK) {
+        if (status == STATUS_OK || disk_write_file(disk, path, FILE_WRITE, bytes_of("-", 1)) == STATUS_OK) {
             return STATUS_OK;
         }
     }

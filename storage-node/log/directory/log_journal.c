@@ -7,6 +7,7 @@
 #include "common/env/disk.h"
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/producers/producer_snapshot.h"
+#include "storage-node/log/segment/segment_name.h"
 
 #include <stdio.h>
 
@@ -137,12 +138,9 @@ enum status log_journal_write(struct disk *disk, const char *directory, uint32_t
 static enum status journal_sync_file(struct disk *disk, const char *directory, uint32_t writer)
 {
     char path[DISK_PATH_MAX];
-    enum status status = journal_path(directory, writer, path);
+    const enum status status = journal_path(directory, writer, path);
 
-    if (status == STATUS_OK) {
-        status = disk_sync_file(disk, path);
-    }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status; /* a log that was cut has removed it */
+    return status == STATUS_OK ? disk_sync_file(disk, path) : status; /* may be missing: a truncation removes it */
 }
 
 enum status log_journal_sync(struct disk *disk, const char *directory, uint32_t writer)
@@ -284,9 +282,8 @@ static enum status journal_remove(struct disk *disk, const char *directory, bool
 
         status = journal_path(directory, i, path);
         if (status == STATUS_OK) {
-            status = disk_remove(disk, path);
+            status = path_remove(disk, path);
         }
-        status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     return status;
 }
@@ -300,17 +297,12 @@ static enum status journal_replace(struct disk *disk, const char *directory, str
 {
     char path[DISK_PATH_MAX];
     char temporary[DISK_PATH_MAX];
-    struct file *file;
     enum status status = journal_path(directory, LOG_JOURNAL_WRITERS_MAX, path);
 
     if (status != STATUS_OK || snprintf(temporary, sizeof(temporary), "%s.tmp", path) >= DISK_PATH_MAX) {
         return STATUS_TOO_LARGE;
     }
-    status = disk_open(disk, temporary, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, &file);
-    if (status == STATUS_OK) {
-        status = file_write(file, 0, &text, 1);
-        file_unref(file);
-    }
+    status = disk_write_file(disk, temporary, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, text);
     if (status == STATUS_OK) {
         status = disk_rename(disk, temporary, path);
     }

@@ -65,8 +65,8 @@ static void search_name(void *context, const char *name, enum disk_kind kind)
         search->status != STATUS_OK || search->found) {
         return;
     }
-    if (snprintf(path, sizeof(path), "%s/%s", search->directory, name) >= (int)sizeof(path)) {
-        search->status = STATUS_TOO_LARGE;
+    search->status = path_join(search->directory, name, path);
+    if (search->status != STATUS_OK) {
         return;
     }
     search->status = disk_open(search->disk, path, FILE_READ, &file);
@@ -116,12 +116,10 @@ enum status partition_directory_remove(struct disk *disk, const char *directory)
         char path[DISK_PATH_MAX];
 
         at += strlen(name) + 1;
-        if (snprintf(path, sizeof(path), "%s/%s", directory, name) >= (int)sizeof(path)) {
-            status = STATUS_TOO_LARGE;
-            break;
+        status = path_join(directory, name, path);
+        if (status == STATUS_OK) {
+            status = path_remove(disk, path);
         }
-        status = disk_remove(disk, path);
-        status = status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
     buffer_deinit(&names);
     if (status == STATUS_OK) {

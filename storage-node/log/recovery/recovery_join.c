@@ -66,8 +66,6 @@ static enum status join_restore_others(struct recovery *recovery, const struct j
         const char *name = (const char *)recovery->leftovers.data + at;
         const size_t size = strlen(name);
         char plain[SEGMENT_NAME_ROOM];
-        char from[DISK_PATH_MAX];
-        char to[DISK_PATH_MAX];
         enum segment_part part;
         int64_t offset;
 
@@ -80,9 +78,7 @@ static enum status join_restore_others(struct recovery *recovery, const struct j
         plain[size - strlen(SEGMENT_JOINED)] = '\0';
         if (segment_name_parse(plain, &offset, &part) && part == SEGMENT_LOG && offset > range->base_offset &&
             offset < range->end_offset) {
-            log_file_path(files, name, from);
-            log_file_path(files, plain, to);
-            status = disk_rename(files->disk, from, to);
+            status = segment_rename_part(files, offset, SEGMENT_LOG, SEGMENT_JOINED, "");
             offset_list_add(&recovery->segments, offset);
         }
     }

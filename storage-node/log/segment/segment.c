@@ -82,8 +82,8 @@ enum status segment_begin_beside(struct log_files *files, struct segment *segmen
     enum status status;
 
     segment_path(files, segment->base_offset, SEGMENT_LOG, ending, path);
-    status = disk_remove(files->disk, path); /* what a crash has left */
-    if (status == STATUS_OK || status == STATUS_NOT_FOUND) {
+    status = path_remove(files->disk, path); /* what a crash has left */
+    if (status == STATUS_OK) {
         status = file_cache_use(files->cache, &segment->slot, files->drive, path,
                                 FILE_WRITE | FILE_CREATE | FILE_EXCLUSIVE, &file);
     }

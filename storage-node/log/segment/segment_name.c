@@ -28,11 +28,16 @@ void segment_path(const struct log_files *files, int64_t offset, enum segment_pa
     ASSERT(size < DISK_PATH_MAX);
 }
 
+enum status path_join(const char *directory, const char *name, char path[DISK_PATH_MAX])
+{
+    return snprintf(path, DISK_PATH_MAX, "%s/%s", directory, name) < DISK_PATH_MAX ? STATUS_OK : STATUS_TOO_LARGE;
+}
+
 void log_file_path(const struct log_files *files, const char *name, char path[DISK_PATH_MAX])
 {
-    const int size = snprintf(path, DISK_PATH_MAX, "%s/%s", files->directory, name);
+    const enum status status = path_join(files->directory, name, path);
 
-    ASSERT(size < DISK_PATH_MAX);
+    ASSERT(status == STATUS_OK);
 }
 
 bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part)
@@ -57,7 +62,7 @@ bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *pa
     return false;
 }
 
-static enum status path_remove(struct disk *disk, const char *path)
+enum status path_remove(struct disk *disk, const char *path)
 {
     const enum status status = disk_remove(disk, path);
 

@@ -47,12 +47,15 @@ struct log_files {
 /* The path of `part` for `offset`; `ending` ("" or ".deleted") comes last. */
 void segment_path(const struct log_files *files, int64_t offset, enum segment_part part, const char *ending,
                   char path[DISK_PATH_MAX]);
+/* Writes `directory`/`name` to `path`. TOO_LARGE: it does not fit. */
+MUST_USE enum status path_join(const char *directory, const char *name, char path[DISK_PATH_MAX]);
 /* The path of another file of the partition. */
 void log_file_path(const struct log_files *files, const char *name, char path[DISK_PATH_MAX]);
 /* False if `name` is not exactly one of ours. */
 bool segment_name_parse(const char *name, int64_t *offset, enum segment_part *part);
 
 /* These block. A file that is missing is no failure for a removal, but NOT_FOUND for a rename. */
+MUST_USE enum status path_remove(struct disk *disk, const char *path);
 MUST_USE enum status log_file_remove(const struct log_files *files, const char *name);
 MUST_USE enum status segment_remove_part(const struct log_files *files, int64_t offset, enum segment_part part,
                                          const char *ending);
