@@ -5,7 +5,7 @@ millrace_library(partition_log
         log_sync.c log_truncate.c log_writer.c partition_log.c recycle.c retention.c room.c transactions.c
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
         compaction/transaction_outcomes.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
-        directory/join_file.c directory/log_directory.c directory/log_journal.c directory/offset_file.c
+        directory/join_file.c directory/log_directory.c directory/log_journal.c
         directory/offset_list.c directory/partition_directory.c directory/partition_metadata.c
         producers/producer_snapshot.c producers/producer_state.c recovery/recovery.c recovery/recovery_identity.c
         recovery/recovery_join.c recovery/recovery_kept.c segment/batch_cursor.c segment/cold_read.c

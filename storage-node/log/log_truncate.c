@@ -7,9 +7,16 @@
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
+#include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
 #include "common/env/disk.h"
-#include "storage-node/log/directory/offset_file.h"
+#include "storage-node/log/directory/text_fields.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* CUT_FILE_NAME is empty, or one line with a decimal offset. */
+#define CUT_TEXT_SIZE_MAX 32
 
 /* Says that a cut has begun, until it is durable. If the process is killed in between, the next start finds a log in
  * the page cache that the disk does not know yet, and must not go on from there: recovery.c. */
@@ -28,9 +35,19 @@ static enum status log_begin_cut(struct partition_log *log)
 
 int64_t log_cut_point(struct partition_log *log)
 {
-    const int64_t offset = offset_file_read(&log->files, CUT_FILE_NAME);
+    char path[DISK_PATH_MAX];
+    int64_t offset;
+    uint8_t *text;
+    size_t size;
+    bool valid;
 
-    return offset >= 0 ? offset : INT64_MAX; /* an empty one is of a cut that did not come to its end */
+    log_file_path(&log->files, CUT_FILE_NAME, path);
+    if (disk_read_file(log->files.disk, path, CUT_TEXT_SIZE_MAX, &text, &size) != STATUS_OK) {
+        return INT64_MAX;
+    }
+    valid = size > 0 && text_number((struct string){(const char *)text, size - 1}, INT64_MAX, &offset);
+    memory_free(text);
+    return valid ? offset : INT64_MAX; /* an empty one is of a cut that did not come to its end */
 }
 
 int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uint64_t written)
@@ -49,9 +66,12 @@ int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uin
 enum status log_end_cut(struct partition_log *log)
 {
     if (log->cut.checkpointed_end > log->log_end) {
-        /* The checkpoints call offsets durable that lie after the new end: a start must check what replaces them. */
-        const enum status status = offset_file_write(&log->files, CUT_FILE_NAME, log->log_end);
+        char text[CUT_TEXT_SIZE_MAX];
+        enum status status;
 
+        /* The checkpoints call offsets durable that lie after the new end: a start must check what replaces them. */
+        snprintf(text, sizeof(text), "%" PRId64 "\n", log->log_end);
+        status = log_file_write(&log->files, CUT_FILE_NAME, text);
         log->cut.marked = status == STATUS_OK;
         log->cut.checkpoint = 0;
         return status;

@@ -1,9 +1,7 @@
 /* See join_file.h. */
 #include "storage-node/log/directory/join_file.h"
 
-#include "common/base/encoding.h"
 #include "common/base/memory.h"
-#include "storage-node/log/directory/offset_file.h"
 #include "storage-node/log/directory/text_fields.h"
 
 #include <inttypes.h>
@@ -14,10 +12,9 @@
 enum status join_file_write(const struct log_files *files, const struct joined_range *range)
 {
     char text[TEXT_SIZE_MAX];
-    const int size =
-        snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 "\n", range->base_offset, range->end_offset);
 
-    return text_file_write(files, JOINED_FILE_NAME, (struct string){text, (size_t)size});
+    snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 "\n", range->base_offset, range->end_offset);
+    return log_file_write(files, JOINED_FILE_NAME, text);
 }
 
 bool join_file_read(const struct log_files *files, struct joined_range *range)

@@ -97,6 +97,19 @@ enum status segment_rename_part(const struct log_files *files, int64_t offset, e
     return disk_rename(files->disk, from, to);
 }
 
+enum status log_file_write(const struct log_files *files, const char *name, const char *text)
+{
+    char path[DISK_PATH_MAX];
+    enum status status;
+
+    log_file_path(files, name, path);
+    status = disk_write_file(files->disk, path, FILE_WRITE | FILE_CREATE | FILE_TRUNCATE, bytes_of(text, strlen(text)));
+    if (status == STATUS_OK) {
+        status = disk_sync_file(files->disk, path);
+    }
+    return status == STATUS_OK ? disk_sync_directory(files->disk, files->directory) : status;
+}
+
 enum status path_probe(struct disk *disk, const char *path, unsigned flags)
 {
     struct file *file;

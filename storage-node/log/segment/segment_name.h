@@ -61,6 +61,9 @@ MUST_USE enum status segment_remove_part(const struct log_files *files, int64_t 
                                          const char *ending);
 MUST_USE enum status segment_rename_part(const struct log_files *files, int64_t offset, enum segment_part part,
                                          const char *from_ending, const char *to_ending);
+/* Writes the file `name` in place and makes its contents and its name durable. A crash during the call may leave part
+ * of the text. */
+MUST_USE enum status log_file_write(const struct log_files *files, const char *name, const char *text);
 /* Opens a file and closes it again: tests whether it exists or, with FILE_CREATE, makes it exist. */
 MUST_USE enum status path_probe(struct disk *disk, const char *path, unsigned flags);
 
