@@ -240,7 +240,7 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
     if (hint != NULL) {
         position = hint->next.position;
     } else if (offset > segment->base_offset) {
-        status = segment_seek(&log->files, segment, offset, segment->size, &position);
+        status = segment_seek(&log->files, segment, offset, &position);
     }
     return status == STATUS_OK ? segment_find_from(&log->files, segment, position, offset, first) : status;
 }
@@ -252,21 +252,20 @@ static enum status slice_walk(struct partition_log *log, struct segment *segment
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
-    enum status status = segment_open(&log->files, segment, FILE_READ, &file);
+    enum status status =
+        segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, place.position, &cursor);
 
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, place.position, segment->size);
-    cursor.cold = log->files.cold;
+    cursor.sparse = true;
     cursor.next = place.position + place.size;
     while (slice_take(draft, limits, &place)) {
         status = batch_cursor_next(&cursor, &header);
         if (status != STATUS_OK) {
             return status == STATUS_END ? STATUS_OK : status;
         }
-        place = batch_place_of(&cursor, &header);
+        place = batch_place_of(cursor.position, &header);
     }
     return STATUS_OK;
 }
@@ -524,16 +523,13 @@ static enum status segment_search_time(struct log_files *files, struct segment *
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
     uint32_t left = SEARCH_BATCHES_MAX;
     bool found = false;
-    enum status status = segment_open(files, segment, FILE_READ, &file);
+    enum status status = segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
 
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, position, segment->size);
-    cursor.cold = files->cold;
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         if (batch_last_offset(&header) >= search->offset_max) {
             break;
@@ -551,11 +547,7 @@ static enum status segment_search_time(struct log_files *files, struct segment *
         }
         if (search->timestamp == INT64_MAX ? header.max_timestamp > TIMESTAMP_NONE
                                            : header.max_timestamp >= search->timestamp) {
-            *place = (struct batch_place){.base_offset = header.base_offset,
-                                          .last_offset = batch_last_offset(&header),
-                                          .max_timestamp = header.max_timestamp,
-                                          .position = (uint32_t)cursor.position,
-                                          .size = (uint32_t)batch_size(&header)};
+            *place = batch_place_of(cursor.position, &header);
             found = true;
             if (search->timestamp != INT64_MAX) {
                 return STATUS_OK;
@@ -576,7 +568,7 @@ static enum status segment_skip_below(struct log_files *files, struct segment *s
     enum status status = STATUS_OK;
 
     if (offset_min > segment->base_offset) {
-        status = segment_seek(files, segment, offset_min, segment->size, &found);
+        status = segment_seek(files, segment, offset_min, &found);
         *position = found > *position ? found : *position;
     }
     return status;

@@ -24,8 +24,9 @@ static enum status slice_narrow(struct log_slice *slice, int *budget, bool *foun
     enum status status;
     bool after_empty = false;
 
-    batch_cursor_init_sparse(&cursor, slice->file, (struct space){buffer, sizeof(buffer)}, slice->position,
-                             slice->position + slice->size);
+    batch_cursor_init(&cursor, slice->file, (struct space){buffer, sizeof(buffer)}, slice->position,
+                      slice->position + slice->size);
+    cursor.sparse = true;
     do {
         status = batch_cursor_next(&cursor, &header);
         if (status != STATUS_OK || (*found && after_empty && header.record_count == 0)) {

@@ -183,24 +183,21 @@ static enum status log_scan_producers(struct partition_log *log, int64_t offset,
         struct segment *segment = log->segments[i];
         struct batch_cursor cursor;
         struct batch_header header;
-        struct file *file;
         uint32_t position = 0;
         enum status status;
 
         if (segment->size == 0 || segment->end_offset <= offset) {
             continue;
         }
-        status = offset > segment->base_offset
-                     ? segment_seek(&log->files, segment, offset, segment->size, &position)
-                     : STATUS_OK;
+        status = offset > segment->base_offset ? segment_seek(&log->files, segment, offset, &position) : STATUS_OK;
         if (status == STATUS_OK) {
-            status = segment_open(&log->files, segment, FILE_READ, &file);
+            status = segment_cursor(&log->files, segment, buffer, position, &cursor);
         }
         if (status != STATUS_OK) {
             return status;
         }
         log->saved.bytes_since += segment->size - position;
-        batch_cursor_init_sparse(&cursor, file, buffer, position, segment->size);
+        cursor.sparse = true;
         while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
             struct bytes batch = BYTES_NULL;
 

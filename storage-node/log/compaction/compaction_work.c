@@ -176,11 +176,7 @@ static enum status target_add(struct compaction_job *job, struct bytes batch)
     if (batch.size > SEGMENT_SIZE_MAX - job->target->size) {
         return STATUS_TOO_LARGE;
     }
-    place = (struct batch_place){.base_offset = header.base_offset,
-                                 .last_offset = batch_last_offset(&header),
-                                 .max_timestamp = header.max_timestamp,
-                                 .position = job->target->size,
-                                 .size = (uint32_t)batch.size};
+    place = batch_place_of(job->target->size, &header);
     buffer_append(&job->unwritten, batch.data, batch.size);
     status = segment_note(&job->files, job->target, &place, job->index_interval, INDEX_WAITING_DUE);
     return status == STATUS_OK && job->unwritten.size >= WRITE_SIZE ? target_flush(job) : status;

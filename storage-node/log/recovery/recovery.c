@@ -202,7 +202,7 @@ static enum status recovery_walk(struct recovery *recovery, struct segment *segm
     /* Before anything of it is touched. */
     status = batch_cursor_at_old_message(&cursor) ? STATUS_UNSUPPORTED : segment_reset(&log->files, segment);
     while (status == STATUS_OK && (status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-        const struct batch_place place = batch_place_of(&cursor, &header);
+        const struct batch_place place = batch_place_of(cursor.position, &header);
 
         if (place.base_offset < segment->end_offset || place.last_offset - segment->base_offset > INT32_MAX ||
             (segment->end_offset < check_from && place.last_offset >= end_max)) {
@@ -497,17 +497,15 @@ static enum status recovery_rebuild_epochs(struct recovery *recovery)
         struct segment *segment = log->segments[i];
         struct batch_cursor cursor;
         struct batch_header header;
-        struct file *file;
         enum status status;
 
         if (segment->size == 0) {
             continue;
         }
-        status = segment_open(&log->files, segment, FILE_READ, &file);
+        status = segment_cursor(&log->files, segment, recovery_buffer(recovery), 0, &cursor);
         if (status != STATUS_OK) {
             return status;
         }
-        batch_cursor_init(&cursor, file, recovery_buffer(recovery), 0, segment->size);
         while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
             log_note_epoch(log, &header);
         }

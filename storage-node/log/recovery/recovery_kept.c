@@ -38,18 +38,11 @@ static enum status resume_index(struct log_files *files, struct index_file *inde
 }
 
 /* The header of the batch at `position`. */
-static enum status resume_header(struct log_files *files, struct segment *segment, uint32_t position, uint32_t size,
+static enum status resume_header(struct log_files *files, struct segment *segment, uint32_t position,
                                  struct batch_header *header)
 {
-    uint8_t buffer[RECORD_BATCH_HEADER_SIZE];
-    struct batch_cursor cursor;
-    struct file *file;
-    enum status status = segment_open(files, segment, FILE_READ, &file);
+    const enum status status = segment_read_header(files, segment, position, header);
 
-    if (status == STATUS_OK) {
-        batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, position, size);
-        status = batch_cursor_next(&cursor, header);
-    }
     return status == STATUS_END || status == STATUS_TRUNCATED ? STATUS_CORRUPT : status;
 }
 
@@ -68,7 +61,7 @@ static enum status resume_entry(struct log_files *files, struct segment *segment
         return STATUS_CORRUPT;
     }
     *position = entry.position;
-    status = resume_header(files, segment, entry.position, segment->size, header);
+    status = resume_header(files, segment, entry.position, header);
     if (status == STATUS_OK &&
         (batch_last_offset(header) != entry.last_offset || header->base_offset < segment->base_offset)) {
         status = STATUS_CORRUPT;
@@ -121,9 +114,10 @@ static enum status resume_walk(struct recovery *recovery, struct segment *segmen
         return status;
     }
     file = file_ref(file);
-    batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, segment->size, size);
+    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, segment->size, size);
+    cursor.sparse = true;
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
-        const struct batch_place place = batch_place_of(&cursor, &header);
+        const struct batch_place place = batch_place_of(cursor.position, &header);
 
         if (place.base_offset < segment->end_offset || place.last_offset - segment->base_offset > INT32_MAX) {
             status = STATUS_CORRUPT;
@@ -268,16 +262,15 @@ static enum status resume_last_epoch(struct recovery *recovery, struct segment *
     struct batch_cursor cursor;
     struct batch_header header;
     uint32_t position;
-    struct file *file;
-    enum status status = segment_seek(files, segment, INT64_MAX, segment->size, &position);
+    enum status status = segment_seek(files, segment, INT64_MAX, &position);
 
     if (status == STATUS_OK) {
-        status = segment_open(files, segment, FILE_READ, &file);
+        status = segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
     }
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, position, segment->size);
+    cursor.sparse = true;
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         *epoch = header.partition_leader_epoch;
     }
@@ -292,13 +285,13 @@ static enum status resume_next_epoch(struct recovery *recovery, struct segment *
     struct partition_log *log = recovery->log;
     uint8_t buffer[HEADER_BUFFER_SIZE];
     struct batch_cursor cursor;
-    struct file *file;
-    enum status status = segment_open(&log->files, segment, FILE_READ, &file);
+    enum status status =
+        segment_cursor(&log->files, segment, (struct space){buffer, sizeof(buffer)}, *position, &cursor);
 
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, *position, segment->size);
+    cursor.sparse = true;
     while ((status = batch_cursor_next(&cursor, header)) == STATUS_OK) {
         log_note_epoch(log, header);
         if (header->partition_leader_epoch != epoch) {
@@ -332,7 +325,7 @@ static enum status resume_skip_epoch(struct recovery *recovery, struct segment *
             high = middle; /* no entry between `low` and it */
             continue;
         }
-        status = resume_header(files, segment, place.position, segment->size, &header);
+        status = resume_header(files, segment, place.position, &header);
         if (status == STATUS_OK && header.partition_leader_epoch == epoch) {
             low = batch_last_offset(&header) < middle ? middle : batch_last_offset(&header);
             *position = place.position;
@@ -389,7 +382,7 @@ static enum status resume_epoch_before(struct recovery *recovery, int64_t offset
     }
     status = segment_find(&log->files, segment, offset - 1, &place);
     if (status == STATUS_OK) {
-        status = resume_header(&log->files, segment, place.position, segment->size, &header);
+        status = resume_header(&log->files, segment, place.position, &header);
     }
     if (status == STATUS_OK) {
         *epoch = header.partition_leader_epoch;
@@ -436,7 +429,7 @@ static enum status resume_segment_epochs(struct recovery *recovery, size_t i, ui
     struct segment *segment = log->segments[i];
     struct batch_header first;
     int32_t last = recovery->last_epoch;
-    enum status status = resume_header(&log->files, segment, position, segment->size, &first);
+    enum status status = resume_header(&log->files, segment, position, &first);
 
     if (status == STATUS_OK && i + 1 < log->segment_count) {
         status = resume_last_epoch(recovery, segment, &last);

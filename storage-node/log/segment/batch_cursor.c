@@ -35,13 +35,6 @@ void batch_cursor_init(struct batch_cursor *cursor, struct file *file, struct sp
         .file = file, .buffer = buffer, .position = position, .next = position, .end = end, .loaded_from = position};
 }
 
-void batch_cursor_init_sparse(struct batch_cursor *cursor, struct file *file, struct space buffer, uint64_t position,
-                              uint64_t end)
-{
-    batch_cursor_init(cursor, file, buffer, position, end);
-    cursor->sparse = true;
-}
-
 /* How much a read that must bring `size` bytes should bring. */
 static size_t batch_cursor_ahead(const struct batch_cursor *cursor, size_t size)
 {

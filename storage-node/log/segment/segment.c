@@ -51,6 +51,30 @@ enum status segment_open(struct log_files *files, struct segment *segment, unsig
     return file_cache_use(files->cache, &segment->slot, files->drive, path, flags, file);
 }
 
+enum status segment_cursor(struct log_files *files, struct segment *segment, struct space buffer, uint32_t position,
+                           struct batch_cursor *cursor)
+{
+    struct file *file;
+    const enum status status = segment_open(files, segment, FILE_READ, &file);
+
+    if (status == STATUS_OK) {
+        batch_cursor_init(cursor, file, buffer, position, segment->size);
+        cursor->cold = files->cold;
+    }
+    return status;
+}
+
+enum status segment_read_header(struct log_files *files, struct segment *segment, uint32_t position,
+                                struct batch_header *header)
+{
+    uint8_t buffer[RECORD_BATCH_HEADER_SIZE];
+    struct batch_cursor cursor;
+    const enum status status =
+        segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
+
+    return status == STATUS_OK ? batch_cursor_next(&cursor, header) : status;
+}
+
 /* Times first: what the offset index has in its file, the time index has too (recovery_kept.c). */
 static enum status segment_write_indexes(struct log_files *files, struct segment *segment)
 {
@@ -225,12 +249,12 @@ void segment_rest(struct log_files *files, struct segment *segment)
     file_cache_drop(files->cache, &segment->times.file.slot);
 }
 
-struct batch_place batch_place_of(const struct batch_cursor *cursor, const struct batch_header *header)
+struct batch_place batch_place_of(uint64_t position, const struct batch_header *header)
 {
     return (struct batch_place){.base_offset = header->base_offset,
                                 .last_offset = batch_last_offset(header),
                                 .max_timestamp = header->max_timestamp,
-                                .position = (uint32_t)cursor->position,
+                                .position = (uint32_t)position,
                                 .size = (uint32_t)batch_size(header)};
 }
 
@@ -340,11 +364,8 @@ static enum status segment_look_up_status(enum status status)
 static enum status segment_seek_entry(struct log_files *files, struct segment *segment, int64_t offset,
                                       uint32_t position_max, uint32_t *near, struct batch_place *place)
 {
-    uint8_t buffer[RECORD_BATCH_HEADER_SIZE];
     struct offset_entry entry;
-    struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
     enum status status = offset_index_find(files, &segment->offsets, offset, position_max, near, &entry);
 
     if (status != STATUS_OK) {
@@ -353,15 +374,9 @@ static enum status segment_seek_entry(struct log_files *files, struct segment *s
     if (entry.position >= segment->size) {
         return STATUS_CORRUPT;
     }
-    status = segment_open(files, segment, FILE_READ, &file);
-    if (status != STATUS_OK) {
-        return status;
-    }
-    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, entry.position, segment->size);
-    cursor.cold = files->cold;
-    status = batch_cursor_next(&cursor, &header);
+    status = segment_read_header(files, segment, entry.position, &header);
     if (status == STATUS_OK && batch_last_offset(&header) == entry.last_offset) {
-        *place = batch_place_of(&cursor, &header);
+        *place = batch_place_of(entry.position, &header);
         return STATUS_OK;
     }
     return status == STATUS_OK || status == STATUS_TRUNCATED ? STATUS_CORRUPT : status;
@@ -388,12 +403,11 @@ enum status segment_seek_batch(struct log_files *files, struct segment *segment,
     return segment_look_up_status(status);
 }
 
-enum status segment_seek(struct log_files *files, struct segment *segment, int64_t offset, uint32_t position_max,
-                         uint32_t *position)
+enum status segment_seek(struct log_files *files, struct segment *segment, int64_t offset, uint32_t *position)
 {
     struct batch_place place;
     uint32_t near = 0;
-    enum status status = segment_seek_batch(files, segment, offset, position_max, &near, &place);
+    enum status status = segment_seek_batch(files, segment, offset, segment->size, &near, &place);
 
     *position = place.position;
     return status;
@@ -425,19 +439,17 @@ enum status segment_find_from(struct log_files *files, struct segment *segment, 
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
-    enum status status = segment_open(files, segment, FILE_READ, &file);
+    enum status status = segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
 
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init_sparse(&cursor, file, (struct space){buffer, sizeof(buffer)}, position, segment->size);
-    cursor.cold = files->cold;
+    cursor.sparse = true;
     do {
         status = batch_cursor_next(&cursor, &header);
     } while (status == STATUS_OK && batch_last_offset(&header) < offset);
     if (status == STATUS_OK) {
-        *place = batch_place_of(&cursor, &header);
+        *place = batch_place_of(cursor.position, &header);
     }
     return status == STATUS_END ? STATUS_NOT_FOUND : status;
 }
@@ -450,7 +462,7 @@ enum status segment_find(struct log_files *files, struct segment *segment, int64
     if (offset >= segment->end_offset || segment->size == 0) {
         return STATUS_NOT_FOUND;
     }
-    status = segment_seek(files, segment, offset, segment->size, &position);
+    status = segment_seek(files, segment, offset, &position);
     return status == STATUS_OK ? segment_find_from(files, segment, position, offset, place) : status;
 }
 
@@ -460,13 +472,11 @@ static enum status segment_walk_tail(struct log_files *files, struct segment *se
     UNINITIALIZED uint8_t buffer[CURSOR_BUFFER_SMALL];
     struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
-    enum status status = segment_open(files, segment, FILE_READ, &file);
+    enum status status = segment_cursor(files, segment, (struct space){buffer, sizeof(buffer)}, position, &cursor);
 
     if (status != STATUS_OK) {
         return status;
     }
-    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, position, segment->size);
     while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK) {
         if (header.base_offset < segment->end_offset && cursor.position > position) {
             return STATUS_CORRUPT;
@@ -709,20 +719,13 @@ enum status segment_reset(struct log_files *files, struct segment *segment)
 
 enum status segment_load_first_timestamp(struct log_files *files, struct segment *segment)
 {
-    uint8_t buffer[RECORD_BATCH_HEADER_SIZE];
-    struct batch_cursor cursor;
     struct batch_header header;
-    struct file *file;
     enum status status;
 
     if (segment->first_timestamp != TIMESTAMP_UNSEEN || segment->size == 0) {
         return STATUS_OK;
     }
-    status = segment_open(files, segment, FILE_READ, &file);
-    if (status == STATUS_OK) {
-        batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, 0, segment->size);
-        status = batch_cursor_next(&cursor, &header);
-    }
+    status = segment_read_header(files, segment, 0, &header);
     if (status == STATUS_OK) {
         segment->first_timestamp = header.max_timestamp;
     }

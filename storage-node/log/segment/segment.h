@@ -59,6 +59,13 @@ void segment_destroy(struct log_files *files, struct segment *segment);
 /* The .log, open with `flags` of enum file_flags. For writing only to write: in an overlay that copies the whole file.
  * Borrowed for the turn. */
 MUST_USE enum status segment_open(struct log_files *files, struct segment *segment, unsigned flags, struct file **file);
+/* Opens the .log for reading and starts `cursor` before the batch at `position`. The cursor borrows `buffer` and the
+ * file, and follows files->cold. */
+MUST_USE enum status segment_cursor(struct log_files *files, struct segment *segment, struct space buffer,
+                                    uint32_t position, struct batch_cursor *cursor);
+/* Reads only the header of the batch at `position`. Fails as batch_cursor_next does. */
+MUST_USE enum status segment_read_header(struct log_files *files, struct segment *segment, uint32_t position,
+                                         struct batch_header *header);
 
 /* Takes note of a batch that is in the file at the end: sizes, largest timestamp, index entries. The caller wrote
  * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_flush.h. */
@@ -94,19 +101,18 @@ MUST_USE enum status segment_sync(struct log_files *files, struct segment *segme
 /* Closes what is open; what waits in the indexes must have been written. */
 void segment_rest(struct log_files *files, struct segment *segment);
 
-/* A place to start walking from, at or before the batch that holds `offset`, at most `position_max`: from the index,
- * and checked against the segment, so a wrong index costs time only, once: it is made anew. */
-MUST_USE enum status segment_seek(struct log_files *files, struct segment *segment, int64_t offset,
-                                  uint32_t position_max, uint32_t *position);
+/* A place to start walking from, at or before the batch that holds `offset`: from the index, and checked against the
+ * segment, so a wrong index costs time only, once: it is made anew. */
+MUST_USE enum status segment_seek(struct log_files *files, struct segment *segment, int64_t offset, uint32_t *position);
 /* The place of the batch that a time index entry speaks of, or the segment's start if that batch says otherwise. */
 MUST_USE enum status segment_seek_time(struct log_files *files, struct segment *segment,
                                        const struct time_entry *entry, uint32_t *position);
-/* The same, but the batch at that place was read: *place, of size 0 if there is none but the segment's start. `near`
- * as for offset_index_find. */
+/* The same, but the batch at that place was read: *place, of size 0 if there is none but the segment's start. It
+ * begins at `position_max` at most. `near` as for offset_index_find. */
 MUST_USE enum status segment_seek_batch(struct log_files *files, struct segment *segment, int64_t offset,
                                         uint32_t position_max, uint32_t *near, struct batch_place *place);
-/* The batch that the cursor stands at. */
-struct batch_place batch_place_of(const struct batch_cursor *cursor, const struct batch_header *header);
+/* The batch that has `header` and begins at `position`. */
+struct batch_place batch_place_of(uint64_t position, const struct batch_header *header);
 /* The first batch that ends at or behind `offset`. NOT_FOUND: none does. */
 MUST_USE enum status segment_find(struct log_files *files, struct segment *segment, int64_t offset,
                                   struct batch_place *place);
