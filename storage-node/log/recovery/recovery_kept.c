@@ -24,19 +24,6 @@
 /* Batches of so many index entries are looked at one by one sooner than another half is found. */
 #define WALKED_ENTRIES THRESHOLD("recovery.walked_entries", 32, 1, 4)
 
-/* A missing file is an empty one: entries wait in memory before it is made. */
-static enum status resume_index(struct log_files *files, struct index_file *index)
-{
-    uint32_t count;
-    enum status status = index_file_count(files, index, &count);
-
-    if (status == STATUS_NOT_FOUND) {
-        index->stored = 0;
-        status = STATUS_OK;
-    }
-    return status;
-}
-
 /* The header of the batch at `position`. */
 static enum status resume_header(struct log_files *files, struct segment *segment, uint32_t position,
                                  struct batch_header *header)
@@ -75,10 +62,10 @@ static enum status resume_place(struct log_files *files, struct segment *segment
     struct batch_header header;
     uint32_t position = 0;
     bool indexed;
-    enum status status = resume_index(files, &segment->times.file);
+    enum status status = index_file_load(files, &segment->times.file);
 
     if (status == STATUS_OK) {
-        status = resume_index(files, &segment->offsets.file);
+        status = index_file_load(files, &segment->offsets.file);
     }
     if (status == STATUS_OK) {
         status = segment_load_max_timestamp(files, segment, INT64_MAX);

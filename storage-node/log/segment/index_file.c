@@ -70,47 +70,54 @@ enum status index_file_count(struct log_files *files, struct index_file *index, 
     return STATUS_OK;
 }
 
+enum status index_file_load(struct log_files *files, struct index_file *index)
+{
+    uint32_t count;
+    enum status status = index_file_count(files, index, &count);
+
+    if (status == STATUS_NOT_FOUND) {
+        index->stored = 0;
+        status = STATUS_OK;
+    }
+    return status;
+}
+
+/* Reads `count` stored entries from `first` on. CORRUPT: the file is shorter. */
+static enum status index_file_read(struct log_files *files, struct index_file *index, uint32_t first, uint32_t count,
+                                   uint8_t *entries)
+{
+    const size_t size = (size_t)count * index->entry_size;
+    struct file *file;
+    size_t got;
+    enum status status = index_file_open(files, index, FILE_READ, &file);
+
+    if (status == STATUS_OK) {
+        status = cold_read(files->cold, file, (uint64_t)first * index->entry_size, entries, size, &got);
+    }
+    return status == STATUS_OK && got < size ? STATUS_CORRUPT : status;
+}
+
 enum status index_file_get(struct log_files *files, struct index_file *index, uint32_t at,
                            uint8_t entry[INDEX_ENTRY_SIZE_MAX])
 {
-    struct file *file;
-    size_t got;
-    enum status status;
-
     ASSERT(index->stored != INDEX_COUNT_UNKNOWN);
     ASSERT(at < index->stored + index->waiting_count);
     if (at >= index->stored) {
         memcpy(entry, index->waiting + (size_t)(at - index->stored) * index->entry_size, index->entry_size);
         return STATUS_OK;
     }
-    status = index_file_open(files, index, FILE_READ, &file);
-    if (status == STATUS_OK) {
-        status = cold_read(files->cold, file, (uint64_t)at * index->entry_size, entry, index->entry_size, &got);
-    }
-    if (status == STATUS_OK && got < index->entry_size) {
-        status = STATUS_CORRUPT;
-    }
-    return status;
+    return index_file_read(files, index, at, 1, entry);
 }
 
 enum status index_file_append(struct log_files *files, struct index_file *index, const uint8_t *entry)
 {
-    if (index->stored == INDEX_COUNT_UNKNOWN) {
-        uint32_t count;
-        enum status status = index_file_count(files, index, &count);
+    enum status status = index_file_load(files, index);
 
-        if (status == STATUS_NOT_FOUND) {
-            index->stored = 0;
-        } else if (status != STATUS_OK) {
-            return status;
-        }
+    if (status == STATUS_OK && index->waiting_count == INDEX_WAITING_MAX) {
+        status = index_file_write(files, index);
     }
-    if (index->waiting_count == INDEX_WAITING_MAX) {
-        enum status status = index_file_write(files, index);
-
-        if (status != STATUS_OK) {
-            return status;
-        }
+    if (status != STATUS_OK) {
+        return status;
     }
     if (index->waiting_count == index->waiting_capacity) {
         /* Little for a segment that gets little: there may be thousands of them. */
@@ -274,20 +281,11 @@ static enum status index_search_block(struct log_files *files, struct index_file
                                       uint32_t first, uint32_t count)
 {
     UNINITIALIZED uint8_t block[BLOCK_ENTRIES_MAX * INDEX_ENTRY_SIZE_MAX];
-    const size_t size = (size_t)count * index->entry_size;
-    struct file *file;
     uint32_t n = 0;
-    size_t got;
-    enum status status = index_file_open(files, index, FILE_READ, &file);
+    const enum status status = index_file_read(files, index, first, count, block);
 
-    if (status == STATUS_OK) {
-        status = cold_read(files->cold, file, (uint64_t)first * index->entry_size, block, size, &got);
-    }
     if (status != STATUS_OK) {
         return status;
-    }
-    if (got < size) {
-        return STATUS_CORRUPT;
     }
     while (n < count && index_search_try(search, index, block + (size_t)n * index->entry_size)) {
         n++;
@@ -345,5 +343,19 @@ enum status index_file_search(struct log_files *files, struct index_file *index,
     }
     *count = search.low;
     memcpy(last, search.last, sizeof(search.last));
-    return status;
+    return status == STATUS_OK && search.low == 0 ? STATUS_NOT_FOUND : status;
+}
+
+enum status index_file_truncate_at(struct log_files *files, struct index_file *index, index_before before,
+                                   const void *key)
+{
+    uint8_t last[INDEX_ENTRY_SIZE_MAX];
+    uint32_t count;
+    const enum status status = index_file_search(files, index, before, key, 0, &count, last);
+
+    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
+        /* Nothing that could be kept: starts anew, look-ups walk the segment until it has entries again. */
+        return index_file_truncate(files, index, 0);
+    }
+    return status == STATUS_OK ? index_file_truncate(files, index, count) : status;
 }

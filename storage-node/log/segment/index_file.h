@@ -38,6 +38,8 @@ void index_file_deinit(struct log_files *files, struct index_file *index);
 
 /* Entries in file and memory. NOT_FOUND if the file is missing. */
 MUST_USE enum status index_file_count(struct log_files *files, struct index_file *index, uint32_t *count);
+/* Makes `stored` known. A missing file counts as an empty one: entries wait in memory before it is made. */
+MUST_USE enum status index_file_load(struct log_files *files, struct index_file *index);
 /* Copies entry `at`, which must be below the count. */
 MUST_USE enum status index_file_get(struct log_files *files, struct index_file *index, uint32_t at,
                                     uint8_t entry[INDEX_ENTRY_SIZE_MAX]);
@@ -74,10 +76,13 @@ void index_copy_deinit(struct index_copy *copy);
 /* True if `entry` lies before what is looked for. Holds for the first n entries and for none behind them. */
 typedef bool (*index_before)(const uint8_t *entry, const void *key);
 
-/* The number of entries for which `before` holds; `last` gets the last of them, if there are any. `near` is a count
- * that a search found before (0: none): one that ends not far behind it costs one read. */
+/* The number of entries for which `before` holds; `last` gets the last of them. NOT_FOUND: there are none, or no file.
+ * `near` is a count that a search found before (0: none): one that ends not far behind it costs one read. */
 MUST_USE enum status index_file_search(struct log_files *files, struct index_file *index, index_before before,
                                        const void *key, uint32_t near, uint32_t *count,
                                        uint8_t last[INDEX_ENTRY_SIZE_MAX]);
+/* Keeps the entries for which `before` holds. */
+MUST_USE enum status index_file_truncate_at(struct log_files *files, struct index_file *index, index_before before,
+                                            const void *key);
 
 #endif

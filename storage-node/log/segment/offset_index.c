@@ -43,9 +43,6 @@ enum status offset_index_find(struct log_files *files, struct offset_index *inde
     enum status status =
         index_file_search(files, &index->file, offset_entry_before, &key, *near, &count, entry);
 
-    if (status == STATUS_OK && count == 0) {
-        return STATUS_NOT_FOUND;
-    }
     if (status == STATUS_OK) {
         *near = count;
         found->last_offset = index->file.base_offset + load_i32(entry);
@@ -57,14 +54,6 @@ enum status offset_index_find(struct log_files *files, struct offset_index *inde
 enum status offset_index_truncate(struct log_files *files, struct offset_index *index, int64_t offset)
 {
     const struct offset_key key = {offset - index->file.base_offset - 1, INT32_MAX};
-    uint8_t entry[INDEX_ENTRY_SIZE_MAX];
-    uint32_t count;
-    enum status status = index_file_search(files, &index->file, offset_entry_before, &key, 0, &count, entry);
 
-    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
-        /* Nothing that could be kept: starts anew, look-ups walk the segment until it has entries again. */
-        count = 0;
-        status = STATUS_OK;
-    }
-    return status == STATUS_OK ? index_file_truncate(files, &index->file, count) : status;
+    return index_file_truncate_at(files, &index->file, offset_entry_before, &key);
 }

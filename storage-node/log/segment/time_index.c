@@ -83,9 +83,6 @@ static enum status time_index_find(struct log_files *files, struct time_index *i
     uint32_t count;
     enum status status = index_file_search(files, &index->file, before, &key, 0, &count, found);
 
-    if (status == STATUS_OK && count == 0) {
-        status = STATUS_NOT_FOUND;
-    }
     if (status == STATUS_OK) {
         time_entry_read(index, found, entry);
     }
@@ -107,14 +104,7 @@ enum status time_index_find_below(struct log_files *files, struct time_index *in
 enum status time_index_truncate(struct log_files *files, struct time_index *index, int64_t offset)
 {
     const int64_t key = offset - index->file.base_offset;
-    uint8_t last[INDEX_ENTRY_SIZE_MAX];
-    uint32_t count;
-    enum status status = index_file_search(files, &index->file, time_entry_below, &key, 0, &count, last);
 
     index->last_known = false;
-    if (status == STATUS_NOT_FOUND || status == STATUS_CORRUPT) {
-        count = 0;
-        status = STATUS_OK;
-    }
-    return status == STATUS_OK ? index_file_truncate(files, &index->file, count) : status;
+    return index_file_truncate_at(files, &index->file, time_entry_below, &key);
 }
