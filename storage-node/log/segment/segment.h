@@ -68,7 +68,7 @@ MUST_USE enum status segment_read_header(struct log_files *files, struct segment
                                          struct batch_header *header);
 
 /* Takes note of a batch that is in the file at the end: sizes, largest timestamp, index entries. The caller wrote
- * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX beside index_flush.h. */
+ * it. Entries are written when `waiting_max` wait: INDEX_WAITING_DUE, or INDEX_WAITING_MAX while workers write. */
 MUST_USE enum status segment_note(struct log_files *files, struct segment *segment, const struct batch_place *place,
                                   uint32_t index_interval, uint16_t waiting_max);
 /* Whether so many entries of one of its indexes are not in their file. */
