@@ -616,13 +616,9 @@ enum status partition_log_find_time(struct partition_log *log, int64_t timestamp
             continue;
         }
         status = segment_seek_search(&log->files, segment, &search, &position);
-        if (status == STATUS_NOT_FOUND) {
-            continue; /* it ends with offsets that have no batch */
+        if (status == STATUS_OK) {
+            status = segment_search_time(&log->files, segment, position, &search, &place, &slice->next_offset);
         }
-        if (status != STATUS_OK) {
-            return status;
-        }
-        status = segment_search_time(&log->files, segment, position, &search, &place, &slice->next_offset);
         if (status == STATUS_OK) {
             return slice_of_batch(log, segment, &place, slice);
         }

@@ -243,21 +243,18 @@ enum status log_remove_snapshots(struct partition_log *log)
 static enum status log_thin_snapshots(struct partition_log *log, const struct offset_list *snapshots)
 {
     const bool many = snapshots->count > log->segment_count + SNAPSHOTS_SPARE;
+    enum status status = STATUS_OK;
 
-    for (size_t i = 0; i < snapshots->count; i++) {
+    for (size_t i = 0; i < snapshots->count && status == STATUS_OK; i++) {
         const int64_t offset = snapshots->offsets[i];
         const bool segment_start = log->segments[log_segment_at(log, offset)]->base_offset == offset;
         const bool stray = offset < log->segments[0]->base_offset || offset > log->log_end;
-        enum status status = STATUS_OK;
 
         if (stray || (many && !segment_start && offset < log->saved.snapshot_offset)) {
             status = segment_remove_part(&log->files, offset, SEGMENT_SNAPSHOT, "");
         }
-        if (status != STATUS_OK) {
-            return status;
-        }
     }
-    return STATUS_OK;
+    return status;
 }
 
 /* The newest of the snapshots in the list that can be used; *from is where batches tell more. */

@@ -156,9 +156,7 @@ static enum status checkpoint_draft_write_kind(const struct checkpoint_draft *dr
 
     buffer_init(&text);
     buffer_append_format(&text, "%d\n%" PRIu32 "\n", owners ? OWNERS_VERSION : 0, draft->count);
-    if (draft->lines.size > 0) {
-        buffer_append(&text, draft->lines.data, draft->lines.size);
-    }
+    buffer_append(&text, draft->lines.data, draft->lines.size);
     if (owners) {
         checkpoint_sum(text.data, text.size, sum);
         buffer_append(&text, sum, SUM_SIZE);

@@ -53,20 +53,13 @@ static bool metadata_parse(struct string rest, struct uuid *topic_id)
     return found;
 }
 
-static bool metadata_sum(struct string text, uint32_t *sum)
+/* Whether the file's checksum is that of `id`. */
+static bool metadata_sum_is(struct string text, struct string id)
 {
-    static const char digits[] = "0123456789abcdef";
+    char sum[SUM_DIGITS + 1];
 
-    *sum = 0;
-    for (size_t i = 0; i < SUM_DIGITS; i++) {
-        const char *digit = memchr(digits, text.data[SUM_AT + i], sizeof(digits) - 1);
-
-        if (digit == NULL) {
-            return false;
-        }
-        *sum = *sum << 4 | (uint32_t)(digit - digits);
-    }
-    return true;
+    snprintf(sum, sizeof(sum), "%08" PRIx32, crc32c(id.data, id.size));
+    return memcmp(text.data + SUM_AT, sum, SUM_DIGITS) == 0;
 }
 
 /* Whether two of the first copy, the second copy and the checksum agree, about what. */
@@ -74,7 +67,6 @@ static bool metadata_agrees(struct string text, struct uuid *topic_id)
 {
     struct uuid ids[2];
     bool valid[2];
-    uint32_t sum;
 
     if (text.size < SUM_AT + SUM_DIGITS) {
         return false;
@@ -83,7 +75,7 @@ static bool metadata_agrees(struct string text, struct uuid *topic_id)
         const struct string id = {text.data + (i == 0 ? FIRST_AT : SECOND_AT), UUID_TEXT_SIZE};
 
         valid[i] = uuid_parse(id, &ids[i]) == STATUS_OK;
-        if (valid[i] && metadata_sum(text, &sum) && crc32c(id.data, id.size) == sum) {
+        if (valid[i] && metadata_sum_is(text, id)) {
             *topic_id = ids[i];
             return true;
         }

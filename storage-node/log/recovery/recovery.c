@@ -90,7 +90,6 @@ static enum status recovery_remove_leftovers(struct recovery *recovery)
             status = log_file_remove(files, name); /* may be missing: one of these was written again since */
         }
     }
-    buffer_deinit(&recovery->leftovers);
     return status;
 }
 
