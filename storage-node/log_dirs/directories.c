@@ -78,7 +78,7 @@ struct directories {
     char *cluster_id;
     bool caught_up;
     struct map places; /* by name */
-    struct missing_logs missing;
+    struct map missing; /* of struct missing_log */
     struct future_logs unfinished;
 };
 
@@ -434,7 +434,7 @@ enum status directories_open(const struct directories_options *options, struct d
     directories->items = memory_alloc_zero(options->count, sizeof(*directories->items));
     directories->ids = memory_alloc_zero(options->count, sizeof(*directories->ids));
     map_init(&directories->places);
-    missing_logs_init(&directories->missing);
+    map_init(&directories->missing);
     for (size_t i = 0; i < options->count; i++) {
         directories->items[i].path = memory_copy_text(options->paths[i].data, options->paths[i].size);
         directories->items[i].last_epoch = -1;
@@ -655,7 +655,7 @@ static void directory_begin_owners(struct directories *directories, struct direc
             }
         }
     }
-    for (at = 0; (missing = missing_logs_next(&directories->missing, &at)) != NULL;) {
+    for (at = 0; (missing = map_next(&directories->missing, &at)) != NULL;) {
         if (&directories->items[missing->directory] == directory && !uuid_is_zero(missing->owner)) {
             checkpoint_owners_add(&owners, missing->name, missing->owner, 0, 0);
         }

@@ -21,31 +21,25 @@ static void missing_free(struct missing_log *log)
     memory_free(log);
 }
 
-void missing_logs_init(struct missing_logs *missing)
-{
-    map_init(&missing->logs);
-}
-
-void missing_logs_deinit(struct missing_logs *missing)
+void missing_logs_deinit(struct map *missing)
 {
     struct missing_log *log;
     size_t at = 0;
 
-    while ((log = map_next(&missing->logs, &at)) != NULL) {
+    while ((log = map_next(missing, &at)) != NULL) {
         missing_free(log);
     }
-    map_deinit(&missing->logs);
+    map_deinit(missing);
 }
 
-void missing_logs_note(struct missing_logs *missing, struct string name, uint16_t directory, struct uuid owner,
-                       int64_t end)
+void missing_logs_note(struct map *missing, struct string name, uint16_t directory, struct uuid owner, int64_t end)
 {
-    struct missing_log *log = map_find(&missing->logs, missing_hash(name), missing_is, &name);
+    struct missing_log *log = map_find(missing, missing_hash(name), missing_is, &name);
 
     if (log == NULL) {
         log = memory_alloc_zero(1, sizeof(*log));
         log->name = memory_copy_text(name.data, name.size);
-        map_insert(&missing->logs, missing_hash(name), log);
+        map_insert(missing, missing_hash(name), log);
     } else if (uuid_is_zero(log->owner) ? log->end > 0 && log->directory == directory : log->end >= end) {
         log->owner = uuid_is_zero(log->owner) ? owner : log->owner;
         return;
@@ -55,21 +49,16 @@ void missing_logs_note(struct missing_logs *missing, struct string name, uint16_
     log->directory = directory;
 }
 
-int64_t missing_logs_take(struct missing_logs *missing, struct string name, struct uuid owner)
+int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner)
 {
-    struct missing_log *log = map_find(&missing->logs, missing_hash(name), missing_is, &name);
+    struct missing_log *log = map_find(missing, missing_hash(name), missing_is, &name);
     int64_t end;
 
     if (log == NULL || !uuid_equal(log->owner, owner)) {
         return 0;
     }
     end = log->end;
-    map_remove(&missing->logs, missing_hash(name), log);
+    map_remove(missing, missing_hash(name), log);
     missing_free(log);
     return end;
-}
-
-const struct missing_log *missing_logs_next(const struct missing_logs *missing, size_t *at)
-{
-    return map_next(&missing->logs, at);
 }

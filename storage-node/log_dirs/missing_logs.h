@@ -14,21 +14,14 @@ struct missing_log {
     uint16_t directory; /* the log directory whose checkpoints list it */
 };
 
-struct missing_logs {
-    struct map logs; /* by name */
-};
-
-void missing_logs_init(struct missing_logs *missing);
-void missing_logs_deinit(struct missing_logs *missing);
+/* `missing` is a map of struct missing_log, by name. This frees the map and its entries. */
+void missing_logs_deinit(struct map *missing);
 /* Records a checkpoint entry. A directory's high watermark is noted first, without an owner. Its recovery point adds
  * the owner, but sets `end` only if there was no high watermark, because a follower may have truncated uncommitted
  * records. Among several directories, the highest offset wins. */
-void missing_logs_note(struct missing_logs *missing, struct string name, uint16_t directory, struct uuid owner,
-                       int64_t end);
+void missing_logs_note(struct map *missing, struct string name, uint16_t directory, struct uuid owner, int64_t end);
 /* Returns the end offset that the missing log of topic `owner` had; 0 if none is missing. Removes the entry, because a
  * replica that is assigned to this node again later starts empty. */
-int64_t missing_logs_take(struct missing_logs *missing, struct string name, struct uuid owner);
-/* Iterates in no particular order; *at starts at 0. Returns NULL at the end. */
-const struct missing_log *missing_logs_next(const struct missing_logs *missing, size_t *at);
+int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner);
 
 #endif
