@@ -24,7 +24,7 @@ struct copied {
 struct log_copy {
     struct disk *disk;
     char *directory; /* the log's final path */
-    char *making;    /* the path of the copy until it is complete; NULL: no valid name exists */
+    char *future;    /* the path of the copy until it is complete; NULL: no valid name exists */
     char *source;    /* the log's current path */
     char *retired;   /* the old directory's path after its rename; NULL: none */
     struct uuid unique;
@@ -39,27 +39,27 @@ struct log_copy {
 struct log_copy *log_copy_create(struct disk *disk, const char *directory, struct uuid unique)
 {
     struct log_copy *copy = memory_alloc_zero(1, sizeof(*copy));
-    char making[DISK_PATH_MAX];
+    char future[DISK_PATH_MAX];
 
     copy->disk = disk;
     copy->unique = unique;
     copy->directory = memory_copy_text(directory, strlen(directory));
-    if (partition_directory_name(directory, unique, PARTITION_DIRECTORY_FUTURE, making) == STATUS_OK) {
-        copy->making = memory_copy_text(making, strlen(making));
+    if (partition_directory_name(directory, unique, PARTITION_DIRECTORY_FUTURE, future) == STATUS_OK) {
+        copy->future = memory_copy_text(future, strlen(future));
     }
     return copy;
 }
 
 void log_copy_destroy(struct log_copy *copy)
 {
-    if (copy->left && !copy->made && !copy->finished && copy->making != NULL) {
-        (void)!disk_make_directory(copy->disk, copy->making); /* otherwise the next start would not know of the move */
+    if (copy->left && !copy->made && !copy->finished && copy->future != NULL) {
+        (void)!disk_make_directory(copy->disk, copy->future); /* otherwise the next start would not know of the move */
     } else if (copy->made && !copy->finished && !copy->left) {
-        (void)!partition_directory_remove(copy->disk, copy->making); /* after a failure the next start tries again */
+        (void)!partition_directory_remove(copy->disk, copy->future); /* after a failure the next start tries again */
     }
     memory_free(copy->retired);
     memory_free(copy->directory);
-    memory_free(copy->making);
+    memory_free(copy->future);
     memory_free(copy->source);
     memory_free(copy->segments);
     memory_free(copy);
@@ -167,7 +167,7 @@ static enum status copy_open(const struct log_copy *copy, const char *name, stru
 
     *file = (struct copy_file){0};
     if (status == STATUS_OK) {
-        status = path_join(copy->making, name, to);
+        status = path_join(copy->future, name, to);
     }
     if (status == STATUS_OK) {
         status = disk_open(copy->disk, from, FILE_READ, &file->from);
@@ -263,16 +263,16 @@ static enum status copy_make(struct log_copy *copy)
 {
     enum status status;
 
-    if (copy->making == NULL) {
+    if (copy->future == NULL) {
         return STATUS_TOO_LARGE;
     }
     if (copy->made) {
         return STATUS_OK;
     }
-    status = disk_make_directory(copy->disk, copy->making);
-    if (status != STATUS_OK && partition_directory_remove(copy->disk, copy->making) == STATUS_OK) {
+    status = disk_make_directory(copy->disk, copy->future);
+    if (status != STATUS_OK && partition_directory_remove(copy->disk, copy->future) == STATUS_OK) {
         /* The directory was left by an earlier process, and the log may have changed since: start over. */
-        status = disk_make_directory(copy->disk, copy->making);
+        status = disk_make_directory(copy->disk, copy->future);
     }
     copy->made = status == STATUS_OK;
     return status;
@@ -306,25 +306,25 @@ enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *co
 
 /* --- finishing --- */
 
-struct copy_rest {
+struct copy_remainder {
     const struct log_copy *copy;
     enum status status;
     bool trimmed; /* the old directory has TRIMMED_FILE_NAME */
 };
 
 /* Visits a file of the old directory, whose log is detached, and copies it unless that was done with its segment. */
-static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
+static void copy_remaining_file(void *context, const char *name, enum disk_kind kind)
 {
-    struct copy_rest *rest = context;
+    struct copy_remainder *remainder = context;
     const struct copied *segment;
     enum segment_part part;
     int64_t offset;
 
-    if (kind != DISK_FILE || rest->status != STATUS_OK) {
+    if (kind != DISK_FILE || remainder->status != STATUS_OK) {
         return;
     }
     if (segment_name_parse(name, &offset, &part)) {
-        segment = copy_find(rest->copy, offset);
+        segment = copy_find(remainder->copy, offset);
         if (part == SEGMENT_LOG || (segment != NULL && segment->whole)) {
             return;
         }
@@ -333,23 +333,23 @@ static void copy_rest_name(void *context, const char *name, enum disk_kind kind)
                strcmp(name, TRIMMED_FILE_NAME) != 0) {
         return;
     }
-    rest->trimmed = rest->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
-    rest->status = copy_whole(rest->copy, name);
+    remainder->trimmed = remainder->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
+    remainder->status = copy_whole(remainder->copy, name);
 }
 
 /* Visits a file of the new directory, and deletes it if retention has deleted its segment since it was copied. */
 static void copy_drop_name(void *context, const char *name, enum disk_kind kind)
 {
-    struct copy_rest *rest = context;
+    struct copy_remainder *remainder = context;
     char path[DISK_PATH_MAX];
     enum segment_part part;
     int64_t offset;
 
-    if (kind == DISK_FILE && rest->status == STATUS_OK && segment_name_parse(name, &offset, &part) &&
-        part != SEGMENT_SNAPSHOT && copy_find(rest->copy, offset) == NULL) {
-        rest->status = path_join(rest->copy->making, name, path);
-        if (rest->status == STATUS_OK) {
-            rest->status = disk_remove(rest->copy->disk, path);
+    if (kind == DISK_FILE && remainder->status == STATUS_OK && segment_name_parse(name, &offset, &part) &&
+        part != SEGMENT_SNAPSHOT && copy_find(remainder->copy, offset) == NULL) {
+        remainder->status = path_join(remainder->copy->future, name, path);
+        if (remainder->status == STATUS_OK) {
+            remainder->status = disk_remove(remainder->copy->disk, path);
         }
     }
 }
@@ -364,13 +364,13 @@ static enum status copy_note_trimmed(const struct log_copy *copy, const struct p
     if (log->config.durability != DURABILITY_FSYNC || log->head_doubtful || log->segments[0]->base_offset == 0) {
         return STATUS_OK;
     }
-    status = path_join(copy->making, TRIMMED_FILE_NAME, path);
+    status = path_join(copy->future, TRIMMED_FILE_NAME, path);
     return status == STATUS_OK ? path_probe(copy->disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
 
-static enum status copy_rest(struct log_copy *copy, const struct partition_log *log)
+static enum status copy_remainder(struct log_copy *copy, const struct partition_log *log)
 {
-    struct copy_rest rest = {.copy = copy};
+    struct copy_remainder remainder = {.copy = copy};
     enum status status;
 
     for (size_t i = 0; i < copy->count; i++) {
@@ -382,21 +382,21 @@ static enum status copy_rest(struct log_copy *copy, const struct partition_log *
             }
         }
     }
-    status = disk_list(copy->disk, copy->source, copy_rest_name, &rest);
-    if (status == STATUS_OK && rest.status == STATUS_OK) {
-        status = disk_list(copy->disk, copy->making, copy_drop_name, &rest);
+    status = disk_list(copy->disk, copy->source, copy_remaining_file, &remainder);
+    if (status == STATUS_OK && remainder.status == STATUS_OK) {
+        status = disk_list(copy->disk, copy->future, copy_drop_name, &remainder);
     }
-    if (status == STATUS_OK && rest.status == STATUS_OK && !rest.trimmed) {
+    if (status == STATUS_OK && remainder.status == STATUS_OK && !remainder.trimmed) {
         status = copy_note_trimmed(copy, log);
     }
-    return status == STATUS_OK ? rest.status : status;
+    return status == STATUS_OK ? remainder.status : status;
 }
 
 /* Marks the copy as the newer of the two directories, durably, and then gives it its final name. */
 static enum status copy_name(struct log_copy *copy)
 {
     char path[DISK_PATH_MAX];
-    enum status status = path_join(copy->making, LOG_MOVED_NAME, path);
+    enum status status = path_join(copy->future, LOG_MOVED_NAME, path);
 
     if (status == STATUS_OK) {
         status = disk_write_file(copy->disk, path, FILE_WRITE | FILE_CREATE, bytes_of("\n", 1));
@@ -405,17 +405,17 @@ static enum status copy_name(struct log_copy *copy)
         status = disk_sync_file(copy->disk, path);
     }
     if (status == STATUS_OK) {
-        status = disk_sync_directory(copy->disk, copy->making);
+        status = disk_sync_directory(copy->disk, copy->future);
     }
     if (status == STATUS_OK) {
-        status = disk_rename(copy->disk, copy->making, copy->directory);
+        status = disk_rename(copy->disk, copy->future, copy->directory);
     }
     if (status != STATUS_OK) {
         return status;
     }
     status = disk_sync_parent(copy->disk, copy->directory);
-    if (status != STATUS_OK && disk_rename(copy->disk, copy->directory, copy->making) == STATUS_OK) {
-        (void)!disk_sync_parent(copy->disk, copy->making); /* deleting the copy syncs again */
+    if (status != STATUS_OK && disk_rename(copy->disk, copy->directory, copy->future) == STATUS_OK) {
+        (void)!disk_sync_parent(copy->disk, copy->future); /* deleting the copy syncs again */
         return status;
     }
     /* A copy that keeps its final name wins at the next start, so the log must not go on in the old directory. */
@@ -448,7 +448,7 @@ static enum status copy_finish(struct log_copy *copy, struct partition_log *log)
         status = copy_make(copy);
     }
     if (status == STATUS_OK) {
-        status = copy_rest(copy, log);
+        status = copy_remainder(copy, log);
     }
     return status == STATUS_OK ? copy_name(copy) : status;
 }

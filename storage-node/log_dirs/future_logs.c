@@ -3,17 +3,17 @@
 
 #include "common/base/memory.h"
 
-void future_logs_deinit(struct future_logs *unfinished)
+void future_logs_deinit(struct future_logs *logs)
 {
-    for (size_t i = 0; i < unfinished->count; i++) {
-        memory_free(unfinished->moves[i].name);
+    for (size_t i = 0; i < logs->count; i++) {
+        memory_free(logs->moves[i].name);
     }
-    memory_free(unfinished->moves);
+    memory_free(logs->moves);
 }
 
-void future_logs_note(struct future_logs *unfinished, const struct log_directory_entry *entry, uint16_t directory)
+void future_logs_note(struct future_logs *logs, const struct log_directory_entry *entry, uint16_t directory)
 {
-    unfinished->moves = memory_resize(unfinished->moves, unfinished->count + 1, sizeof(*unfinished->moves));
-    unfinished->moves[unfinished->count++] = (struct future_log){
+    logs->moves = memory_resize(logs->moves, logs->count + 1, sizeof(*logs->moves));
+    logs->moves[logs->count++] = (struct future_log){
         .name = memory_copy_text(entry->name, entry->partition_size), .directory = directory, .unique = entry->unique};
 }

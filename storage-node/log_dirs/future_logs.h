@@ -16,7 +16,7 @@ struct future_logs {
     size_t count;
 };
 
-void future_logs_deinit(struct future_logs *unfinished);
-void future_logs_note(struct future_logs *unfinished, const struct log_directory_entry *entry, uint16_t directory);
+void future_logs_deinit(struct future_logs *logs);
+void future_logs_note(struct future_logs *logs, const struct log_directory_entry *entry, uint16_t directory);
 
 #endif

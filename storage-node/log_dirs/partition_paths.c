@@ -224,37 +224,37 @@ static enum status source_has_grown(struct disk *disk, char *source, char *copy,
     return status;
 }
 
-/* Deletes the source of a completed move. Any other copy may hold records that `kept` lacks, and is only set aside. */
-static enum status copy_discard(struct disk *disk, const struct claim *kept, const struct claim *other,
+/* Deletes the source of a completed move. Another copy may hold records that `current` lacks, so it is set aside. */
+static enum status copy_discard(struct disk *disk, const struct claim *current, const struct claim *other,
                                 struct uuid unique)
 {
     enum status status;
 
-    if (!kept->moved || (other->moved && kept->noted) || other->noted) {
+    if (!current->moved || (other->moved && current->noted) || other->noted) {
         return obsolete_copy_set_aside(disk, other->path, unique);
     }
     status = partition_directory_remove(disk, other->path);
     /* The note is deleted next. */
-    return status == STATUS_OK && kept->noted ? disk_sync_parent(disk, other->path) : status;
+    return status == STATUS_OK && current->noted ? disk_sync_parent(disk, other->path) : status;
 }
 
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name)
 {
     struct claim claims[2];
     bool grown = false;
-    int kept;
+    int current;
 
     for (int i = 0; i < 2; i++) {
         claim_read(disk, &copies[i], copies[1 - i].id, name, &claims[i]);
     }
-    kept = claims_compare(claims);
+    current = claims_compare(claims);
     /* A marker without a note is of a move that was interrupted before the log went on in the target. */
-    if (kept < 0 || (!claims[kept].noted &&
-                     source_has_grown(disk, claims[1 - kept].path, claims[kept].path, &grown) != STATUS_OK)) {
+    if (current < 0 || (!claims[current].noted &&
+                        source_has_grown(disk, claims[1 - current].path, claims[current].path, &grown) != STATUS_OK)) {
         return -1;
     }
-    kept = grown ? 1 - kept : kept;
-    if (copy_discard(disk, &claims[kept], &claims[1 - kept], copies[kept].id) != STATUS_OK) {
+    current = grown ? 1 - current : current;
+    if (copy_discard(disk, &claims[current], &claims[1 - current], copies[current].id) != STATUS_OK) {
         return -1;
     }
     for (int i = 0; i < 2; i++) {
@@ -262,5 +262,5 @@ int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], c
             (void)!disk_remove(disk, claims[i].note); /* it has no effect without a second copy */
         }
     }
-    return kept;
+    return current;
 }

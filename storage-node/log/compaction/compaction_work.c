@@ -281,7 +281,7 @@ static enum status target_finish(struct compaction_job *job)
 
 /* Whether the next source can be joined into the target after the current one. The sizes before compaction count, so
  * segments that shrink now are joined by the next compaction. */
-static bool source_goes_on(const struct compaction_job *job)
+static bool source_joins_next(const struct compaction_job *job)
 {
     const struct compaction_source *source = &job->sources[job->at];
     const struct compaction_source *next = source + 1;
@@ -313,13 +313,13 @@ static enum status source_open(struct compaction_job *job)
         job->target = segment_create(source->base_offset, 0);
         status = segment_begin_beside(&job->files, job->target, SEGMENT_COMPACTED);
     }
-    job->goes_on = source_goes_on(job);
+    job->joins_next = source_joins_next(job);
     return status;
 }
 
 static void source_close(struct compaction_job *job)
 {
-    if (!job->learning && (job->goes_on || job->changed)) {
+    if (!job->learning && (job->joins_next || job->changed)) {
         job->replaced[job->replaced_count++] = job->file;
     } else {
         file_unref(job->file);
@@ -383,7 +383,7 @@ static enum status job_learn(struct compaction_job *job, struct bytes batch, con
 
 static enum status job_rewrite(struct compaction_job *job, struct bytes batch, const struct batch_header *header)
 {
-    const bool last = job->cursor.next == job->sources[job->at].size && !job->goes_on;
+    const bool last = job->cursor.next == job->sources[job->at].size && !job->joins_next;
     /* A replica that copies this log learns from the batches where each leader epoch begins. If it saw a later offset,
      * then as leader it would let a returning follower keep uncommitted records of the previous epoch below that. */
     const bool begins_epoch = header->partition_leader_epoch > job->leader_epoch;
@@ -429,7 +429,7 @@ static enum status job_end_source(struct compaction_job *job)
     }
     if (job->learning) {
         job->rules.keys_end = job->sources[job->at].end_offset;
-    } else if (job->goes_on) {
+    } else if (job->joins_next) {
         job->changed = true;
     } else if (job->changed) {
         ASSERT(job->target->end_offset <= job->sources[job->at].end_offset);
@@ -458,7 +458,7 @@ static void job_note_index(struct compaction_job *job, int64_t base_offset, bool
 }
 
 /* Reads the next segment's aborted transaction index. */
-static enum status job_read_fates(struct compaction_job *job, uint64_t *spent)
+static enum status job_read_outcomes(struct compaction_job *job, uint64_t *spent)
 {
     struct txn_index_entry *entries;
     size_t count;
@@ -485,7 +485,7 @@ static enum status job_step(struct compaction_job *job, uint64_t *spent)
     enum status status;
 
     if (job->index_at < job->index_count) {
-        return job_read_fates(job, spent);
+        return job_read_outcomes(job, spent);
     }
     if (job->at == job->source_count) {
         return STATUS_END;
@@ -517,7 +517,7 @@ void compaction_work(struct env_job *base)
     struct compaction_job *job = CONTAINER_OF(base, struct compaction_job, job);
     enum status status;
     uint64_t spent = 0;
-    uint64_t rested = 0;
+    uint64_t yielded = 0;
 
     status = job_begin(job);
     job_close_replaced(job);
@@ -526,8 +526,8 @@ void compaction_work(struct env_job *base)
     }
     while (status == STATUS_OK && spent < SLICE_SIZE) {
         status = __atomic_load_n(&job->cancelled, __ATOMIC_RELAXED) ? STATUS_CLOSED : job_step(job, &spent);
-        if (spent - rested >= BURST_SIZE) {
-            rested = spent;
+        if (spent - yielded >= BURST_SIZE) {
+            yielded = spent;
             env_give_way(base->env);
         }
     }

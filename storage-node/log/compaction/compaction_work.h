@@ -48,7 +48,7 @@ struct compaction_job {
     uint64_t size_max;   /* bytes; limits a target that joins several sources */
     struct segment *target;
     size_t first;        /* the first source of the current or last target, whose last source precedes `at` */
-    bool goes_on;        /* the next source is joined into the target too */
+    bool joins_next;     /* the next source is joined into the target too */
     bool changed;        /* the target differs from its source */
     int32_t leader_epoch; /* of the last batch that was rewritten; at least 0, which no epoch precedes */
     struct buffer unwritten; /* batches of the target that are not in its file yet */
