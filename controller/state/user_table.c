@@ -84,7 +84,7 @@ static struct alter_user_scram_credentials_response_results *find_result(const s
                                                                          const struct change *change)
 {
     struct alter_user_scram_credentials_response *response = alteration->response;
-    struct alter_user_scram_credentials_response_results *result;
+    struct alter_user_scram_credentials_response_results *result = NULL;
 
     for (size_t i = 0; i < alteration->count; i++) {
         const struct change *before = &alteration->changes[i];
@@ -94,8 +94,11 @@ static struct alter_user_scram_credentials_response_results *find_result(const s
                 refuse(before->result, ERROR_DUPLICATE_RESOURCE,
                        STRING("A user credential cannot be altered twice in the same request"));
             }
-            return before->result;
+            result = before->result;
         }
+    }
+    if (result != NULL) {
+        return result;
     }
     result = &response->results[response->results_count++];
     alter_user_scram_credentials_response_results_init(result);

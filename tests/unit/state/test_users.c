@@ -138,6 +138,28 @@ static void a_user_changes_as_a_whole(void **state)
     assert_int_equal(image_credential_count(fixture->image), 2);
 }
 
+/* A second removal of one credential could not be replayed, and would fail the changes of all users in the request. */
+static void a_repeated_change_is_found_after_another_mechanism(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct wish changes[] = {{"a", SASL_SCRAM_SHA_256, 0},
+                                   {"a", SASL_SCRAM_SHA_512, 0},
+                                   {"a", SASL_SCRAM_SHA_512, 0},
+                                   {"b", SASL_SCRAM_SHA_512, 4096}};
+    struct alter_user_scram_credentials_response response;
+
+    assert_int_equal(alter_one(fixture, "a", SASL_SCRAM_SHA_256, 4096), ERROR_NONE);
+    commit(fixture);
+    assert_int_equal(alter_one(fixture, "a", SASL_SCRAM_SHA_512, 4096), ERROR_NONE);
+    commit(fixture);
+    alter(fixture, changes, ARRAY_COUNT(changes), &response);
+    assert_int_equal(response.results_count, 2);
+    assert_int_equal(response.results[0].error_code, ERROR_DUPLICATE_RESOURCE);
+    assert_int_equal(response.results[1].error_code, ERROR_NONE);
+    commit(fixture);
+    assert_int_equal(image_credential_count(fixture->image), 3);
+}
+
 /* What earlier releases cannot read is not written for them, and they are not let in while it is there. */
 static void users_need_the_metadata_version(void **state)
 {
@@ -157,6 +179,7 @@ int run_user_tests(void)
         cmocka_unit_test_setup_teardown(passwords_come_and_go, set_up, fixture_teardown),
         cmocka_unit_test_setup_teardown(what_is_not_acceptable_is_refused, set_up, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_user_changes_as_a_whole, set_up, fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_repeated_change_is_found_after_another_mechanism, set_up, fixture_teardown),
         cmocka_unit_test_setup_teardown(users_need_the_metadata_version, set_up, fixture_teardown),
     };
 
