@@ -28,8 +28,6 @@
 #define REQUESTS_IN_FLIGHT_MAX THRESHOLD("controller.requests_in_flight", 64, 2, 4)
 #define FORWARDED_MAX 4096
 
-struct controller;
-
 struct door {
     struct controller *controller;
     uint32_t index;
@@ -432,11 +430,6 @@ bool controller_is_active(const struct controller *controller)
 const struct image *controller_image(const struct controller *controller)
 {
     return controller->machine->image;
-}
-
-struct uuid controller_cluster_id(const struct controller *controller)
-{
-    return controller->options.cluster_id;
 }
 
 void controller_quorum_status(const struct controller *controller, struct quorum_status *status)

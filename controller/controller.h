@@ -86,7 +86,6 @@ uint16_t controller_port(const struct controller *controller, size_t index);
 bool controller_is_active(const struct controller *controller);
 /* The committed metadata, borrowed for the turn. */
 const struct image *controller_image(const struct controller *controller);
-struct uuid controller_cluster_id(const struct controller *controller);
 void controller_quorum_status(const struct controller *controller, struct quorum_status *status);
 /* For checkers. */
 const struct quorum *controller_quorum(const struct controller *controller);

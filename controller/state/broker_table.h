@@ -1,5 +1,4 @@
-/* Decisions about nodes (KIP-631): registration, heartbeats, fencing, controlled shutdown, leaving for good; and
- * controllers' registration (KIP-919).
+/* Decisions about nodes (KIP-631): registration, heartbeats, fencing, controlled shutdown, leaving for good.
  *
  *                     register                caught up to its registration
  *     (unknown) ----------------> fenced <-------------------------------> unfenced
@@ -23,8 +22,6 @@ struct broker_heartbeat_request;
 struct broker_heartbeat_response;
 struct broker_registration_request;
 struct broker_registration_response;
-struct controller_registration_request;
-struct controller_registration_response;
 struct unregister_broker_request;
 struct unregister_broker_response;
 
@@ -49,8 +46,5 @@ void broker_table_unregister(const struct decision *decision, const struct unreg
 
 /* STALE_BROKER_EPOCH unless a node with this id and epoch is registered, else NONE. */
 enum kafka_error broker_table_check_epoch(const struct image *image, int32_t broker_id, int64_t epoch);
-
-void controller_table_register(const struct decision *decision, const struct controller_registration_request *request,
-                               struct controller_registration_response *response);
 
 #endif

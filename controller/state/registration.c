@@ -1,4 +1,4 @@
-/* Registration of nodes and controllers, as decisions. */
+/* Registration of nodes, as decisions. */
 #include "controller/state/broker_table.h"
 
 #include "common/base/hash.h"
@@ -7,7 +7,6 @@
 #include "controller/state/node_settings.h"
 
 #include "wire/broker_registration.h"
-#include "wire/controller_registration.h"
 
 #define FEATURES_MAX 64
 /* Bytes of the name of a listener, a feature or a rack. Every answer about the cluster repeats them for every node. */
@@ -287,36 +286,4 @@ void broker_table_register(const struct decision *decision, struct string cluste
                                               .unsynced = node_settings_unsynced(decision, request),
                                               .log_dirs = request->log_dirs,
                                               .log_dir_count = request->log_dirs_count});
-}
-
-void controller_table_register(const struct decision *decision, const struct controller_registration_request *request,
-                               struct controller_registration_response *response)
-{
-    struct register_controller_record *record;
-
-    controller_registration_response_init(response);
-    if (request->controller_id < 0 || request->listeners_count < 1 ||
-        request->listeners_count > METADATA_ENDPOINTS_MAX || request->features_count > FEATURES_MAX) {
-        response->error_code = ERROR_INVALID_REGISTRATION;
-        response->error_message = STRING("A controller registration requires a valid id and 1 to 8 listeners.");
-        return;
-    }
-    record = record_list_add(decision->records, METADATA_REGISTER_CONTROLLER_RECORD);
-    record->controller_id = request->controller_id;
-    record->incarnation_id = request->incarnation_id;
-    record->end_points_count = request->listeners_count;
-    record->end_points = arena_need(decision->arena, (size_t)request->listeners_count, sizeof(*record->end_points));
-    for (int32_t i = 0; i < request->listeners_count; i++) {
-        record->end_points[i].name = request->listeners[i].name;
-        record->end_points[i].host = request->listeners[i].host;
-        record->end_points[i].port = request->listeners[i].port;
-        record->end_points[i].security_protocol = request->listeners[i].security_protocol;
-    }
-    record->features_count = request->features_count;
-    record->features = arena_need(decision->arena, (size_t)request->features_count, sizeof(*record->features));
-    for (int32_t i = 0; i < request->features_count; i++) {
-        record->features[i].name = request->features[i].name;
-        record->features[i].min_supported_version = request->features[i].min_supported_version;
-        record->features[i].max_supported_version = request->features[i].max_supported_version;
-    }
 }

@@ -16,7 +16,6 @@
 struct creation {
     const struct decision *decision;
     const struct create_topics_request *request;
-    struct create_topics_response *response;
     struct placement placement;
     struct topic_name_search names;
     struct prng prng;
@@ -271,7 +270,6 @@ void topic_table_create(const struct decision *decision, const struct create_top
 {
     struct creation creation = {.decision = decision,
                                 .request = request,
-                                .response = response,
                                 .partitions_left = assignment_partitions_left(decision->image)};
     const enum repeat *repeats = find_repeats(decision, request, false);
     const enum repeat *collisions = find_repeats(decision, request, true);

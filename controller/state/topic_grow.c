@@ -10,7 +10,6 @@
 struct growth {
     const struct decision *decision;
     const struct create_partitions_request *request;
-    struct create_partitions_response *response;
     struct placement placement;
     int32_t partitions_left;
 };
@@ -96,7 +95,6 @@ void topic_table_grow(const struct decision *decision, const struct create_parti
 {
     struct growth growth = {.decision = decision,
                             .request = request,
-                            .response = response,
                             .partitions_left = assignment_partitions_left(decision->image)};
     struct bytes *names = arena_need(decision->arena, (size_t)request->topics_count, sizeof(*names));
     const enum repeat *repeats;

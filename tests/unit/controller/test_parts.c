@@ -42,11 +42,11 @@ static void a_sole_voter_makes_up_a_cluster_and_stays_with_it(void **state)
 
     cluster->options[0].cluster_id = UUID_ZERO;
     cluster_start(cluster, 0);
-    id = controller_cluster_id(cluster->controllers[0]);
+    id = controller_machine(cluster->controllers[0])->options.quorum.cluster_id;
     assert_false(uuid_is_zero(id));
     cluster_stop(cluster, 0);
     cluster_start(cluster, 0);
-    assert_true(uuid_equal(controller_cluster_id(cluster->controllers[0]), id));
+    assert_true(uuid_equal(controller_machine(cluster->controllers[0])->options.quorum.cluster_id, id));
 }
 
 static void several_voters_need_a_cluster_id(void **state)
