@@ -5,10 +5,8 @@
 #include "common/runtime/runtime.h"
 #include "common/runtime/service.h"
 #include "common/trace/trace.h"
-#include "controller/arguments.h"
 #include "controller/controller.h"
 #include "controller/controller_monitor.h"
-#include "controller/process_log.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -20,8 +18,17 @@
 /* Of the descriptors, kept back for the log, snapshots and connections to the other controllers. */
 #define DESCRIPTORS_OWN 96
 #define EXIT_USAGE 2
+#define ARGUMENTS_USAGE "usage: millrace-controller --config FILE [--set KEY=VALUE]... [--check-config]"
+#define SETTINGS_MAX 128
 
 extern char **environ;
+
+struct arguments {
+    const char *config; /* NULL: everything comes from the environment and --set */
+    const char *settings[SETTINGS_MAX];
+    size_t setting_count;
+    bool check; /* print the configuration instead of running */
+};
 
 struct program {
     uint64_t descriptor_limit;
@@ -156,6 +163,26 @@ static void report_problem(void *context, const char *problem)
     (void)complain(problem, EXIT_FAILURE);
 }
 
+/* Installs the process's log on standard error, and writes the warnings of the configuration into it. `from` receives
+ * the name on its lines, and must outlive it. */
+static struct trace *start_log(const struct config *config, char *from, size_t from_size)
+{
+    struct trace_options options = trace_options_stderr();
+    struct trace *trace;
+
+    /* Words that the schema does not allow cannot be in there; the defaults would stand. */
+    (void)!trace_level_parse(string_of(config_string(config, "log.level")), &options.level);
+    (void)!trace_format_parse(string_of(config_string(config, "log.format")), &options.format);
+    snprintf(from, from_size, "controller-%d", (int)config_int32(config, "node.id"));
+    options.from = from;
+    trace = trace_create(&options);
+    trace_install(trace);
+    for (size_t i = 0; i < config_warning_count(config); i++) {
+        trace_warn("config", T_TEXT("warning", config_warning_at(config, i)));
+    }
+    return trace;
+}
+
 static int start(struct program *program, const struct arguments *arguments)
 {
     const struct config_inputs inputs = {.disk = runtime_loop_env(program->loop)->disk,
@@ -168,7 +195,6 @@ static int start(struct program *program, const struct arguments *arguments)
     struct controller_options options;
     struct config_problem problem;
     struct arena arena;
-    struct process_log log;
     int code;
 
     if (config_read(controller_config_schema(), &inputs, &program->config, &problem) != STATUS_OK) {
@@ -180,13 +206,36 @@ static int start(struct program *program, const struct arguments *arguments)
     } else if (arguments->check) {
         code = check_config(program->config);
     } else {
-        process_log_start(&log, program->config, "controller");
+        char from[32];
+        struct trace *trace = start_log(program->config, from, sizeof(from));
+
         code = serve(program, &options, &problem);
-        process_log_stop(&log);
+        trace_install(NULL);
+        trace_destroy(trace);
     }
     arena_deinit(&arena);
     config_destroy(program->config);
     return code;
+}
+
+/* Borrows `texts`, of which the first is the program's name. False if they are not understood. */
+static bool arguments_parse(struct arguments *arguments, int count, char **texts)
+{
+    *arguments = (struct arguments){0};
+    for (int i = 1; i < count; i++) {
+        const bool more = i + 1 < count;
+
+        if (strcmp(texts[i], "--config") == 0 && more) {
+            arguments->config = texts[++i];
+        } else if (strcmp(texts[i], "--set") == 0 && more && arguments->setting_count < SETTINGS_MAX) {
+            arguments->settings[arguments->setting_count++] = texts[++i];
+        } else if (strcmp(texts[i], "--check-config") == 0) {
+            arguments->check = true;
+        } else {
+            return false;
+        }
+    }
+    return true;
 }
 
 int main(int count, char **texts)
