@@ -1,5 +1,5 @@
-/* The requests that controllers answer: one file per request, each with its handler; routes.c has the table. `service`
- * of a request is the machine.
+/* The requests that controllers answer. routes.c has the table of all of them, and write_table.c that of the writes;
+ * each read has a file with its handler. `service` of a request is the machine.
  *
  * Reads are answered by any controller from its committed image. Writes are decided by the active controller and
  * answered when their records are applied; other controllers pass them on (KIP-919). */
@@ -31,11 +31,6 @@ struct api_write {
     /* Comes from a node that has to find the active controller itself: not passed on. */
     bool direct;
 };
-
-/* The size of a decision that is in proportion to its request. */
-size_t api_write_size(const struct rpc_request *request);
-/* The same for one that places new `partitions`. */
-size_t api_write_size_placed(const struct rpc_request *request, int64_t partitions);
 
 /* Ascending by key. */
 const struct rpc_route *api_routes(size_t *count);
@@ -89,21 +84,10 @@ void api_list_config_resources(struct rpc_request *request);
 void api_list_partition_reassignments(struct rpc_request *request);
 void api_describe_topic_partitions(struct rpc_request *request);
 
-extern const struct api_write api_create_topics;
-extern const struct api_write api_delete_topics;
-extern const struct api_write api_alter_configs;
-extern const struct api_write api_alter_partition;
-extern const struct api_write api_alter_partition_reassignments;
-extern const struct api_write api_alter_user_scram_credentials;
-extern const struct api_write api_assign_replicas_to_dirs;
-extern const struct api_write api_create_partitions;
-extern const struct api_write api_elect_leaders;
-extern const struct api_write api_incremental_alter_configs;
-extern const struct api_write api_broker_registration;
-extern const struct api_write api_broker_heartbeat;
-extern const struct api_write api_unregister_broker;
-extern const struct api_write api_update_features;
-extern const struct api_write api_allocate_producer_ids;
+/* For the rows of write_table.c. */
+void api_decide_heartbeat(const struct decision *decision, struct rpc_request *request);
+void api_decide_registration(const struct decision *decision, struct rpc_request *request);
+void api_registered(struct machine *machine, struct rpc_request *request, int64_t offset);
 
 /* Of CLUSTER_METADATA_TOPIC. */
 extern const struct uuid metadata_topic_id;

@@ -20,7 +20,7 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
     }
 }
 
-static void decide(const struct decision *decision, struct rpc_request *request)
+void api_decide_heartbeat(const struct decision *decision, struct rpc_request *request)
 {
     struct machine *machine = api_machine(request);
     const struct broker_heartbeat_request *body = request->body;
@@ -34,6 +34,3 @@ static void decide(const struct decision *decision, struct rpc_request *request)
     sessions_arm(machine);
     elections_continue(machine, decision);
 }
-
-const struct api_write api_broker_heartbeat = {
-    .key = API_BROKER_HEARTBEAT, .decide = decide, .hasty = true, .direct = true};

@@ -14,7 +14,7 @@ static void heard(struct machine *machine, struct rpc_request *request, int64_t 
     api_bind_node(request, body->broker_id);
 }
 
-static void decide(const struct decision *decision, struct rpc_request *request)
+void api_decide_registration(const struct decision *decision, struct rpc_request *request)
 {
     struct machine *machine = api_machine(request);
     const struct broker_registration_request *body = request->body;
@@ -38,7 +38,7 @@ static void decide(const struct decision *decision, struct rpc_request *request)
     }
 }
 
-static void applied(struct machine *machine, struct rpc_request *request, int64_t offset)
+void api_registered(struct machine *machine, struct rpc_request *request, int64_t offset)
 {
     const struct broker_registration_request *body = request->body;
     struct broker_registration_response *response = request->response;
@@ -52,6 +52,3 @@ static void applied(struct machine *machine, struct rpc_request *request, int64_
     response->broker_epoch = broker->epoch;
     heard(machine, request, broker->epoch);
 }
-
-const struct api_write api_broker_registration = {
-    .key = API_BROKER_REGISTRATION, .decide = decide, .applied = applied, .direct = true};

@@ -45,27 +45,8 @@ static const struct rpc_route routes[] = {
      rpc_fail_describe_topic_partitions},
 };
 
-static const struct api_write *const writes[] = {
-    &api_create_topics,   &api_delete_topics,     &api_alter_configs,
-    &api_create_partitions, &api_incremental_alter_configs, &api_alter_partition,
-    &api_broker_registration, &api_broker_heartbeat,  &api_unregister_broker,
-    &api_allocate_producer_ids, &api_elect_leaders,     &api_update_features,
-    &api_alter_partition_reassignments, &api_assign_replicas_to_dirs,
-    &api_alter_user_scram_credentials,
-};
-
 const struct rpc_route *api_routes(size_t *count)
 {
     *count = ARRAY_COUNT(routes);
     return routes;
-}
-
-const struct api_write *api_write_find(int16_t key)
-{
-    for (size_t i = 0; i < ARRAY_COUNT(writes); i++) {
-        if (writes[i]->key == key) {
-            return writes[i];
-        }
-    }
-    return NULL;
 }

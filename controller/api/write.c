@@ -235,16 +235,6 @@ static void deliberated(struct rpc_request *request)
     deliberate_next(machine);
 }
 
-size_t api_write_size(const struct rpc_request *request)
-{
-    return request->named;
-}
-
-size_t api_write_size_placed(const struct rpc_request *request, int64_t partitions)
-{
-    return request->named + (partitions > 0 ? (size_t)partitions : 0);
-}
-
 static bool takes_long(const struct rpc_request *request, const struct api_write *kind)
 {
     return kind->size != NULL && kind->size(request) > RPC_LOOK_AT_ONCE;
