@@ -57,11 +57,6 @@ void api_confirm(struct rpc_request *request);
  * the node is taken for gone. */
 void api_bind_node(struct rpc_request *request, int32_t broker_id);
 
-/* True if the node that registers has replayed metadata that this quorum's log does not contain. Only on the active
- * controller. False where the node does not say, or the log no longer reaches back far enough to tell. */
-struct broker_registration_request;
-bool api_node_history_differs(struct machine *machine, const struct broker_registration_request *request);
-
 /* The response shows parts of `image`, and answers may wait behind others: keeps it until this one is sent. */
 void api_hold_image(struct rpc_request *request, const struct image *image);
 

@@ -6,6 +6,34 @@
 #include "controller/state/broker_table.h"
 #include "wire/broker_registration.h"
 
+/* Whether the node has replayed metadata that this quorum's log does not contain. A node that outlives the controllers'
+ * volumes, or their restore from a backup, must not continue from the same offset of a different history, so it sends
+ * the offset and the checksum of its last batch with each registration. Only on the active controller. False where the
+ * node does not say, or the log no longer reaches back far enough to tell. */
+static bool node_history_differs(struct machine *machine, const struct broker_registration_request *request)
+{
+    struct metadata_block *block;
+    struct batch_header header;
+    struct bytes batch;
+    bool differs;
+
+    /* Nodes only ever read committed batches, and the active controller has applied all of those. */
+    if (request->metadata_offset > image_offset(machine->image)) {
+        return true;
+    }
+    if (request->metadata_checksum < 0) {
+        return false;
+    }
+    batch = metadata_log_read(&machine->log, request->metadata_offset, 0, &block);
+    if (batch.data == NULL) {
+        return false; /* too old to compare: the node gets a snapshot, and deletes nothing without proof */
+    }
+    differs = batch_header_read(batch, &header) == STATUS_OK &&
+              (batch_last_offset(&header) != request->metadata_offset || header.crc != request->metadata_checksum);
+    metadata_block_unref(block);
+    return differs;
+}
+
 static void heard(struct machine *machine, struct rpc_request *request, int64_t epoch)
 {
     const struct broker_registration_request *body = request->body;
@@ -20,7 +48,7 @@ void api_decide_registration(const struct decision *decision, struct rpc_request
     const struct broker_registration_request *body = request->body;
     struct broker_registration_response *response = request->response;
 
-    if (string_is(body->cluster_id, machine->options.cluster_id) && api_node_history_differs(machine, body)) {
+    if (string_is(body->cluster_id, machine->options.cluster_id) && node_history_differs(machine, body)) {
         response->error_code = ERROR_OFFSET_OUT_OF_RANGE;
         return;
     }
