@@ -6,6 +6,7 @@
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
+#include "controller/state/ids.h"
 #include "wire/describe_topic_partitions.h"
 
 #include <stdlib.h>
@@ -24,16 +25,6 @@ struct page {
     int32_t first_partition;
 };
 
-static int32_t *copy_ids(struct arena *arena, const int32_t *ids, int32_t count)
-{
-    int32_t *copy = arena_need(arena, (size_t)count, sizeof(*copy));
-
-    if (count > 0) {
-        memcpy(copy, ids, (size_t)count * sizeof(*copy));
-    }
-    return copy;
-}
-
 static void fill_partition(const struct page *page, const struct partition_image *partition, int32_t index,
                            struct describe_topic_partitions_response_topics_partitions *row)
 {
@@ -45,13 +36,13 @@ static void fill_partition(const struct page *page, const struct partition_image
     row->leader_id = partition->leader;
     row->leader_epoch = partition->leader_epoch;
     row->replica_nodes_count = partition->replica_count;
-    row->replica_nodes = copy_ids(arena, partition->replicas, partition->replica_count);
+    row->replica_nodes = ids_copy(arena, partition->replicas, partition->replica_count);
     row->isr_nodes_count = partition->isr_count;
-    row->isr_nodes = copy_ids(arena, partition->isr, partition->isr_count);
+    row->isr_nodes = ids_copy(arena, partition->isr, partition->isr_count);
     row->eligible_leader_replicas_count = partition->elr_count;
-    row->eligible_leader_replicas = copy_ids(arena, partition->elr, partition->elr_count);
+    row->eligible_leader_replicas = ids_copy(arena, partition->elr, partition->elr_count);
     row->last_known_elr_count = partition->last_known_elr_count;
-    row->last_known_elr = copy_ids(arena, partition->last_known_elr, partition->last_known_elr_count);
+    row->last_known_elr = ids_copy(arena, partition->last_known_elr, partition->last_known_elr_count);
     row->offline_replicas = arena_need(arena, (size_t)partition->replica_count, sizeof(*row->offline_replicas));
     row->offline_replicas_count = 0;
     for (int16_t i = 0; i < partition->replica_count; i++) {

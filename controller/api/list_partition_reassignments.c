@@ -2,17 +2,8 @@
 #include "controller/api/api.h"
 
 #include "common/rpc/server/image_request.h"
+#include "controller/state/ids.h"
 #include "wire/list_partition_reassignments.h"
-
-static int32_t *copy_ids(struct arena *arena, const int32_t *ids, int16_t count)
-{
-    int32_t *copy = arena_need(arena, (size_t)count, sizeof(*copy));
-
-    if (count > 0) {
-        memcpy(copy, ids, (size_t)count * sizeof(*copy));
-    }
-    return copy;
-}
 
 /* Adds the partition to `row` if it is being reassigned. `left` is the most partitions that can still be added. */
 static void tell_partition(struct arena *arena, const struct topic_image *topic, int32_t index, int32_t left,
@@ -32,11 +23,11 @@ static void tell_partition(struct arena *arena, const struct topic_image *topic,
     list_partition_reassignments_response_topics_partitions_init(told);
     told->partition_index = index;
     told->replicas_count = partition.replica_count;
-    told->replicas = copy_ids(arena, partition.replicas, partition.replica_count);
+    told->replicas = ids_copy(arena, partition.replicas, partition.replica_count);
     told->adding_replicas_count = partition.adding_count;
-    told->adding_replicas = copy_ids(arena, partition.adding, partition.adding_count);
+    told->adding_replicas = ids_copy(arena, partition.adding, partition.adding_count);
     told->removing_replicas_count = partition.removing_count;
-    told->removing_replicas = copy_ids(arena, partition.removing, partition.removing_count);
+    told->removing_replicas = ids_copy(arena, partition.removing, partition.removing_count);
 }
 
 /* If `wanted` is NULL, considers all partitions of the topic. */

@@ -2,6 +2,7 @@
 #include "controller/state/assignment.h"
 
 #include "common/base/assert.h"
+#include "controller/state/ids.h"
 
 /* One partition's record and the growth of the list, and what each replica adds: ids and a directory. */
 #define PARTITION_ROOM ((size_t)480)
@@ -71,12 +72,10 @@ static enum kafka_error replicas_error(const struct decision *decision, const st
         return ERROR_INVALID_REPLICA_ASSIGNMENT;
     }
     for (int32_t i = 0; i < replicas->count; i++) {
-        for (int32_t j = 0; j < i; j++) {
-            if (replicas->ids[i] == replicas->ids[j]) {
-                *text = arena_format(decision->arena, "The assignment of partition %d lists node %d twice.",
-                                     assignment->first + index, replicas->ids[i]);
-                return ERROR_INVALID_REPLICA_ASSIGNMENT;
-            }
+        if (ids_have(replicas->ids, i, replicas->ids[i])) {
+            *text = arena_format(decision->arena, "The assignment of partition %d lists node %d twice.",
+                                 assignment->first + index, replicas->ids[i]);
+            return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
         if (image_broker(decision->image, replicas->ids[i]) == NULL) {
             *text = arena_format(decision->arena,

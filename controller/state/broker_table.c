@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "controller/state/election.h"
+#include "controller/state/ids.h"
 #include "controller/state/node_settings.h"
 
 #include "wire/broker_heartbeat.h"
@@ -82,16 +83,6 @@ static enum broker_state next_state(const struct decision *decision, const struc
     return BROKER_UNFENCED;
 }
 
-static bool listed(const struct uuid *ids, int32_t count, struct uuid id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (uuid_equal(ids[i], id)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The node's directories without those that it says have failed; they come back with its next registration. A node that
  * lost them all stops by itself, and keeps what it registered. */
 static int32_t online_dirs(const struct decision *decision, const struct broker_image *broker,
@@ -101,7 +92,7 @@ static int32_t online_dirs(const struct decision *decision, const struct broker_
 
     *dirs = arena_need(decision->arena, (size_t)broker->log_dir_count, sizeof(**dirs));
     for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        if (!listed(request->offline_log_dirs, request->offline_log_dirs_count, broker->log_dirs[i])) {
+        if (!uuids_have(request->offline_log_dirs, request->offline_log_dirs_count, broker->log_dirs[i])) {
             (*dirs)[count++] = broker->log_dirs[i];
         }
     }

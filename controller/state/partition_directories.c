@@ -10,12 +10,7 @@
 
 static bool has_directory(const struct broker_image *broker, struct uuid directory)
 {
-    for (int32_t i = 0; i < broker->log_dir_count; i++) {
-        if (uuid_equal(broker->log_dirs[i], directory)) {
-            return true;
-        }
-    }
-    return false;
+    return uuids_have(broker->log_dirs, broker->log_dir_count, directory);
 }
 
 /* Whether a replica other than `id` has all committed records. */

@@ -127,8 +127,7 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     row->leader_epoch = partition.leader_epoch + next.new_leader;
     row->has_eligible_leaders = next.elr_count > 0;
     row->isr_count = next.isr_count;
-    row->isr = arena_need(decision->arena, (size_t)next.isr_count, sizeof(*row->isr));
-    memcpy(row->isr, next.isr, (size_t)next.isr_count * sizeof(*row->isr));
+    row->isr = ids_copy(decision->arena, next.isr, next.isr_count);
 }
 
 /* Finds partitions that the request lists more than once, which would be changed twice from the same state. */

@@ -4,6 +4,7 @@
 #include "common/base/hash.h"
 #include "common/config/addresses.h"
 #include "controller/state/election.h"
+#include "controller/state/ids.h"
 #include "controller/state/node_settings.h"
 
 #include "wire/broker_registration.h"
@@ -17,10 +18,8 @@
 static bool duplicates(const struct uuid *ids, int32_t count)
 {
     for (int32_t i = 0; i < count; i++) {
-        for (int32_t j = 0; j < i; j++) {
-            if (uuid_equal(ids[i], ids[j])) {
-                return true;
-            }
+        if (uuids_have(ids, i, ids[i])) {
+            return true;
         }
     }
     return false;
@@ -28,12 +27,7 @@ static bool duplicates(const struct uuid *ids, int32_t count)
 
 static bool has_dir(const struct broker_registration_request *request, struct uuid dir)
 {
-    for (int32_t i = 0; i < request->log_dirs_count; i++) {
-        if (uuid_equal(request->log_dirs[i], dir)) {
-            return true;
-        }
-    }
-    return false;
+    return uuids_have(request->log_dirs, request->log_dirs_count, dir);
 }
 
 static bool shares_dir(const struct broker_image *broker, const struct broker_registration_request *request)
