@@ -382,21 +382,16 @@ static void add_consequences(struct alteration *alteration, const struct config_
 
 static void add_records(struct alteration *alteration)
 {
+    const struct decision *decision = alteration->decision;
+    const enum config_resource type = (enum config_resource)alteration->type;
+
     for (size_t i = 0; i < alteration->change_count; i++) {
         const struct config_image *change = &alteration->changes[i];
-        const struct string before = image_config(alteration->decision->image, (enum config_resource)alteration->type,
-                                                  alteration->name, change->name);
-        struct config_record *record;
 
-        if (string_equal(before, change->value)) {
-            continue;
+        if (!string_equal(image_config(decision->image, type, alteration->name, change->name), change->value)) {
+            decision_set_config(decision, type, alteration->name, change->name, change->value);
+            add_consequences(alteration, change);
         }
-        record = record_list_add(alteration->decision->records, METADATA_CONFIG_RECORD);
-        record->resource_type = alteration->type;
-        record->resource_name = alteration->name;
-        record->name = change->name;
-        record->value = change->value;
-        add_consequences(alteration, change);
     }
 }
 

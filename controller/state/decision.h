@@ -42,4 +42,16 @@ static inline bool decision_has_room(const struct decision *decision, size_t siz
     return taken < DECISION_BYTES_MAX && DECISION_BYTES_MAX - taken > size;
 }
 
+/* Adds the ConfigRecord that sets `key` of a resource, or removes it if `value` is null. Borrows the strings. */
+static inline void decision_set_config(const struct decision *decision, enum config_resource type,
+                                       struct string resource, struct string key, struct string value)
+{
+    struct config_record *record = record_list_add(decision->records, METADATA_CONFIG_RECORD);
+
+    record->resource_type = (int8_t)type;
+    record->resource_name = resource;
+    record->name = key;
+    record->value = value;
+}
+
 #endif

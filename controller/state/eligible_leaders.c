@@ -76,16 +76,6 @@ void eligible_leaders_settle(const struct decision *decision, const struct topic
     }
 }
 
-static void set_minimum(const struct decision *decision, struct string broker, struct string value)
-{
-    struct config_record *record = record_list_add(decision->records, METADATA_CONFIG_RECORD);
-
-    record->resource_type = CONFIG_BROKER;
-    record->resource_name = broker;
-    record->name = STRING(MIN_INSYNC_REPLICAS);
-    record->value = value;
-}
-
 void eligible_leaders_begin(const struct decision *decision)
 {
     const struct image *image = decision->image;
@@ -96,11 +86,11 @@ void eligible_leaders_begin(const struct decision *decision)
         const bool of_node = broker.size > 0 && broker.data[0] >= '0' && broker.data[0] <= '9';
 
         if (of_node && image_config(image, CONFIG_BROKER, broker, STRING(MIN_INSYNC_REPLICAS)).data != NULL) {
-            set_minimum(decision, broker, STRING_NULL);
+            decision_set_config(decision, CONFIG_BROKER, broker, STRING(MIN_INSYNC_REPLICAS), STRING_NULL);
         }
     }
     if (entry != NULL && entry->value.integer > 1 &&
         image_config(image, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS)).data == NULL) {
-        set_minimum(decision, STRING(""), entry->value.text);
+        decision_set_config(decision, CONFIG_BROKER, STRING(""), STRING(MIN_INSYNC_REPLICAS), entry->value.text);
     }
 }

@@ -8,17 +8,6 @@
 #include "controller/state/node_settings.h"
 #include "controller/state/placement.h"
 
-static void set_config(const struct decision *decision, const struct topic_image *topic, const char *key,
-                       struct string value)
-{
-    struct config_record *record = record_list_add(decision->records, METADATA_CONFIG_RECORD);
-
-    record->resource_type = CONFIG_TOPIC;
-    record->resource_name = topic_image_name(topic);
-    record->name = string_of(key);
-    record->value = value;
-}
-
 /* A class that was set on the topic itself is the operator's choice and stays. */
 static void raise_class(const struct decision *decision, const struct topic_image *topic)
 {
@@ -27,7 +16,7 @@ static void raise_class(const struct decision *decision, const struct topic_imag
     }
     for (size_t i = 0; i < image_broker_count(decision->image); i++) {
         if (node_settings_caches(decision, image_broker_at(decision->image, i)->id, topic)) {
-            set_config(decision, topic, "durability", STRING("fsync"));
+            decision_set_config(decision, CONFIG_TOPIC, topic_image_name(topic), STRING("durability"), STRING("fsync"));
             node_settings_class_changes(decision, &(struct unsynced_marks){0}, topic, -1, STRING("fsync"));
             return;
         }
@@ -77,8 +66,8 @@ void internal_topics_grow(const struct decision *decision)
         /* The minimum waits until enough replicas are in sync: the topic stays writable, also when an operator has
          * lowered the minimum during an outage. */
         if (strength.minimum < strength.minimum_wanted && strength.in_sync >= strength.minimum_wanted) {
-            set_config(decision, strength.topic, MIN_INSYNC_REPLICAS,
-                       arena_format(decision->arena, "%d", strength.minimum_wanted));
+            decision_set_config(decision, CONFIG_TOPIC, topic_image_name(strength.topic), STRING(MIN_INSYNC_REPLICAS),
+                                arena_format(decision->arena, "%d", strength.minimum_wanted));
         }
         if (strength.replicas < strength.replicas_wanted && (size_t)strength.replicas < image_broker_count(image) &&
             image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_MOVES) {

@@ -15,16 +15,12 @@
 static bool record_value(const struct decision *decision, int32_t node, const char *key, struct string value)
 {
     char resource[REPORTED_RESOURCE_MAX];
-    struct config_record *record;
 
     if (string_equal(reported_value(decision->image, node, key), value)) {
         return false;
     }
-    record = record_list_add(decision->records, METADATA_CONFIG_RECORD);
-    record->resource_type = CONFIG_BROKER;
-    record->resource_name = arena_copy_string(decision->arena, reported_resource(node, resource));
-    record->name = string_of(key);
-    record->value = value;
+    decision_set_config(decision, CONFIG_BROKER, arena_copy_string(decision->arena, reported_resource(node, resource)),
+                        string_of(key), value);
     return true;
 }
 

@@ -219,12 +219,7 @@ static void add_records(struct creation *creation, const struct new_topic *topic
     record->name = topic->request->name;
     record->topic_id = id;
     for (int32_t i = 0; i < topic->request->configs_count; i++) {
-        struct config_record *config = record_list_add(decision->records, METADATA_CONFIG_RECORD);
-
-        config->resource_type = CONFIG_TOPIC;
-        config->resource_name = topic->request->name;
-        config->name = topic->configs[i].name;
-        config->value = topic->configs[i].value;
+        decision_set_config(decision, CONFIG_TOPIC, record->name, topic->configs[i].name, topic->configs[i].value);
     }
     placement_begin_topic(&creation->placement, NULL);
     assignment_add(decision, &creation->placement, &topic->assignment, id);
