@@ -41,15 +41,10 @@ static bool read_wish(const struct alter_partition_request_topics_partitions *wa
 
 /* Whether a replica may be in the ISR: its node is active, its log directory is online, and its broker epoch is still
  * the one with which the leader saw it catch up. */
-static bool is_eligible(const struct image *image, const struct partition_next *partition, uint32_t active, int32_t id,
-                        int64_t epoch)
+static bool is_eligible(const struct image *image, const struct partition_next *partition,
+                        const struct partition_rules *rules, int32_t id, int64_t epoch)
 {
-    for (int16_t i = 0; i < partition->replica_count; i++) {
-        if (partition->replicas[i] == id) {
-            return (active >> i & 1) != 0 && (epoch == -1 || epoch == image_broker(image, id)->epoch);
-        }
-    }
-    return false;
+    return partition_next_active(partition, rules, id) && (epoch == -1 || epoch == image_broker(image, id)->epoch);
 }
 
 /* Applies Kafka's checks in Kafka's order. If the leader's epochs are ahead of the image, this controller was
@@ -57,9 +52,6 @@ static bool is_eligible(const struct image *image, const struct partition_next *
 static enum kafka_error judge(const struct alteration *alteration, const struct partition_image *partition,
                               const struct alter_partition_request_topics_partitions *wanted, struct wish *wish)
 {
-    struct partition_next now;
-    uint32_t active;
-
     if (wanted->leader_epoch > partition->leader_epoch || wanted->partition_epoch > partition->partition_epoch) {
         return ERROR_NOT_CONTROLLER;
     }
@@ -79,13 +71,6 @@ static enum kafka_error judge(const struct alteration *alteration, const struct 
     for (int32_t i = 0; i < wish->count; i++) {
         if (!ids_have(partition->replicas, partition->replica_count, wish->ids[i])) {
             return ERROR_INVALID_REQUEST;
-        }
-    }
-    partition_next_init(&now, partition);
-    active = election_active(alteration->decision->image, NULL, &now);
-    for (int32_t i = 0; i < wish->count; i++) {
-        if (!is_eligible(alteration->decision->image, &now, active, wish->ids[i], wish->epochs[i])) {
-            return ERROR_INELIGIBLE_REPLICA;
         }
     }
     return ERROR_NONE;
@@ -111,9 +96,15 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
         return;
     }
     partition_next_init(&next, &partition);
+    rules.active = election_active(decision->image, NULL, &next);
+    for (int32_t i = 0; i < wish.count; i++) {
+        if (!is_eligible(decision->image, &next, &rules, wish.ids[i], wish.epochs[i])) {
+            row->error_code = ERROR_INELIGIBLE_REPLICA;
+            return;
+        }
+    }
     next.isr_count = (int16_t)wish.count;
     memcpy(next.isr, wish.ids, (size_t)wish.count * sizeof(next.isr[0]));
-    rules.active = election_active(decision->image, NULL, &next);
     partition_change(&partition, &rules, &next);
     row->partition_epoch = partition.partition_epoch;
     row->partition_epoch +=

@@ -3,6 +3,7 @@
 
 #include "common/sasl/scram.h"
 #include "controller/state/feature_table.h"
+#include "controller/state/repeats.h"
 
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
@@ -245,22 +246,13 @@ static void describe_one(const struct image *image, struct arena *arena, struct 
     }
 }
 
-/* Whether `user` is among the request's users from index `first` up to, but excluding, `end`. */
-static bool names_user(const struct describe_user_scram_credentials_request *request, int32_t first, int32_t end,
-                       struct string user)
-{
-    for (int32_t i = first; i < end; i++) {
-        if (string_equal(request->users[i].name, user)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 void user_table_describe(const struct image *image, struct arena *arena,
                          const struct describe_user_scram_credentials_request *request,
                          struct describe_user_scram_credentials_response *response)
 {
+    const enum repeat *repeats;
+    struct bytes *names;
+
     describe_user_scram_credentials_response_init(response);
     response->error_message = STRING_NULL;
     if (request->users_count <= 0) {
@@ -273,12 +265,15 @@ void user_table_describe(const struct image *image, struct arena *arena,
         return;
     }
     response->results = arena_need(arena, (size_t)request->users_count, sizeof(*response->results));
+    names = arena_need(arena, (size_t)request->users_count, sizeof(*names));
     for (int32_t i = 0; i < request->users_count; i++) {
-        const struct string user = request->users[i].name;
-
+        names[i] = bytes_of_string(request->users[i].name);
+    }
+    repeats = repeats_find(names, request->users_count, arena);
+    for (int32_t i = 0; i < request->users_count; i++) {
         /* A user that is listed more than once gets a single result, with DUPLICATE_RESOURCE. */
-        if (!names_user(request, 0, i, user)) {
-            describe_one(image, arena, user, names_user(request, i + 1, request->users_count, user), response);
+        if (repeats[i] != REPEAT_LATER) {
+            describe_one(image, arena, request->users[i].name, repeats[i] == REPEAT_FIRST, response);
         }
     }
 }
