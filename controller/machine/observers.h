@@ -2,8 +2,7 @@
 #ifndef MACHINE_OBSERVERS_H
 #define MACHINE_OBSERVERS_H
 
-#include <stddef.h>
-#include <stdint.h>
+#include "common/base/map.h"
 
 /* More than a cluster has nodes; whoever makes up ids loses only his own row. */
 #define OBSERVERS_MAX 1024
@@ -16,9 +15,7 @@ struct observer {
 };
 
 struct observers {
-    struct observer *rows; /* ascending by id */
-    size_t count;
-    size_t capacity;
+    struct map rows; /* of struct observer, by id */
 };
 
 void observers_init(struct observers *observers);
@@ -26,6 +23,6 @@ void observers_deinit(struct observers *observers);
 /* The node asked for `offset` while the log ended at `end_offset`. Ignored if there are OBSERVERS_MAX others. */
 void observers_note(struct observers *observers, int32_t id, int64_t offset, int64_t end_offset, int64_t now_ms);
 /* NULL: has not fetched here. */
-const struct observer *observers_find(const struct observers *observers, int32_t id);
+struct observer *observers_find(const struct observers *observers, int32_t id);
 
 #endif
