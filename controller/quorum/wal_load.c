@@ -16,12 +16,6 @@
 /* An entry may make its segment larger than the option says; anything above this is not ours. */
 #define WAL_SEGMENT_READ_MAX ((size_t)1 << 30)
 
-struct wal_names {
-    uint64_t *numbers;
-    size_t count;
-    size_t capacity;
-};
-
 /* The walk over all segments. */
 struct wal_walk {
     struct wal *wal;
@@ -38,7 +32,7 @@ struct wal_walk {
 
 static void wal_name(void *context, const char *name, enum disk_kind kind)
 {
-    struct wal_names *names = context;
+    struct wal *wal = context;
     unsigned long long number;
     char expected[64];
     char *end;
@@ -48,36 +42,26 @@ static void wal_name(void *context, const char *name, enum disk_kind kind)
     }
     number = strtoull(name + 4, &end, 10);
     snprintf(expected, sizeof(expected), "wal-%020llu.log", number);
-    if (strcmp(name, expected) != 0) {
-        return;
+    if (strcmp(name, expected) == 0) {
+        wal_segment_add(wal, number);
     }
-    if (names->count == names->capacity) {
-        names->capacity = names->capacity == 0 ? 8 : names->capacity * 2;
-        names->numbers = memory_resize(names->numbers, names->capacity, sizeof(uint64_t));
-    }
-    names->numbers[names->count++] = number;
 }
 
 static int wal_compare(const void *a, const void *b)
 {
-    const uint64_t left = *(const uint64_t *)a;
-    const uint64_t right = *(const uint64_t *)b;
+    const uint64_t left = ((const struct wal_segment *)a)->number;
+    const uint64_t right = ((const struct wal_segment *)b)->number;
 
     return (left > right) - (left < right);
 }
 
 static enum status wal_list(struct wal *wal)
 {
-    struct wal_names names = {0};
-    const enum status status = disk_list(wal->options.env->disk, wal->options.directory, wal_name, &names);
+    const enum status status = disk_list(wal->options.env->disk, wal->options.directory, wal_name, wal);
 
-    if (status == STATUS_OK && names.count > 0) {
-        qsort(names.numbers, names.count, sizeof(uint64_t), wal_compare);
-        for (size_t i = 0; i < names.count; i++) {
-            wal_segment_add(wal, names.numbers[i]);
-        }
+    if (wal->segment_count > 0) {
+        qsort(wal->segments, wal->segment_count, sizeof(*wal->segments), wal_compare);
     }
-    memory_free(names.numbers);
     return status;
 }
 
