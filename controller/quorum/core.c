@@ -87,22 +87,22 @@ void core_snapshot_deinit(struct core_snapshot *snapshot)
     buffer_deinit(&snapshot->configuration);
 }
 
-static void core_close_list(struct core *core, struct list *head)
+void core_finish_all(struct core *core, struct list *head, enum status status)
 {
     struct list *link;
 
     while ((link = list_take_first(head)) != NULL) {
-        core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), STATUS_CLOSED);
+        core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), status);
     }
 }
 
 void core_close(struct core *core)
 {
     core->failed = true;
-    core_close_list(core, &core->finished);
-    core_close_list(core, &core->inflight);
-    core_close_list(core, &core->commands);
-    core_close_list(core, &core->barriers);
+    core_finish_all(core, &core->finished, STATUS_CLOSED);
+    core_finish_all(core, &core->inflight, STATUS_CLOSED);
+    core_finish_all(core, &core->commands, STATUS_CLOSED);
+    core_finish_all(core, &core->barriers, STATUS_CLOSED);
 }
 
 /* True if the core can take an event; sets its time, which never goes back. */
@@ -789,11 +789,6 @@ int32_t core_leader_id(const struct core *core)
     return id == 0 ? QUORUM_ID_UNKNOWN : core_node_id(id);
 }
 
-static size_t core_proposal_cost(const struct quorum_proposal *proposal)
-{
-    return proposal->entry->size + CORE_ENTRY_OVERHEAD;
-}
-
 void core_propose(struct core *core, struct bytes data, struct quorum_proposal *proposal)
 {
     const size_t cost = data.size + CORE_ENTRY_OVERHEAD;
@@ -839,7 +834,7 @@ void core_finish(struct core *core, struct quorum_proposal *proposal, enum statu
     struct core_effect *effect = core_effect(core, CORE_DONE);
 
     if (proposal->entry != NULL) {
-        core->inflight_bytes -= core_proposal_cost(proposal);
+        core->inflight_bytes -= proposal->entry->size + CORE_ENTRY_OVERHEAD;
         log_entry_unref(proposal->entry);
         proposal->entry = NULL;
     }
@@ -935,9 +930,7 @@ void core_submit(struct core *core, uint64_t now_ms)
         submitted = core->barrier_index != 0;
         if (!submitted) {
             /* Handing over: it is still leader, but accepts nothing. */
-            while ((link = list_take_first(&core->barriers)) != NULL) {
-                core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), STATUS_NOT_LEADER);
-            }
+            core_finish_all(core, &core->barriers, STATUS_NOT_LEADER);
         }
     }
     /* Whatever was appended after the barriers were asked for proves leadership as well as an entry of their own. */

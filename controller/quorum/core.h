@@ -248,6 +248,8 @@ void core_settle_fresh(struct core *core);
 void core_fail(struct core *core, const char *what);
 /* The end of a proposal that is in no list. */
 void core_finish(struct core *core, struct quorum_proposal *proposal, enum status status);
+/* Empties the list `head` of proposals, and ends each with `status`. */
+void core_finish_all(struct core *core, struct list *head, enum status status);
 void core_send(struct core *core, int32_t peer, struct edge_message *message);
 /* Puts one entry of ours into the log by the library. */
 void core_submit_barrier(struct core *core);

@@ -233,28 +233,15 @@ static void core_update_message(struct core *core, const struct raft_message *fr
     core_send(core, peer, &message);
 }
 
-/* What was in the log may still be committed by the next leader; what was not, was never proposed. */
-static void core_fail_proposals(struct core *core)
-{
-    struct list *link;
-
-    while ((link = list_take_first(&core->inflight)) != NULL) {
-        core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), STATUS_UNKNOWN_OUTCOME);
-    }
-    while ((link = list_take_first(&core->commands)) != NULL) {
-        core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), STATUS_NOT_LEADER);
-    }
-    while ((link = list_take_first(&core->barriers)) != NULL) {
-        core_finish(core, LIST_ENTRY(link, struct quorum_proposal, link), STATUS_NOT_LEADER);
-    }
-}
-
 static void core_update_state(struct core *core, bool entries_are_barrier)
 {
     const bool leading = core->raft.state == RAFT_LEADER;
 
     if (core->leading && !leading) {
-        core_fail_proposals(core);
+        /* What was in the log may still be committed by the next leader; what was not, was never proposed. */
+        core_finish_all(core, &core->inflight, STATUS_UNKNOWN_OUTCOME);
+        core_finish_all(core, &core->commands, STATUS_NOT_LEADER);
+        core_finish_all(core, &core->barriers, STATUS_NOT_LEADER);
         core->barrier_index = 0;
         core->own_index = 0;
     }

@@ -79,11 +79,6 @@ void link_init(struct link *link, struct env *env, struct edge_identity identity
     list_init(&link->held);
 }
 
-void link_start(struct link *link)
-{
-    env_timer_start(link->env, &link->timer, 1);
-}
-
 void link_deinit(struct link *link)
 {
     link->closed = true;

@@ -55,14 +55,12 @@ struct link {
 
 void link_init(struct link *link, struct env *env, struct edge_identity identity, const struct quorum_voter *voter,
                void (*met)(void *context), void *context);
-/* Starts connecting. */
-void link_start(struct link *link);
 void link_deinit(struct link *link);
 /* Takes the frame's memory; it leaves when `ticket` is durable. */
 void link_send(struct link *link, struct buffer *frame, uint64_t ticket);
 /* A frame came from the voter. */
 void link_heard(struct link *link);
-/* The voter has connected to us, so it runs: ends the back-off. */
+/* Connects without waiting for the back-off: after link_init, and when the voter has connected to us, so it runs. */
 void link_retry_now(struct link *link);
 void link_durable(struct link *link, uint64_t ticket);
 /* Sends `snapshot` for the leader of `term` unless it is on its way or has just left. Shares it. */

@@ -443,12 +443,6 @@ void quorum_resign(struct quorum *quorum)
 
 /* Life. */
 
-static enum status quorum_refuse(struct quorum *quorum, enum status why)
-{
-    quorum_fail(quorum, quorum->error, why);
-    return why;
-}
-
 static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
 {
     const struct quorum_options *options = &quorum->options;
@@ -613,7 +607,7 @@ enum status quorum_create(struct env *env, const struct quorum_options *options,
     quorum_core_init(quorum);
     status = quorum_prepare(quorum);
     if (status != STATUS_OK) {
-        status = quorum_refuse(quorum, status);
+        quorum_fail(quorum, quorum->error, status);
         quorum_free(quorum);
         return status;
     }
@@ -625,7 +619,7 @@ enum status quorum_create(struct env *env, const struct quorum_options *options,
             link_init(&peer->link, env, quorum->core.options.identity, &quorum->options.voters[i], quorum_met,
                       quorum);
             link_durable(&peer->link, quorum->wal.durable_ticket);
-            link_start(&peer->link);
+            link_retry_now(&peer->link);
         }
     }
     if (quorum->snapshot != NULL) {

@@ -136,11 +136,6 @@ static void wal_flush_free(struct wal_flush *flush)
     memory_free(flush);
 }
 
-static void wal_item_deinit(struct wal_item *item)
-{
-    log_entry_unref(item->entry);
-}
-
 /* Pads the current flush to the boundary where the next one begins. */
 static void wal_pad(struct wal *wal, struct wal_flush *flush)
 {
@@ -247,7 +242,7 @@ static struct wal_flush *wal_flush_create(struct wal *wal)
         if (wal->items[i].ticket > flush->ticket) {
             flush->ticket = wal->items[i].ticket;
         }
-        wal_item_deinit(&wal->items[i]);
+        log_entry_unref(wal->items[i].entry);
     }
     wal->item_count = 0;
     wal_pad(wal, flush);
@@ -461,7 +456,7 @@ void wal_close(struct wal *wal)
         wal->removal = NULL;
     }
     for (size_t i = 0; i < wal->item_count; i++) {
-        wal_item_deinit(&wal->items[i]);
+        log_entry_unref(wal->items[i].entry);
     }
     memory_free(wal->items);
     memory_free(wal->segments);
