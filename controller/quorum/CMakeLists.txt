@@ -2,4 +2,4 @@
 millrace_library(quorum
     SOURCES core.c core_fresh.c core_update.c edge.c edge_frame.c heap.c inbound.c link.c log.c quorum.c quorum_check.c
         snapshot.c wal.c wal_load.c wal_record.c
-    LINK rpc env trace base ${RAFT_LIBRARY})
+    LINK rpc env trace wire base ${RAFT_LIBRARY})

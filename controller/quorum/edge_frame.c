@@ -15,6 +15,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/wire/reader.h"
 
 #include <stdio.h>
 
@@ -161,76 +162,40 @@ int32_t edge_frame_sender(struct bytes frame)
     return load_i32(frame.data + 24);
 }
 
-/* A cursor over a body; `failed` sticks. */
-struct edge_cursor {
-    const uint8_t *at;
-    const uint8_t *end;
-    bool failed;
-};
-
-static const uint8_t *edge_take(struct edge_cursor *cursor, size_t size)
+static bool edge_take_bool(struct reader *cursor)
 {
-    const uint8_t *at = cursor->at;
-
-    if (cursor->failed || (size_t)(cursor->end - at) < size) {
-        cursor->failed = true;
-        return NULL;
-    }
-    cursor->at += size;
-    return at;
-}
-
-static uint8_t edge_take_u8(struct edge_cursor *cursor)
-{
-    const uint8_t *at = edge_take(cursor, 1);
-
-    return at != NULL ? *at : 0;
-}
-
-static bool edge_take_bool(struct edge_cursor *cursor)
-{
-    const uint8_t value = edge_take_u8(cursor);
+    const uint8_t value = (uint8_t)read_int8(cursor);
 
     if (value > 1) {
-        cursor->failed = true;
+        reader_fail(cursor);
     }
     return value == 1;
 }
 
-static uint32_t edge_take_u32(struct edge_cursor *cursor)
-{
-    const uint8_t *at = edge_take(cursor, sizeof(uint32_t));
-
-    return at != NULL ? load_u32(at) : 0;
-}
-
 /* Terms and indexes; bounded so that sums of a few cannot overflow. */
-static uint64_t edge_take_u64(struct edge_cursor *cursor)
+static uint64_t edge_take_u64(struct reader *cursor)
 {
-    const uint8_t *at = edge_take(cursor, sizeof(uint64_t));
-    const uint64_t value = at != NULL ? load_u64(at) : 0;
+    const uint64_t value = (uint64_t)read_int64(cursor);
 
     if (value > EDGE_INDEX_MAX) {
-        cursor->failed = true;
+        reader_fail(cursor);
         return 0;
     }
     return value;
 }
 
-static struct bytes edge_take_bytes(struct edge_cursor *cursor, size_t size_max)
+static struct bytes edge_take_bytes(struct reader *cursor, size_t size_max)
 {
-    const uint32_t size = edge_take_u32(cursor);
-    const uint8_t *at;
+    const uint32_t size = read_uint32(cursor);
 
     if (size > size_max) {
-        cursor->failed = true;
+        reader_fail(cursor);
     }
-    at = edge_take(cursor, size);
-    return at != NULL ? (struct bytes){at, size} : (struct bytes){cursor->end, 0};
+    return read_raw(cursor, size);
 }
 
 /* Terms never fall along the log and never exceed the sender's; the library asserts that, and its asserts are off. */
-static void edge_decode_entries(struct edge_cursor *cursor, struct edge_limits limits, uint64_t term,
+static void edge_decode_entries(struct reader *cursor, struct edge_limits limits, uint64_t term,
                                 struct edge_append *append)
 {
     uint64_t term_min = append->previous_term > 0 ? append->previous_term : 1;
@@ -238,10 +203,10 @@ static void edge_decode_entries(struct edge_cursor *cursor, struct edge_limits l
     for (uint32_t i = 0; i < append->count; i++) {
         struct edge_entry *entry = &append->entries[i];
         const uint64_t entry_term = edge_take_u64(cursor);
-        const uint8_t kind = edge_take_u8(cursor);
+        const uint8_t kind = (uint8_t)read_int8(cursor);
 
         if (entry_term < term_min || entry_term > term || kind < LOG_COMMAND || kind > LOG_CONFIGURATION) {
-            cursor->failed = true;
+            reader_fail(cursor);
             return;
         }
         entry->term = entry_term;
@@ -251,28 +216,28 @@ static void edge_decode_entries(struct edge_cursor *cursor, struct edge_limits l
     }
 }
 
-static void edge_decode_append(struct edge_cursor *cursor, struct edge_limits limits, struct edge_message *message)
+static void edge_decode_append(struct reader *cursor, struct edge_limits limits, struct edge_message *message)
 {
     struct edge_append *append = &message->append;
 
     append->previous_index = edge_take_u64(cursor);
     append->previous_term = edge_take_u64(cursor);
     append->commit_index = edge_take_u64(cursor);
-    append->count = edge_take_u32(cursor);
+    append->count = read_uint32(cursor);
     append->entries = NULL;
     if ((append->previous_index == 0) != (append->previous_term == 0) || append->previous_term > message->term ||
         append->count > EDGE_APPEND_COUNT_MAX ||
-        append->count > (size_t)(cursor->end - cursor->at) / EDGE_ENTRY_OVERHEAD) {
-        cursor->failed = true;
+        append->count > reader_left(cursor) / EDGE_ENTRY_OVERHEAD) {
+        reader_fail(cursor);
     }
-    if (cursor->failed || append->count == 0) {
+    if (!reader_ok(cursor) || append->count == 0) {
         return;
     }
     append->entries = memory_alloc_zero(append->count, sizeof(struct edge_entry));
     edge_decode_entries(cursor, limits, message->term, append);
 }
 
-static void edge_decode_chunk(struct edge_cursor *cursor, struct edge_limits limits, struct edge_message *message)
+static void edge_decode_chunk(struct reader *cursor, struct edge_limits limits, struct edge_message *message)
 {
     struct edge_chunk *chunk = &message->chunk;
 
@@ -281,22 +246,22 @@ static void edge_decode_chunk(struct edge_cursor *cursor, struct edge_limits lim
     chunk->configuration_index = edge_take_u64(cursor);
     chunk->total = edge_take_u64(cursor);
     chunk->offset = edge_take_u64(cursor);
-    chunk->crc = edge_take_u32(cursor);
+    chunk->crc = read_uint32(cursor);
     chunk->configuration = edge_take_bytes(cursor, EDGE_CONFIGURATION_BYTES_MAX);
     chunk->data = edge_take_bytes(cursor, EDGE_CHUNK_BYTES_MAX);
     if (chunk->last_index == 0 || chunk->last_term == 0 || chunk->last_term > message->term ||
         chunk->configuration_index == 0 || chunk->configuration_index > chunk->last_index ||
         chunk->total > limits.snapshot_bytes_max || chunk->offset > chunk->total ||
         chunk->data.size > chunk->total - chunk->offset) {
-        cursor->failed = true;
+        reader_fail(cursor);
     }
 }
 
-static void edge_decode_body(struct edge_cursor *cursor, struct edge_limits limits, struct edge_message *message)
+static void edge_decode_body(struct reader *cursor, struct edge_limits limits, struct edge_message *message)
 {
     message->term = edge_take_u64(cursor);
     if (message->term == 0) {
-        cursor->failed = true;
+        reader_fail(cursor);
     }
     switch (message->kind) {
     case EDGE_APPEND:
@@ -329,10 +294,10 @@ static void edge_decode_body(struct edge_cursor *cursor, struct edge_limits limi
 enum status edge_decode(struct bytes frame, struct edge_limits limits, struct edge_message *message)
 {
     const uint8_t *header = frame.data;
-    struct edge_cursor cursor = {header + EDGE_HEADER_SIZE, header + frame.size, false};
+    struct reader cursor;
 
     ASSERT(frame.size >= EDGE_HEADER_SIZE);
-    if (load_u32(header + 44) != crc32c(cursor.at, frame.size - EDGE_HEADER_SIZE)) {
+    if (load_u32(header + 44) != crc32c(header + EDGE_HEADER_SIZE, frame.size - EDGE_HEADER_SIZE)) {
         return STATUS_CORRUPT;
     }
     *message = (struct edge_message){
@@ -343,8 +308,9 @@ enum status edge_decode(struct bytes frame, struct edge_limits limits, struct ed
         .receiver = load_i32(header + 28),
         .sender_term = load_u64(header + 32),
     };
+    reader_init(&cursor, bytes_of(header + EDGE_HEADER_SIZE, frame.size - EDGE_HEADER_SIZE), NULL);
     edge_decode_body(&cursor, limits, message);
-    if (message->sender_term > EDGE_INDEX_MAX || cursor.failed || cursor.at != cursor.end ||
+    if (message->sender_term > EDGE_INDEX_MAX || !reader_done(&cursor) ||
         (message->stale && message->kind != EDGE_APPEND_RESULT) ||
         (message->fresh && message->kind != EDGE_VOTE_RESULT)) {
         edge_message_deinit(message);
@@ -361,39 +327,39 @@ void edge_message_deinit(struct edge_message *message)
     }
 }
 
-static uint64_t edge_little_u64(const uint8_t *at)
+static uint64_t edge_take_little_u64(struct reader *cursor)
 {
-    return at != NULL ? __builtin_bswap64(load_u64(at)) : 0;
+    return __builtin_bswap64((uint64_t)read_int64(cursor));
 }
 
 /* True if an address and its zero byte follow, and it is the decimal of `id`, as all our addresses are. Any other must
  * not reach the library: of two servers with one address it frees its half-read configuration twice. */
-static bool edge_take_address(struct edge_cursor *cursor, int32_t id)
+static bool edge_take_address(struct reader *cursor, int32_t id)
 {
     char address[16];
     const int size = snprintf(address, sizeof(address), "%d", (int)id) + 1;
-    const uint8_t *found = edge_take(cursor, (size_t)size);
 
-    return found != NULL && memcmp(found, address, (size_t)size) == 0;
+    return bytes_equal(read_raw(cursor, (size_t)size), bytes_of(address, (size_t)size));
 }
 
 /* The library's format: u8 version 1, u64 count, count * {u64 id, address and zero byte, u8 role}, zeros up to a
  * multiple of 8; little-endian. */
 bool edge_configuration_is(struct bytes encoded, const int32_t *ids, int count)
 {
-    struct edge_cursor cursor = {encoded.data, encoded.data + encoded.size, false};
-    const uint8_t voter_role = 1;
+    struct reader cursor;
+    const int8_t voter_role = 1;
 
-    if (edge_take_u8(&cursor) != 1 || edge_little_u64(edge_take(&cursor, 8)) != (uint64_t)count) {
+    reader_init(&cursor, encoded, NULL);
+    if (read_int8(&cursor) != 1 || edge_take_little_u64(&cursor) != (uint64_t)count) {
         return false;
     }
     for (int i = 0; i < count; i++) {
-        const uint64_t raft_id = edge_little_u64(edge_take(&cursor, 8));
+        const uint64_t raft_id = edge_take_little_u64(&cursor);
 
         if (raft_id != (uint64_t)ids[i] + EDGE_RAFT_ID_OFFSET || !edge_take_address(&cursor, ids[i]) ||
-            edge_take_u8(&cursor) != voter_role) {
+            read_int8(&cursor) != voter_role) {
             return false;
         }
     }
-    return !cursor.failed;
+    return reader_ok(&cursor);
 }
