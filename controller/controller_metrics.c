@@ -30,28 +30,28 @@ static void sum_cluster(const struct image *image, struct cluster_sums *sums)
     }
 }
 
-static void write_cluster(const struct controller_metrics *facts, struct exposition *out)
+static void write_cluster(const struct controller_metrics *metrics, struct exposition *out)
 {
-    const bool tells = facts->active && facts->image != NULL;
+    const bool reports = metrics->active && metrics->image != NULL;
     struct cluster_sums sums = {0};
 
-    if (tells) {
-        sum_cluster(facts->image, &sums);
+    if (reports) {
+        sum_cluster(metrics->image, &sums);
     }
     const struct metric_row rows[] = {
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activecontrollercount",
-         "1 on the active controller, 0 on a standby controller.", facts->active ? 1 : 0},
+         "1 on the active controller, 0 on a standby controller.", metrics->active ? 1 : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_offlinepartitionscount",
          "Partitions without a leader; 0 on a standby controller.", sums.offline},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_preferredreplicaimbalancecount",
          "Partitions that are not led by their preferred replica; 0 on a standby controller.", sums.not_preferred},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globaltopiccount",
-         "Topics in the cluster; 0 on a standby controller.", tells ? image_topic_count(facts->image) : 0},
+         "Topics in the cluster; 0 on a standby controller.", reports ? image_topic_count(metrics->image) : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_globalpartitioncount",
          "Partitions in the cluster; 0 on a standby controller.", sums.partitions},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_activebrokercount",
          "Registered nodes that are not fenced; 0 on a standby controller.",
-         tells ? image_broker_count(facts->image) - sums.fenced : 0},
+         reports ? image_broker_count(metrics->image) - sums.fenced : 0},
         {METRIC_UNTYPED, "kafka_controller_kafkacontroller_fencedbrokercount",
          "Registered nodes that are fenced; 0 on a standby controller.", sums.fenced},
     };
@@ -109,9 +109,9 @@ static void write_topics(const struct image *image, struct exposition *out)
     }
 }
 
-static void write_raft(const struct controller_metrics *facts, struct exposition *out)
+static void write_raft(const struct controller_metrics *metrics, struct exposition *out)
 {
-    const struct quorum_status *quorum = &facts->quorum;
+    const struct quorum_status *quorum = &metrics->quorum;
     const char *state = quorum->is_leader ? "leader" : quorum->leader_id >= 0 ? "follower" : "candidate";
     const struct metric_label label = {"current_state", string_of(state)};
     const struct metric_row rows[] = {
@@ -146,27 +146,27 @@ static void write_raft(const struct controller_metrics *facts, struct exposition
     exposition_integer(out, NULL, 0, quorum->vote);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_commit_latency_avg",
                       "Average milliseconds to commit a metadata batch, between scrapes at least 5 s apart.");
-    exposition_number(out, NULL, 0, facts->commit_seconds * 1000);
+    exposition_number(out, NULL, 0, metrics->commit_seconds * 1000);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_append_records_rate",
                       "Raft entries per second that this controller appends as the leader.");
-    exposition_number(out, NULL, 0, quorum->is_leader ? facts->entries_a_second : 0);
+    exposition_number(out, NULL, 0, quorum->is_leader ? metrics->entries_a_second : 0);
     exposition_family(out, METRIC_GAUGE, "kafka_server_raftmetrics_fetch_records_rate",
                       "Raft entries per second that this controller receives from the leader.");
-    exposition_number(out, NULL, 0, quorum->is_leader ? 0 : facts->entries_a_second);
+    exposition_number(out, NULL, 0, quorum->is_leader ? 0 : metrics->entries_a_second);
 }
 
-void controller_metrics_write(const struct controller_metrics *facts, struct exposition *out)
+void controller_metrics_write(const struct controller_metrics *metrics, struct exposition *out)
 {
-    if (!facts->known) {
+    if (!metrics->known) {
         return;
     }
-    write_cluster(facts, out);
-    write_elections(&facts->tally, out);
-    write_raft(facts, out);
-    if (facts->active && facts->image != NULL) {
-        write_members(facts->image, out);
-        write_topics(facts->image, out);
+    write_cluster(metrics, out);
+    write_elections(&metrics->tally, out);
+    write_raft(metrics, out);
+    if (metrics->active && metrics->image != NULL) {
+        write_members(metrics->image, out);
+        write_topics(metrics->image, out);
     }
-    rpc_stats_write(out, &facts->server);
-    rpc_counters_write(out, facts->routes, facts->route_count, facts->tallies);
+    rpc_stats_write(out, &metrics->server);
+    rpc_counters_write(out, metrics->routes, metrics->route_count, metrics->tallies);
 }

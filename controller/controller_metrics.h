@@ -24,6 +24,6 @@ struct controller_metrics {
 
 /* Runs on the thread of the HTTP listener. Only the active controller reports cluster-wide values, so that sums over
  * all controllers are correct. */
-void controller_metrics_write(const struct controller_metrics *facts, struct exposition *out);
+void controller_metrics_write(const struct controller_metrics *metrics, struct exposition *out);
 
 #endif

@@ -10,14 +10,14 @@
 #include "controller/controller_metrics.h"
 
 /* How long to wait for a snapshot. If the loop is too busy to respond, its previous one is used. */
-#define PATIENCE_NS (100 * NS_PER_MS)
+#define SNAPSHOT_TIMEOUT_NS (100 * NS_PER_MS)
 /* A loop that has not responded for this long is considered hung. */
 #define HANGS_NS (30 * NS_PER_SECOND)
 /* The shortest interval over which rates are measured. */
-#define PACE_NS (5 * NS_PER_SECOND)
+#define RATE_INTERVAL_NS (5 * NS_PER_SECOND)
 
 /* The counters at the start of the current interval, and the rates of the previous one. */
-struct pace {
+struct rates {
     uint64_t now_ns;
     uint64_t last_index;
     struct machine_tally tally;
@@ -28,12 +28,12 @@ struct pace {
 struct controller_monitor {
     struct env *env;
     const struct config *config;
-    struct pace pace;
+    struct rates rates;
     struct controller *controller;
     struct monitor *pages;
     struct handoffs handoffs;
     struct handoff handoff;
-    struct controller_metrics facts[2];
+    struct controller_metrics metrics[2];
     struct controller_metrics *last;  /* belongs to the HTTP thread */
     struct controller_metrics *draft; /* belongs to the loop while a snapshot is requested */
 };
@@ -43,17 +43,17 @@ static void monitor_gather(struct handoff *handoff)
 {
     const struct controller_monitor *monitor = CONTAINER_OF(handoff, struct controller_monitor, handoff);
     const struct rpc_server *server = controller_server(monitor->controller);
-    struct controller_metrics *facts = monitor->draft;
+    struct controller_metrics *metrics = monitor->draft;
 
-    image_unref(facts->image);
-    facts->known = true;
-    facts->now_ns = env_now_ns(monitor->env);
-    facts->active = controller_is_active(monitor->controller);
-    facts->image = image_ref(controller_image(monitor->controller));
-    controller_quorum_status(monitor->controller, &facts->quorum);
-    facts->tally = controller_machine(monitor->controller)->tally;
-    rpc_server_stats_get(server, &facts->server);
-    memcpy(facts->tallies, rpc_server_tallies(server), facts->route_count * sizeof(*facts->tallies));
+    image_unref(metrics->image);
+    metrics->known = true;
+    metrics->now_ns = env_now_ns(monitor->env);
+    metrics->active = controller_is_active(monitor->controller);
+    metrics->image = image_ref(controller_image(monitor->controller));
+    controller_quorum_status(monitor->controller, &metrics->quorum);
+    metrics->tally = controller_machine(monitor->controller)->tally;
+    rpc_server_stats_get(server, &metrics->server);
+    memcpy(metrics->tallies, rpc_server_tallies(server), metrics->route_count * sizeof(*metrics->tallies));
     handoff_give(handoff);
 }
 
@@ -67,10 +67,10 @@ static void monitor_take(struct controller_monitor *monitor)
     }
 }
 
-static void monitor_ask(struct controller_monitor *monitor)
+static void monitor_refresh(struct controller_monitor *monitor)
 {
     monitor_take(monitor);
-    handoffs_request(&monitor->handoffs, PATIENCE_NS);
+    handoffs_request(&monitor->handoffs, SNAPSHOT_TIMEOUT_NS);
     monitor_take(monitor);
 }
 
@@ -79,7 +79,7 @@ static void controller_health(void *context, enum health_question question, stru
     struct controller_monitor *monitor = context;
     uint64_t silent_ns;
 
-    monitor_ask(monitor);
+    monitor_refresh(monitor);
     silent_ns = handoff_pending_ns(&monitor->handoff);
     health_add(health, "loop", silent_ns < HANGS_NS, "%s",
                silent_ns < HANGS_NS ? "the event loop is responsive" : "the event loop is not responding");
@@ -100,34 +100,34 @@ static void controller_health(void *context, enum health_question question, stru
     }
 }
 
-/* Updates the metrics that Kafka reports as rates and averages, if PACE_NS has passed since their last update. */
-static void monitor_compare(struct controller_monitor *monitor)
+/* Updates the metrics that Kafka reports as rates and averages, at most once in RATE_INTERVAL_NS. */
+static void monitor_update_rates(struct controller_monitor *monitor)
 {
-    struct controller_metrics *facts = monitor->last;
-    struct pace *pace = &monitor->pace;
+    struct controller_metrics *metrics = monitor->last;
+    struct rates *rates = &monitor->rates;
 
-    if (facts->known && facts->now_ns - pace->now_ns >= PACE_NS) {
-        const uint64_t commits = facts->tally.commits - pace->tally.commits;
-        const uint64_t entries = facts->quorum.last_index - pace->last_index;
+    if (metrics->known && metrics->now_ns - rates->now_ns >= RATE_INTERVAL_NS) {
+        const uint64_t commits = metrics->tally.commits - rates->tally.commits;
+        const uint64_t entries = metrics->quorum.last_index - rates->last_index;
 
-        pace->commit_seconds =
-            commits > 0 ? (double)(facts->tally.commit_ns - pace->tally.commit_ns) / (double)commits / 1e9 : 0;
-        pace->entries_a_second =
-            pace->now_ns > 0 ? (double)entries * 1e9 / (double)(facts->now_ns - pace->now_ns) : 0;
-        pace->tally = facts->tally;
-        pace->last_index = facts->quorum.last_index;
-        pace->now_ns = facts->now_ns;
+        rates->commit_seconds =
+            commits > 0 ? (double)(metrics->tally.commit_ns - rates->tally.commit_ns) / (double)commits / 1e9 : 0;
+        rates->entries_a_second =
+            rates->now_ns > 0 ? (double)entries * 1e9 / (double)(metrics->now_ns - rates->now_ns) : 0;
+        rates->tally = metrics->tally;
+        rates->last_index = metrics->quorum.last_index;
+        rates->now_ns = metrics->now_ns;
     }
-    facts->commit_seconds = pace->commit_seconds;
-    facts->entries_a_second = pace->entries_a_second;
+    metrics->commit_seconds = rates->commit_seconds;
+    metrics->entries_a_second = rates->entries_a_second;
 }
 
 static void controller_metrics(void *context, struct exposition *out)
 {
     struct controller_monitor *monitor = context;
 
-    monitor_ask(monitor);
-    monitor_compare(monitor);
+    monitor_refresh(monitor);
+    monitor_update_rates(monitor);
     controller_metrics_write(monitor->last, out);
     certificate_metrics_write(monitor->config, controller_security(monitor->controller), out);
 }
@@ -143,13 +143,13 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {
-        struct controller_metrics *facts = &monitor->facts[i];
+        struct controller_metrics *metrics = &monitor->metrics[i];
 
-        facts->routes = rpc_server_routes(controller_server(controller), &facts->route_count);
-        facts->tallies = memory_alloc_zero(facts->route_count, sizeof(*facts->tallies));
+        metrics->routes = rpc_server_routes(controller_server(controller), &metrics->route_count);
+        metrics->tallies = memory_alloc_zero(metrics->route_count, sizeof(*metrics->tallies));
     }
-    monitor->last = &monitor->facts[0];
-    monitor->draft = &monitor->facts[1];
+    monitor->last = &monitor->metrics[0];
+    monitor->draft = &monitor->metrics[1];
     handoffs_init(&monitor->handoffs);
     handoffs_add(&monitor->handoffs, &monitor->handoff);
     monitor->pages = monitor_start(config, &pages, monitor);
@@ -164,8 +164,8 @@ void controller_monitor_stop(struct controller_monitor *monitor)
 void controller_monitor_destroy(struct controller_monitor *monitor)
 {
     for (int i = 0; i < 2; i++) {
-        image_unref(monitor->facts[i].image);
-        memory_free(monitor->facts[i].tallies);
+        image_unref(monitor->metrics[i].image);
+        memory_free(monitor->metrics[i].tallies);
     }
     handoffs_deinit(&monitor->handoffs);
     memory_free(monitor);

@@ -4,7 +4,7 @@
 #include "controller/state/user_table.h"
 #include "wire/describe_user_scram_credentials.h"
 
-static void look(struct rpc_request *request, const struct image *image)
+static void respond(struct rpc_request *request, const struct image *image)
 {
     api_hold_image(request, image);
     user_table_describe(image, &request->arena, request->body, request->response);
@@ -15,5 +15,5 @@ void api_describe_user_scram_credentials(struct rpc_request *request)
 {
     struct image *image = api_machine(request)->image;
 
-    rpc_request_look(request, image, request->named + image_credential_count(image), look);
+    rpc_request_look(request, image, request->named + image_credential_count(image), respond);
 }

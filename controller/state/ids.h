@@ -18,14 +18,14 @@ static inline bool ids_have(const int32_t *ids, int32_t count, int32_t id)
 /* Removes `id` from the list and returns the new count. */
 static inline int16_t ids_without(int32_t *ids, int16_t count, int32_t id)
 {
-    int16_t kept = 0;
+    int16_t remaining = 0;
 
     for (int16_t i = 0; i < count; i++) {
         if (ids[i] != id) {
-            ids[kept++] = ids[i];
+            ids[remaining++] = ids[i];
         }
     }
-    return kept;
+    return remaining;
 }
 
 static inline bool ids_equal(const int32_t *a, int32_t a_count, const int32_t *b, int32_t b_count)

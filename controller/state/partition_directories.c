@@ -29,14 +29,14 @@ static bool stays_ineligible(const struct partition_image *partition, struct uui
            !ids_have(partition->last_known_elr, partition->last_known_elr_count, id);
 }
 
-static enum kafka_error place_one(const struct decision *decision, const struct broker_image *broker,
-                                  struct uuid directory, const struct topic_image *topic, int32_t index)
+static enum kafka_error assign_one(const struct decision *decision, const struct broker_image *broker,
+                                   struct uuid directory, const struct topic_image *topic, int32_t index)
 {
     const int32_t broker_id = broker->id;
     struct partition_image partition;
     struct partition_next next;
     struct partition_rules rules;
-    const bool told = uuid_equal(directory, DIRECTORY_LOST);
+    const bool reported_lost = uuid_equal(directory, DIRECTORY_LOST);
     bool lost;
     int16_t at = 0;
 
@@ -53,12 +53,12 @@ static enum kafka_error place_one(const struct decision *decision, const struct 
     if (uuid_equal(next.directories[at], directory)) {
         return ERROR_NONE;
     }
-    if (told && next.replica_count == 1) {
+    if (reported_lost && next.replica_count == 1) {
         return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE; /* the only replica continues with the records that it has */
     }
     /* If the replica's previous directory is no longer registered, its disk was replaced and it starts empty. */
-    lost = told || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
-    if (lost && !told && !others_have_it(&partition, broker_id) &&
+    lost = reported_lost || (!uuid_is_zero(next.directories[at]) && !has_directory(broker, next.directories[at]));
+    if (lost && !reported_lost && !others_have_it(&partition, broker_id) &&
         !stays_ineligible(&partition, next.directories[at], broker_id)) {
         return ERROR_KAFKA_STORAGE_ERROR; /* an empty replica must not lead: the old disk may return */
     }
@@ -103,11 +103,11 @@ static const enum repeat *find_repeats(const struct decision *decision,
 }
 
 /* Returns `repeats` advanced past this topic's partitions. */
-static const enum repeat *place_topic(const struct decision *decision, const struct broker_image *broker,
-                                      struct uuid directory,
-                                      const struct assign_replicas_to_dirs_request_directories_topics *wanted,
-                                      const enum repeat *repeats,
-                                      struct assign_replicas_to_dirs_response_directories_topics *row)
+static const enum repeat *assign_topic(const struct decision *decision, const struct broker_image *broker,
+                                       struct uuid directory,
+                                       const struct assign_replicas_to_dirs_request_directories_topics *wanted,
+                                       const enum repeat *repeats,
+                                       struct assign_replicas_to_dirs_response_directories_topics *row)
 {
     const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
 
@@ -126,7 +126,7 @@ static const enum repeat *place_topic(const struct decision *decision, const str
         } else if (topic == NULL) {
             error = ERROR_UNKNOWN_TOPIC_ID;
         } else {
-            error = place_one(decision, broker, directory, topic, index);
+            error = assign_one(decision, broker, directory, topic, index);
         }
         assign_replicas_to_dirs_response_directories_topics_partitions_init(&row->partitions[i]);
         row->partitions[i].partition_index = index;
@@ -160,7 +160,7 @@ void partition_table_assign_dirs(const struct decision *decision, const struct a
         row->topics_count = wanted->topics_count;
         row->topics = arena_need(decision->arena, (size_t)wanted->topics_count, sizeof(*row->topics));
         for (int32_t j = 0; j < wanted->topics_count; j++) {
-            repeats = place_topic(decision, broker, wanted->id, &wanted->topics[j], repeats, &row->topics[j]);
+            repeats = assign_topic(decision, broker, wanted->id, &wanted->topics[j], repeats, &row->topics[j]);
         }
     }
 }

@@ -108,15 +108,15 @@ static bool set_target(struct moving *moving,
 /* Cancels the reassignment by dropping the replicas that it was adding. False: that leaves the ISR empty. */
 static bool revert(struct partition_next *next)
 {
-    int16_t kept = 0;
+    int16_t remaining = 0;
 
     for (int16_t i = 0; i < next->replica_count; i++) {
         if (!ids_have(next->adding, next->adding_count, next->replicas[i])) {
-            next->directories[kept] = next->directories[i];
-            next->replicas[kept++] = next->replicas[i];
+            next->directories[remaining] = next->directories[i];
+            next->replicas[remaining++] = next->replicas[i];
         }
     }
-    next->replica_count = kept;
+    next->replica_count = remaining;
     for (int16_t i = 0; i < next->adding_count; i++) {
         next->isr_count = ids_without(next->isr, next->isr_count, next->adding[i]);
     }
@@ -134,9 +134,10 @@ static bool deletes_needed_copies(const struct decision *decision, const struct 
            reverted->isr_count < eligible_leaders_minimum(decision, topic);
 }
 
-static void move_one(struct moving *moving, const struct topic_image *topic, const struct partition_rules *topic_rules,
-                     const struct alter_partition_reassignments_request_topics_partitions *wanted,
-                     struct alter_partition_reassignments_response_responses_partitions *row)
+static void reassign_one(struct moving *moving, const struct topic_image *topic,
+                         const struct partition_rules *topic_rules,
+                         const struct alter_partition_reassignments_request_topics_partitions *wanted,
+                         struct alter_partition_reassignments_response_responses_partitions *row)
 {
     const struct decision *decision = moving->decision;
     struct partition_rules rules = *topic_rules;
@@ -201,8 +202,9 @@ static const enum repeat *find_repeats(const struct decision *decision,
     return repeats_find(keys, count, decision->arena);
 }
 
-static void move_topic(struct moving *moving, const struct alter_partition_reassignments_request_topics *wanted,
-                       const enum repeat *repeats, struct alter_partition_reassignments_response_responses *response)
+static void reassign_topic(struct moving *moving, const struct alter_partition_reassignments_request_topics *wanted,
+                           const enum repeat *repeats,
+                           struct alter_partition_reassignments_response_responses *response)
 {
     const struct decision *decision = moving->decision;
     const struct topic_image *topic = image_topic_by_name(decision->image, wanted->name);
@@ -224,7 +226,7 @@ static void move_topic(struct moving *moving, const struct alter_partition_reass
         } else if (topic == NULL) {
             fail(row, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         } else {
-            move_one(moving, topic, &rules, &wanted->partitions[i], row);
+            reassign_one(moving, topic, &rules, &wanted->partitions[i], row);
         }
     }
 }
@@ -251,7 +253,7 @@ void partition_table_reassign(const struct decision *decision,
     response->responses_count = request->topics_count;
     response->responses = arena_need(decision->arena, (size_t)request->topics_count, sizeof(*response->responses));
     for (int32_t i = 0; i < request->topics_count; i++) {
-        move_topic(&moving, &request->topics[i], repeats, &response->responses[i]);
+        reassign_topic(&moving, &request->topics[i], repeats, &response->responses[i]);
         repeats += request->topics[i].partitions_count;
     }
 }

@@ -14,25 +14,25 @@ struct alteration {
 };
 
 /* A proposed ISR. Version 2 of the request has only node ids; later versions add their broker epochs. */
-struct wish {
+struct isr_proposal {
     int32_t count;
     int32_t ids[METADATA_REPLICAS_MAX];
     int64_t epochs[METADATA_REPLICAS_MAX]; /* -1: not given */
 };
 
 /* False if the proposed ISR is empty, is too large or has a duplicate. */
-static bool read_wish(const struct alter_partition_request_topics_partitions *wanted, struct wish *wish)
+static bool read_proposal(const struct alter_partition_request_topics_partitions *wanted, struct isr_proposal *proposal)
 {
     const bool with_epochs = wanted->new_isr_with_epochs_count > 0;
 
-    wish->count = with_epochs ? wanted->new_isr_with_epochs_count : wanted->new_isr_count;
-    if (wish->count < 1 || wish->count > METADATA_REPLICAS_MAX) {
+    proposal->count = with_epochs ? wanted->new_isr_with_epochs_count : wanted->new_isr_count;
+    if (proposal->count < 1 || proposal->count > METADATA_REPLICAS_MAX) {
         return false;
     }
-    for (int32_t i = 0; i < wish->count; i++) {
-        wish->ids[i] = with_epochs ? wanted->new_isr_with_epochs[i].broker_id : wanted->new_isr[i];
-        wish->epochs[i] = with_epochs ? wanted->new_isr_with_epochs[i].broker_epoch : -1;
-        if (ids_have(wish->ids, i, wish->ids[i])) {
+    for (int32_t i = 0; i < proposal->count; i++) {
+        proposal->ids[i] = with_epochs ? wanted->new_isr_with_epochs[i].broker_id : wanted->new_isr[i];
+        proposal->epochs[i] = with_epochs ? wanted->new_isr_with_epochs[i].broker_epoch : -1;
+        if (ids_have(proposal->ids, i, proposal->ids[i])) {
             return false;
         }
     }
@@ -49,8 +49,9 @@ static bool is_eligible(const struct image *image, const struct partition_next *
 
 /* Applies Kafka's checks in Kafka's order. If the leader's epochs are ahead of the image, this controller was
  * deposed. */
-static enum kafka_error judge(const struct alteration *alteration, const struct partition_image *partition,
-                              const struct alter_partition_request_topics_partitions *wanted, struct wish *wish)
+static enum kafka_error check(const struct alteration *alteration, const struct partition_image *partition,
+                              const struct alter_partition_request_topics_partitions *wanted,
+                              struct isr_proposal *proposal)
 {
     if (wanted->leader_epoch > partition->leader_epoch || wanted->partition_epoch > partition->partition_epoch) {
         return ERROR_NOT_CONTROLLER;
@@ -64,12 +65,12 @@ static enum kafka_error judge(const struct alteration *alteration, const struct 
     if (wanted->partition_epoch < partition->partition_epoch) {
         return ERROR_INVALID_UPDATE_VERSION;
     }
-    if (!read_wish(wanted, wish) || !ids_have(wish->ids, wish->count, partition->leader) ||
+    if (!read_proposal(wanted, proposal) || !ids_have(proposal->ids, proposal->count, partition->leader) ||
         wanted->leader_recovery_state != 0) {
         return ERROR_INVALID_REQUEST;
     }
-    for (int32_t i = 0; i < wish->count; i++) {
-        if (!ids_have(partition->replicas, partition->replica_count, wish->ids[i])) {
+    for (int32_t i = 0; i < proposal->count; i++) {
+        if (!ids_have(partition->replicas, partition->replica_count, proposal->ids[i])) {
             return ERROR_INVALID_REQUEST;
         }
     }
@@ -85,26 +86,26 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     struct partition_rules rules = *topic_rules;
     struct partition_image partition;
     struct partition_next next;
-    struct wish wish;
+    struct isr_proposal proposal;
 
     if (!topic_image_partition(topic, wanted->partition_index, &partition)) {
         row->error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         return;
     }
-    row->error_code = (int16_t)judge(alteration, &partition, wanted, &wish);
+    row->error_code = (int16_t)check(alteration, &partition, wanted, &proposal);
     if (row->error_code != ERROR_NONE) {
         return;
     }
     partition_next_init(&next, &partition);
     rules.active = election_active(decision->image, NULL, &next);
-    for (int32_t i = 0; i < wish.count; i++) {
-        if (!is_eligible(decision->image, &next, &rules, wish.ids[i], wish.epochs[i])) {
+    for (int32_t i = 0; i < proposal.count; i++) {
+        if (!is_eligible(decision->image, &next, &rules, proposal.ids[i], proposal.epochs[i])) {
             row->error_code = ERROR_INELIGIBLE_REPLICA;
             return;
         }
     }
-    next.isr_count = (int16_t)wish.count;
-    memcpy(next.isr, wish.ids, (size_t)wish.count * sizeof(next.isr[0]));
+    next.isr_count = (int16_t)proposal.count;
+    memcpy(next.isr, proposal.ids, (size_t)proposal.count * sizeof(next.isr[0]));
     partition_change(&partition, &rules, &next);
     row->partition_epoch = partition.partition_epoch;
     row->partition_epoch +=

@@ -40,7 +40,7 @@ static void refuse(struct alter_user_scram_credentials_response_results *result,
     }
 }
 
-static void judge_upsertion(const struct change *change)
+static void check_upsertion(const struct change *change)
 {
     const struct alter_user_scram_credentials_request_upsertions *wanted = change->wanted;
     struct alter_user_scram_credentials_response_results *result = change->result;
@@ -57,7 +57,7 @@ static void judge_upsertion(const struct change *change)
     }
 }
 
-static void judge(const struct alteration *alteration, const struct change *change)
+static void check(const struct alteration *alteration, const struct change *change)
 {
     const struct image *image = alteration->decision->image;
     struct alter_user_scram_credentials_response_results *result = change->result;
@@ -73,7 +73,7 @@ static void judge(const struct alteration *alteration, const struct change *chan
                STRING("SCRAM credentials require that all servers run this version "
                       "and metadata.version is raised to 31."));
     } else if (change->wanted != NULL) {
-        judge_upsertion(change);
+        check_upsertion(change);
     } else if (image_credential(image, change->name, change->mechanism) == NULL) {
         refuse(result, ERROR_RESOURCE_NOT_FOUND, STRING("Attempt to delete a user credential that does not exist"));
     }
@@ -114,11 +114,11 @@ static void add_change(struct alteration *alteration, struct string name, int8_t
     struct change change = {.name = name, .mechanism = mechanism, .wanted = wanted};
 
     change.result = find_result(alteration, &change);
-    judge(alteration, &change);
+    check(alteration, &change);
     alteration->changes[alteration->count++] = change;
 }
 
-static void carry_out(const struct decision *decision, const struct change *change)
+static void add_record(const struct decision *decision, const struct change *change)
 {
     struct remove_user_scram_credential_record *removal;
     struct user_scram_credential_record *record;
@@ -175,7 +175,7 @@ void user_table_alter(const struct decision *decision, const struct alter_user_s
     }
     for (size_t i = 0; i < count; i++) {
         if (alteration.changes[i].result->error_code == ERROR_NONE) {
-            carry_out(decision, &alteration.changes[i]);
+            add_record(decision, &alteration.changes[i]);
         }
     }
 }
