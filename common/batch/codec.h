@@ -5,7 +5,6 @@
 #include "common/batch/compression.h"
 
 struct inflate_state;
-struct z_stream_s;
 struct LZ4F_dctx_s;
 struct ZSTD_DCtx_s;
 struct ZSTD_CCtx_s;

@@ -166,11 +166,6 @@ void image_put_controller(struct image *image, const struct controller_image *co
     ordered_insert(&image->controllers, item);
 }
 
-bool image_remove_controller(struct image *image, int32_t id)
-{
-    return ordered_remove(&image->controllers, &id);
-}
-
 size_t image_broker_count(const struct image *image)
 {
     return image->brokers.count;

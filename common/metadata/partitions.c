@@ -109,11 +109,6 @@ struct partition_chunk *partition_chunk_own(struct partition_chunk *chunk)
     return copy;
 }
 
-uint32_t partition_chunk_count(const struct partition_chunk *chunk)
-{
-    return chunk->count;
-}
-
 void partition_chunk_get(const struct partition_chunk *chunk, uint32_t index, struct partition_image *partition)
 {
     const struct partition_head *head = &chunk->heads[index];

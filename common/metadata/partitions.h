@@ -16,7 +16,6 @@ void partition_chunk_unref(struct partition_chunk *chunk);
 /* `chunk` itself if nobody else holds it; otherwise gives up the reference and returns a copy. */
 struct partition_chunk *partition_chunk_own(struct partition_chunk *chunk);
 
-uint32_t partition_chunk_count(const struct partition_chunk *chunk);
 /* A view of partition `index` of this chunk, borrowed until the chunk changes. */
 void partition_chunk_get(const struct partition_chunk *chunk, uint32_t index, struct partition_image *partition);
 /* Sets partition `index`, or appends it if `index` is the count. Copies what `partition` points to. Counts are at

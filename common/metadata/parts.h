@@ -99,7 +99,6 @@ bool image_remove_broker(struct image *image, int32_t id);
 /* For changing numbers and flags in place; NULL if not registered. */
 struct broker_image *image_own_broker(struct image *image, int32_t id);
 void image_put_controller(struct image *image, const struct controller_image *controller);
-bool image_remove_controller(struct image *image, int32_t id);
 
 /* False if the name or the id is taken. */
 MUST_USE bool image_add_topic(struct image *image, struct string name, struct uuid id);
