@@ -94,12 +94,7 @@ static int broker_compare(const void *item, const void *key)
     return (a > b) - (a < b);
 }
 
-static void *broker_clone(const void *item)
-{
-    return broker_item_create(&((const struct broker_item *)item)->image);
-}
-
-const struct ordered_type broker_items = {broker_key, broker_compare, broker_clone, memory_free};
+const struct ordered_type broker_items = {broker_key, broker_compare, NULL, memory_free};
 
 static struct controller_item *controller_item_create(const struct controller_image *controller)
 {
@@ -130,20 +125,12 @@ static int controller_compare(const void *item, const void *key)
     return (a > b) - (a < b);
 }
 
-static void *controller_clone(const void *item)
-{
-    return controller_item_create(&((const struct controller_item *)item)->image);
-}
-
-const struct ordered_type controller_items = {controller_key, controller_compare, controller_clone, memory_free};
+const struct ordered_type controller_items = {controller_key, controller_compare, NULL, memory_free};
 
 void image_put_broker(struct image *image, const struct broker_image *broker)
 {
     /* Copied first: `broker` may be a view of what is replaced. */
-    struct broker_item *item = broker_item_create(broker);
-
-    ordered_remove(&image->brokers, &item->image.id);
-    ordered_insert(&image->brokers, item);
+    ordered_put(&image->brokers, broker_item_create(broker));
 }
 
 bool image_remove_broker(struct image *image, int32_t id)
@@ -151,19 +138,9 @@ bool image_remove_broker(struct image *image, int32_t id)
     return ordered_remove(&image->brokers, &id);
 }
 
-struct broker_image *image_own_broker(struct image *image, int32_t id)
-{
-    struct broker_item *item = ordered_own(&image->brokers, &id);
-
-    return item != NULL ? &item->image : NULL;
-}
-
 void image_put_controller(struct image *image, const struct controller_image *controller)
 {
-    struct controller_item *item = controller_item_create(controller);
-
-    ordered_remove(&image->controllers, &item->image.id);
-    ordered_insert(&image->controllers, item);
+    ordered_put(&image->controllers, controller_item_create(controller));
 }
 
 size_t image_broker_count(const struct image *image)

@@ -45,14 +45,7 @@ static struct config_item *config_item_create(struct config_key key, const struc
     return item;
 }
 
-static void *config_clone(const void *item)
-{
-    const struct config_item *from = item;
-
-    return config_item_create(from->key, from->entries, from->count);
-}
-
-const struct ordered_type config_items = {config_item_key, config_compare, config_clone, memory_free};
+const struct ordered_type config_items = {config_item_key, config_compare, NULL, memory_free};
 
 static const struct config_item *config_find(const struct image *image, enum config_resource type,
                                              struct string resource)
@@ -91,7 +84,6 @@ void image_put_config(struct image *image, enum config_resource type, struct str
     const bool had = at < old->count && string_equal(old->entries[at].name, name);
     struct config_image *entries = memory_alloc((old->count + 1) * sizeof(*entries));
     size_t count = 0;
-    struct config_item *item = NULL;
 
     for (size_t i = 0; i < at; i++) {
         entries[count++] = old->entries[i];
@@ -103,15 +95,11 @@ void image_put_config(struct image *image, enum config_resource type, struct str
         entries[count++] = old->entries[i];
     }
     if (count > 0) {
-        item = config_item_create(key, entries, count);
+        ordered_put(&image->configs, config_item_create(key, entries, count));
+    } else {
+        ordered_remove(&image->configs, &key);
     }
     memory_free(entries);
-    if (item == NULL) {
-        ordered_remove(&image->configs, &key);
-        return;
-    }
-    ordered_remove(&image->configs, &item->key);
-    ordered_insert(&image->configs, item);
 }
 
 void image_remove_configs(struct image *image, enum config_resource type, struct string resource)
@@ -189,30 +177,15 @@ static int feature_compare(const void *item, const void *key)
     return string_compare(((const struct feature_item *)item)->image.name, *(const struct string *)key);
 }
 
-static void *feature_clone(const void *item)
-{
-    const struct feature_item *from = item;
-
-    return feature_item_create(from->image.name, from->image.level);
-}
-
-const struct ordered_type feature_items = {feature_name, feature_compare, feature_clone, memory_free};
+const struct ordered_type feature_items = {feature_name, feature_compare, NULL, memory_free};
 
 void image_put_feature(struct image *image, struct string name, int16_t level)
 {
-    struct feature_item *item;
-
     if (level == 0) {
         ordered_remove(&image->features, &name);
-        return;
+    } else {
+        ordered_put(&image->features, feature_item_create(name, level));
     }
-    item = ordered_own(&image->features, &name);
-    if (item != NULL) {
-        item->image.level = level;
-        return;
-    }
-    item = feature_item_create(name, level);
-    ordered_insert(&image->features, item);
 }
 
 size_t image_feature_count(const struct image *image)

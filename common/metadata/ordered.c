@@ -280,6 +280,12 @@ bool ordered_remove(struct ordered *set, const void *key)
     return true;
 }
 
+void ordered_put(struct ordered *set, void *item)
+{
+    ordered_remove(set, set->type->key(item));
+    ordered_insert(set, item);
+}
+
 void *ordered_own(struct ordered *set, const void *key)
 {
     const struct place place = place_find(set, key);

@@ -39,7 +39,7 @@ static inline bool counted_alone(struct counted *counted)
 struct ordered_type {
     const void *(*key)(const void *item);              /* borrowed from the item */
     int (*compare)(const void *item, const void *key); /* <0: the item comes before `key` */
-    void *(*clone)(const void *item);                  /* an equal item with one reference; may share its parts */
+    void *(*clone)(const void *item);                  /* for ordered_own: an equal item with one reference */
     void (*destroy)(void *item);                       /* frees an item without references */
 };
 
@@ -73,10 +73,12 @@ size_t ordered_lower_bound(const struct ordered *set, const void *key);
 
 /* Takes `item`, whose key is not in the set. */
 void ordered_insert(struct ordered *set, void *item);
+/* Takes `item`, which replaces the one with its key if there is one. */
+void ordered_put(struct ordered *set, void *item);
 /* False if it was not there. */
 bool ordered_remove(struct ordered *set, const void *key);
 /* The item for changing it: if it or its chunk is shared, a copy takes its place first. NULL if there is none. The key
- * must not be changed. */
+ * must not be changed. A type whose items are only ever replaced needs no `clone`, and cannot use this. */
 void *ordered_own(struct ordered *set, const void *key);
 
 /* Walks two sets side by side. Chunks that both share are passed over unseen, so the cost is that of what changed. */

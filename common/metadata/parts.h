@@ -96,8 +96,6 @@ extern const struct ordered_type credential_items;
 /* Adds the broker or replaces what was registered under its id. */
 void image_put_broker(struct image *image, const struct broker_image *broker);
 bool image_remove_broker(struct image *image, int32_t id);
-/* For changing numbers and flags in place; NULL if not registered. */
-struct broker_image *image_own_broker(struct image *image, int32_t id);
 void image_put_controller(struct image *image, const struct controller_image *controller);
 
 /* False if the name or the id is taken. */

@@ -47,25 +47,8 @@ static int item_compare_age(const void *item, const void *key)
     return (a > b) - (a < b);
 }
 
-static struct removal_item *item_create(const struct removal_image *removal, uint64_t age)
-{
-    struct removal_item *item = memory_alloc(sizeof(*item));
-
-    counted_init(&item->counted);
-    item->image = *removal;
-    item->age = age;
-    return item;
-}
-
-static void *item_clone(const void *item)
-{
-    const struct removal_item *from = item;
-
-    return item_create(&from->image, from->age);
-}
-
-static const struct ordered_type BY_KEY = {item_key, item_compare_key, item_clone, memory_free};
-static const struct ordered_type BY_AGE = {item_age, item_compare_age, item_clone, memory_free};
+static const struct ordered_type BY_KEY = {item_key, item_compare_key, NULL, memory_free};
+static const struct ordered_type BY_AGE = {item_age, item_compare_age, NULL, memory_free};
 
 void removals_init(struct removals *removals)
 {
@@ -98,8 +81,11 @@ static void removals_drop(struct removals *removals, const struct removal_item *
 void removals_add(struct removals *removals, const struct removal_image *removal)
 {
     const struct removal_item *earlier = ordered_find(&removals->by_key, removal);
-    struct removal_item *item = item_create(removal, removals->added++);
+    struct removal_item *item = memory_alloc(sizeof(*item));
 
+    counted_init(&item->counted);
+    item->image = *removal;
+    item->age = removals->added++;
     if (earlier != NULL) {
         removals_drop(removals, earlier);
     } else if (removals->by_age.count == REMOVALS_MAX) {

@@ -62,17 +62,6 @@ static enum status replay_unregister_broker(struct image *image, const struct un
     return STATUS_OK;
 }
 
-static enum status replay_fenced(struct image *image, int32_t id, int64_t epoch, bool fenced)
-{
-    const struct broker_image *found = image_broker(image, id);
-
-    if (found == NULL || found->epoch != epoch) {
-        return STATUS_INVALID;
-    }
-    image_own_broker(image, id)->fenced = fenced;
-    return STATUS_OK;
-}
-
 static enum status replay_broker_change(struct image *image, const struct broker_registration_change_record *record)
 {
     const struct broker_image *found = image_broker(image, record->broker_id);
@@ -96,6 +85,14 @@ static enum status replay_broker_change(struct image *image, const struct broker
     }
     image_put_broker(image, &broker);
     return STATUS_OK;
+}
+
+static enum status replay_fenced(struct image *image, int32_t id, int64_t epoch, bool fenced)
+{
+    const struct broker_registration_change_record change = {
+        .broker_id = id, .broker_epoch = epoch, .fenced = fenced ? 1 : -1};
+
+    return replay_broker_change(image, &change);
 }
 
 static enum status replay_register_controller(struct image *image, const struct register_controller_record *record)

@@ -40,19 +40,11 @@ static struct credential_item *credential_create(const struct credential_image *
     return item;
 }
 
-static void *credential_clone(const void *item)
-{
-    return credential_create(&((const struct credential_item *)item)->image);
-}
-
-const struct ordered_type credential_items = {credential_key, credential_compare, credential_clone, memory_free};
+const struct ordered_type credential_items = {credential_key, credential_compare, NULL, memory_free};
 
 void image_put_credential(struct image *image, const struct credential_image *credential)
 {
-    struct credential_item *item = credential_create(credential);
-
-    ordered_remove(&image->credentials, &item->image);
-    ordered_insert(&image->credentials, item);
+    ordered_put(&image->credentials, credential_create(credential));
 }
 
 bool image_remove_credential(struct image *image, struct string user, int8_t mechanism)
