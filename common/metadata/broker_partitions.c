@@ -77,16 +77,6 @@ static void count_directory(struct holdings_image *image, struct uuid id, int by
     }
 }
 
-static bool list_has(const int32_t *ids, int16_t count, int32_t id)
-{
-    for (int16_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* What replica number `index` means for its node, besides being there. */
 struct part {
     bool away;
@@ -102,7 +92,7 @@ static struct part part_of(const struct partition_image *partition, int16_t inde
     return (struct part){
         .away = index == 0 && partition->leader >= 0 && partition->leader != id,
         .leading = partition->leader == id,
-        .in_sync = partition->isr_count > 1 && list_has(partition->isr, partition->isr_count, id),
+        .in_sync = partition->isr_count > 1 && ids_contain(partition->isr, partition->isr_count, id),
         .waiting = partition->leader < 0,
     };
 }
@@ -182,7 +172,7 @@ static bool topic_is_on(const struct topic_image *topic, int32_t from, int32_t i
         struct partition_image partition;
 
         if (topic_image_partition(topic, (from + i) % topic->partition_count, &partition) &&
-            list_has(partition.replicas, partition.replica_count, id)) {
+            ids_contain(partition.replicas, partition.replica_count, id)) {
             return true;
         }
     }

@@ -127,16 +127,6 @@ size_t removals_write(const struct removals *removals, size_t first, struct aren
     return at;
 }
 
-static bool row_has_replica(const struct partition_image *row, int32_t node)
-{
-    for (int16_t i = 0; i < row->replica_count; i++) {
-        if (row->replicas[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 bool image_topic_was_deleted(const struct image *image, struct uuid topic_id)
 {
     const struct removal_image key = {.topic_id = topic_id, .partition = REMOVAL_OF_TOPIC, .node = REMOVAL_OF_TOPIC};
@@ -153,7 +143,7 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
     struct partition_image row;
 
     return item != NULL && log_epoch <= item->image.leader_epoch && topic != NULL &&
-           topic_image_partition(topic, partition, &row) && !row_has_replica(&row, node);
+           topic_image_partition(topic, partition, &row) && !ids_contain(row.replicas, row.replica_count, node);
 }
 
 bool image_has_removals(const struct image *image)
@@ -171,7 +161,7 @@ static void recover_replicas(struct image *image, struct uuid topic_id, int32_t 
         return;
     }
     for (int32_t i = 0; i < count; i++) {
-        if (!row_has_replica(&row, replicas[i])) {
+        if (!ids_contain(row.replicas, row.replica_count, replicas[i])) {
             /* The epoch in which it left is not known; the present one is no lower. */
             removals_add(&image->removals, &(struct removal_image){topic_id, partition, replicas[i], row.leader_epoch});
         }

@@ -116,20 +116,10 @@ static enum status replay_register_controller(struct image *image, const struct 
     return STATUS_OK;
 }
 
-static bool list_has(const int32_t *list, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (list[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool list_within(const int32_t *list, int32_t count, const int32_t *whole, int32_t whole_count)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (!list_has(whole, whole_count, list[i]) || list_has(list, i, list[i])) {
+        if (!ids_contain(whole, whole_count, list[i]) || ids_contain(list, i, list[i])) {
             return false;
         }
     }
@@ -151,11 +141,11 @@ static bool partition_valid(const struct partition_image *partition)
         return false;
     }
     for (int32_t i = 0; i < partition->elr_count; i++) {
-        if (list_has(partition->isr, partition->isr_count, partition->elr[i])) {
+        if (ids_contain(partition->isr, partition->isr_count, partition->elr[i])) {
             return false;
         }
     }
-    return partition->leader == -1 || list_has(partition->isr, partition->isr_count, partition->leader);
+    return partition->leader == -1 || ids_contain(partition->isr, partition->isr_count, partition->leader);
 }
 
 static bool count_valid(int32_t count)
