@@ -22,7 +22,8 @@ struct snapshot_writer {
     struct batch_options options;
     struct buffer *into;
     struct buffer value;
-    struct arena arena; /* of the record being written */
+    struct record_list list; /* the record being written */
+    struct arena arena;      /* of that record */
     int64_t now_ms;
     size_t batch_bytes_max;
 };
@@ -51,15 +52,16 @@ static void snapshot_append(struct snapshot_writer *writer, const struct record_
     ASSERT(status == STATUS_OK);
 }
 
-/* Appends the record that `list` holds and forgets it. */
-static void snapshot_record(struct snapshot_writer *writer, const struct record_list *list)
+/* Appends the record that was added to the writer's list, and empties the list. */
+static void snapshot_record(struct snapshot_writer *writer)
 {
-    ASSERT(list->count == 1);
+    ASSERT(writer->list.count == 1);
     buffer_clear(&writer->value);
-    metadata_record_write(&list->records[0], &writer->value);
+    metadata_record_write(&writer->list.records[0], &writer->value);
     snapshot_append(writer,
                     &(struct record_draft){.timestamp = writer->now_ms, .value = buffer_bytes(&writer->value)});
     arena_reset(&writer->arena);
+    record_list_init(&writer->list, &writer->arena);
 }
 
 static void snapshot_control(struct snapshot_writer *writer, enum control_type type, struct bytes value)
@@ -102,14 +104,11 @@ static void write_features(struct snapshot_writer *writer, const struct image *i
 {
     for (size_t i = 0; i < image_feature_count(image); i++) {
         const struct feature_image feature = image_feature_at(image, i);
-        struct record_list list;
-        struct feature_level_record *record;
+        struct feature_level_record *record = record_list_add(&writer->list, METADATA_FEATURE_LEVEL_RECORD);
 
-        record_list_init(&list, &writer->arena);
-        record = record_list_add(&list, METADATA_FEATURE_LEVEL_RECORD);
         record->name = feature.name;
         record->feature_level = feature.level;
-        snapshot_record(writer, &list);
+        snapshot_record(writer);
     }
 }
 
@@ -117,11 +116,8 @@ static void write_controllers(struct snapshot_writer *writer, const struct image
 {
     for (size_t i = 0; i < image_controller_count(image); i++) {
         const struct controller_image *controller = image_controller_at(image, i);
-        struct record_list list;
-        struct register_controller_record *record;
+        struct register_controller_record *record = record_list_add(&writer->list, METADATA_REGISTER_CONTROLLER_RECORD);
 
-        record_list_init(&list, &writer->arena);
-        record = record_list_add(&list, METADATA_REGISTER_CONTROLLER_RECORD);
         record->controller_id = controller->id;
         record->incarnation_id = controller->incarnation_id;
         record->end_points_count = controller->endpoint_count;
@@ -133,17 +129,14 @@ static void write_controllers(struct snapshot_writer *writer, const struct image
             record->end_points[j].port = controller->endpoints[j].port;
             record->end_points[j].security_protocol = controller->endpoints[j].security_protocol;
         }
-        snapshot_record(writer, &list);
+        snapshot_record(writer);
     }
 }
 
 static void write_broker(struct snapshot_writer *writer, const struct broker_image *broker)
 {
-    struct record_list list;
-    struct register_broker_record *record;
+    struct register_broker_record *record = record_list_add(&writer->list, METADATA_REGISTER_BROKER_RECORD);
 
-    record_list_init(&list, &writer->arena);
-    record = record_list_add(&list, METADATA_REGISTER_BROKER_RECORD);
     record->broker_id = broker->id;
     record->broker_epoch = broker->epoch;
     record->incarnation_id = broker->incarnation_id;
@@ -167,7 +160,7 @@ static void write_broker(struct snapshot_writer *writer, const struct broker_ima
         record->features[i].min_supported_version = broker->features[i].level_min;
         record->features[i].max_supported_version = broker->features[i].level_max;
     }
-    snapshot_record(writer, &list);
+    snapshot_record(writer);
 }
 
 /* The record borrows the partition's lists, without const: it is only written. */
@@ -179,11 +172,8 @@ static int32_t *ids_of(const int32_t *ids)
 static void write_partition(struct snapshot_writer *writer, struct uuid topic, int32_t index,
                             const struct partition_image *partition)
 {
-    struct record_list list;
-    struct partition_record *record;
+    struct partition_record *record = record_list_add(&writer->list, METADATA_PARTITION_RECORD);
 
-    record_list_init(&list, &writer->arena);
-    record = record_list_add(&list, METADATA_PARTITION_RECORD);
     record->partition_id = index;
     record->topic_id = topic;
     record->leader = partition->leader;
@@ -209,7 +199,7 @@ static void write_partition(struct snapshot_writer *writer, struct uuid topic, i
         record->directories_count = partition->replica_count;
         record->directories = (struct uuid *)(uintptr_t)partition->directories;
     }
-    snapshot_record(writer, &list);
+    snapshot_record(writer);
 }
 
 static void write_topics(struct snapshot_writer *writer, const struct image *image)
@@ -217,14 +207,11 @@ static void write_topics(struct snapshot_writer *writer, const struct image *ima
     for (size_t i = 0; i < image_topic_count(image); i++) {
         const struct topic_image *topic = image_topic_at(image, i);
         struct partition_image partition;
-        struct record_list list;
-        struct topic_record *record;
+        struct topic_record *record = record_list_add(&writer->list, METADATA_TOPIC_RECORD);
 
-        record_list_init(&list, &writer->arena);
-        record = record_list_add(&list, METADATA_TOPIC_RECORD);
         record->name = topic_image_name(topic);
         record->topic_id = topic_image_id(topic);
-        snapshot_record(writer, &list);
+        snapshot_record(writer);
         for (int32_t j = 0; topic_image_partition(topic, j, &partition); j++) {
             write_partition(writer, topic_image_id(topic), j, &partition);
         }
@@ -237,16 +224,13 @@ static void write_configs(struct snapshot_writer *writer, const struct image *im
         const struct config_item *item = ordered_at(&image->configs, i);
 
         for (size_t j = 0; j < item->count; j++) {
-            struct record_list list;
-            struct config_record *record;
+            struct config_record *record = record_list_add(&writer->list, METADATA_CONFIG_RECORD);
 
-            record_list_init(&list, &writer->arena);
-            record = record_list_add(&list, METADATA_CONFIG_RECORD);
             record->resource_type = item->key.type;
             record->resource_name = item->key.resource;
             record->name = item->entries[j].name;
             record->value = item->entries[j].value;
-            snapshot_record(writer, &list);
+            snapshot_record(writer);
         }
     }
 }
@@ -255,44 +239,39 @@ static void write_credentials(struct snapshot_writer *writer, const struct image
 {
     for (size_t i = 0; i < image_credential_count(image); i++) {
         const struct credential_image *credential = image_credential_at(image, i);
-        struct record_list list;
-        struct user_scram_credential_record *record;
+        struct user_scram_credential_record *record =
+            record_list_add(&writer->list, METADATA_USER_SCRAM_CREDENTIAL_RECORD);
 
-        record_list_init(&list, &writer->arena);
-        record = record_list_add(&list, METADATA_USER_SCRAM_CREDENTIAL_RECORD);
         record->name = credential->user;
         record->mechanism = credential->mechanism;
         record->salt = credential->salt;
         record->stored_key = credential->stored_key;
         record->server_key = credential->server_key;
         record->iterations = credential->iterations;
-        snapshot_record(writer, &list);
+        snapshot_record(writer);
     }
 }
 
 static void write_producer_ids(struct snapshot_writer *writer, const struct image *image)
 {
-    struct record_list list;
     struct producer_ids_record *record;
 
     if (image->next_producer_id == 0) {
         return;
     }
-    record_list_init(&list, &writer->arena);
-    record = record_list_add(&list, METADATA_PRODUCER_IDS_RECORD);
+    record = record_list_add(&writer->list, METADATA_PRODUCER_IDS_RECORD);
     record->broker_id = -1;
     record->next_producer_id = image->next_producer_id;
-    snapshot_record(writer, &list);
+    snapshot_record(writer);
 }
 
 static void write_removals(struct snapshot_writer *writer, const struct image *image)
 {
     for (size_t at = 0; at < removals_count(&image->removals);) {
-        struct record_list list;
+        struct no_op_record *record = record_list_add(&writer->list, METADATA_NO_OP_RECORD);
 
-        record_list_init(&list, &writer->arena);
-        at = removals_write(&image->removals, at, &writer->arena, record_list_add(&list, METADATA_NO_OP_RECORD));
-        snapshot_record(writer, &list);
+        at = removals_write(&image->removals, at, &writer->arena, record);
+        snapshot_record(writer);
     }
 }
 
@@ -305,6 +284,7 @@ void image_write_snapshot(const struct image *image, int64_t now_ms, size_t batc
     batch_builder_init(&writer.builder, &writer.options);
     buffer_init(&writer.value);
     arena_init(&writer.arena, RECORD_ARENA_LIMIT);
+    record_list_init(&writer.list, &writer.arena);
     write_header(&writer);
     write_features(&writer, image);
     write_controllers(&writer, image);
