@@ -9,40 +9,41 @@
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
 
-enum status image_replay_records(struct image *image, const struct batch_header *header, struct bytes batch,
-                                 struct arena *arena)
+enum status image_visit_records(struct image *image, const struct batch_header *header, struct bytes batch,
+                                record_visitor *visit)
 {
+    struct arena arena;
     struct buffer scratch;
     struct bytes records;
     struct record_iterator iterator;
     struct record record;
     enum status status;
 
-    if (image != NULL) {
-        image->own_topic = NULL; /* it may have been shared since */
-    }
+    image->own_topic = NULL; /* it may have been shared since */
     buffer_init(&scratch);
     status = batch_records(batch, header, NULL, COMPRESSION_SIZE_MAX, &scratch, &records);
     if (status != STATUS_OK) {
         buffer_deinit(&scratch);
         return STATUS_CORRUPT;
     }
+    arena_init(&arena, RECORD_ARENA_LIMIT);
     record_iterator_init(&iterator, header, records);
     while ((status = record_next(&iterator, &record)) == STATUS_OK) {
         struct metadata_record decoded;
 
-        arena_reset(arena);
-        status = metadata_record_read(record.value, arena, &decoded);
+        arena_reset(&arena);
+        status = metadata_record_read(record.value, &arena, &decoded);
         if (status == STATUS_UNSUPPORTED) {
             /* A later release wrote it: as far as this one knows, the log is not what it wrote. */
             status = STATUS_INVALID;
-        } else if (status == STATUS_OK && image != NULL) {
-            status = image_replay(image, &decoded, record.offset);
+        } else if (status == STATUS_OK && visit != NULL) {
+            status = visit(image, &decoded, record.offset);
         }
         if (status != STATUS_OK) {
             break;
         }
     }
+    arena_deinit(&arena);
     buffer_deinit(&scratch);
     return status == STATUS_END ? STATUS_OK : status;
 }
@@ -51,11 +52,10 @@ enum status image_replay_records(struct image *image, const struct batch_header 
 #define RECORDS_MANY THRESHOLD("metadata.records_in_place", 256, 0, 4)
 
 /* Replays the records into *image, or leaves it as it was. */
-static enum status apply_to_copy(struct image **image, const struct batch_header *header, struct bytes batch,
-                                 struct arena *arena)
+static enum status apply_to_copy(struct image **image, const struct batch_header *header, struct bytes batch)
 {
     struct image *changed = image_own(image_ref(*image));
-    const enum status status = image_replay_records(changed, header, batch, arena);
+    const enum status status = image_visit_records(changed, header, batch, image_replay);
 
     if (status == STATUS_OK) {
         image_unref(*image);
@@ -68,20 +68,13 @@ static enum status apply_to_copy(struct image **image, const struct batch_header
 
 static enum status apply_records(struct image **image, const struct batch_header *header, struct bytes batch)
 {
-    struct arena arena;
     enum status status;
 
-    arena_init(&arena, RECORD_ARENA_LIMIT);
     if (!counted_alone(&(*image)->counted) || header->record_count > RECORDS_MANY) {
-        status = apply_to_copy(image, header, batch, &arena);
-    } else {
-        status = image_replay_records(NULL, header, batch, &arena);
-        if (status == STATUS_OK) {
-            status = image_replay_records(*image, header, batch, &arena);
-        }
+        return apply_to_copy(image, header, batch);
     }
-    arena_deinit(&arena);
-    return status;
+    status = image_visit_records(*image, header, batch, NULL);
+    return status == STATUS_OK ? image_visit_records(*image, header, batch, image_replay) : status;
 }
 
 enum status image_apply_batch(struct image **image, struct bytes batch)

@@ -168,12 +168,13 @@ static void recover_replicas(struct image *image, struct uuid topic_id, int32_t 
     }
 }
 
-static void recover_record(struct image *image, const struct metadata_record *record)
+static enum status recover_record(struct image *image, const struct metadata_record *record, int64_t offset)
 {
     const struct remove_topic_record *removed = record->message;
     const struct partition_record *created = record->message;
     const struct partition_change_record *changed = record->message;
 
+    (void)offset;
     if (record->type == METADATA_REMOVE_TOPIC_RECORD && image_topic_by_id(image, removed->topic_id) == NULL) {
         removals_add(&image->removals,
                      &(struct removal_image){removed->topic_id, REMOVAL_OF_TOPIC, REMOVAL_OF_TOPIC, -1});
@@ -182,33 +183,18 @@ static void recover_record(struct image *image, const struct metadata_record *re
     } else if (record->type == METADATA_PARTITION_CHANGE_RECORD) {
         recover_replicas(image, changed->topic_id, changed->partition_id, changed->replicas, changed->replicas_count);
     }
+    return STATUS_OK;
 }
 
 void image_recover_removals(struct image **image, struct bytes batch)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
-    struct record_iterator iterator;
-    struct metadata_record decoded;
     struct batch_header header;
-    struct buffer scratch;
-    struct record record;
-    struct bytes records;
-    struct arena arena;
 
     if (batch_validate(batch, &limits, &header) != BATCH_ERROR_NONE || header.control) {
         return;
     }
     *image = image_own(*image);
-    buffer_init(&scratch);
-    arena_init(&arena, RECORD_ARENA_LIMIT);
-    if (batch_records(batch, &header, NULL, COMPRESSION_SIZE_MAX, &scratch, &records) == STATUS_OK) {
-        record_iterator_init(&iterator, &header, records);
-        while (record_next(&iterator, &record) == STATUS_OK &&
-               metadata_record_read(record.value, &arena, &decoded) == STATUS_OK) {
-            recover_record(*image, &decoded);
-            arena_reset(&arena);
-        }
-    }
-    arena_deinit(&arena);
-    buffer_deinit(&scratch);
+    /* A record that cannot be decoded ends the batch; the removals before it still hold. */
+    (void)!image_visit_records(*image, &header, batch, recover_record);
 }

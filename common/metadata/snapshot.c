@@ -323,7 +323,7 @@ static enum control_type control_batch_type(const struct batch_header *header, s
 }
 
 /* Replays all batches into `image`: the header must come first, the footer last. */
-static enum status load_batches(struct image *image, struct bytes snapshot, struct arena *arena)
+static enum status load_batches(struct image *image, struct bytes snapshot)
 {
     const struct batch_limits limits = batch_limits_none(BATCH_FROM_LOG);
     bool first = true;
@@ -344,7 +344,7 @@ static enum status load_batches(struct image *image, struct bytes snapshot, stru
         }
         first = false;
         complete = type == CONTROL_SNAPSHOT_FOOTER;
-        status = header.control ? STATUS_OK : image_replay_records(image, &header, batch, arena);
+        status = header.control ? STATUS_OK : image_visit_records(image, &header, batch, image_replay);
         if (status != STATUS_OK) {
             return status;
         }
@@ -355,12 +355,8 @@ static enum status load_batches(struct image *image, struct bytes snapshot, stru
 enum status image_load_snapshot(struct image **image, struct bytes snapshot, int64_t offset, int32_t epoch)
 {
     struct image *loaded = image_create();
-    struct arena arena;
-    enum status status;
+    const enum status status = load_batches(loaded, snapshot);
 
-    arena_init(&arena, RECORD_ARENA_LIMIT);
-    status = load_batches(loaded, snapshot, &arena);
-    arena_deinit(&arena);
     if (status != STATUS_OK) {
         image_unref(loaded);
         return status;
