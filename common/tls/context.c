@@ -85,16 +85,16 @@ static int64_t end_of_certificate(const X509 *certificate)
 static EVP_PKEY *read_key(const struct tls_settings *settings, const struct tls_material *material,
                           char problem[TLS_PROBLEM_MAX])
 {
-    BIO *pem = BIO_new_mem_buf(material->key, (int)material->key_size);
+    BIO *pem = BIO_new_mem_buf(material->key.data, (int)material->key.size);
     /* The callback only reads it. */
     void *password = (void *)(uintptr_t)settings->key_password;
     EVP_PKEY *key = PEM_read_bio_PrivateKey(pem, NULL, password_given, password);
-    const bool encrypted = memmem(material->key, material->key_size, "ENCRYPTED", 9) != NULL;
+    const bool encrypted = memmem(material->key.data, material->key.size, "ENCRYPTED", 9) != NULL;
 
     BIO_free(pem);
     if (key != NULL) {
         ERR_clear_error();
-    } else if (memmem(material->key, material->key_size, "PRIVATE KEY-----", 16) == NULL) {
+    } else if (memmem(material->key.data, material->key.size, "PRIVATE KEY-----", 16) == NULL) {
         (void)refuse(problem, &settings->key, "no PEM private key found");
     } else if (encrypted && settings->key_password == NULL) {
         (void)refuse(problem, &settings->key, "the private key is encrypted: set ssl.key.password");
@@ -111,7 +111,7 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
                                 const struct tls_material *material, int64_t *expires_ms,
                                 char problem[TLS_PROBLEM_MAX])
 {
-    BIO *pem = BIO_new_mem_buf(material->certificates, (int)material->certificates_size);
+    BIO *pem = BIO_new_mem_buf(material->certificates.data, (int)material->certificates.size);
     EVP_PKEY *key = read_key(settings, material, problem);
     X509 *own = key != NULL ? next_certificate(pem) : NULL;
     enum status status = STATUS_INVALID;
@@ -158,14 +158,14 @@ static enum status use_authorities(SSL_CTX *context, const struct tls_settings *
     X509 *authority;
     BIO *pem;
 
-    if (material->authorities == NULL) {
+    if (material->authorities.data == NULL) {
         return SSL_CTX_set_default_verify_paths(context) == 1
                    ? STATUS_OK
                    : refuse(problem, &settings->authorities, "cannot load the system's CA certificates: %s", reason());
     }
     /* As in Java, every certificate of a truststore is a trust anchor, whether or not it is a self-signed root. */
     (void)X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context), X509_V_FLAG_PARTIAL_CHAIN);
-    pem = BIO_new_mem_buf(material->authorities, (int)material->authorities_size);
+    pem = BIO_new_mem_buf(material->authorities.data, (int)material->authorities.size);
     while (count < CERTIFICATES_MAX && (authority = next_certificate(pem)) != NULL) {
         count++;
         (void)X509_STORE_add_cert(store, authority);
@@ -320,7 +320,7 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
         (void)SSL_CTX_set_session_ticket_cb(context, ticket_issued, ticket_presented, NULL);
     }
     SSL_CTX_set_verify(context, verify, NULL);
-    if (material->certificates != NULL) {
+    if (material->certificates.data != NULL) {
         status = use_identity(context, settings, material, expires_ms, problem);
     }
     if (status == STATUS_OK && verify != SSL_VERIFY_NONE) {
@@ -363,15 +363,15 @@ static enum status refuse_store(enum store_result result, const struct tls_sourc
     return refuse(problem, source, "the file is corrupt, or is not PEM, PKCS12 or JKS");
 }
 
-/* If `*data` is a PKCS12 or JKS store, points it at the PEM that the store holds. `*pem` then owns that text, and the
- * caller frees it whatever the result. */
-static enum status open_store(const struct tls_settings *settings, const struct tls_source *source, uint8_t **data,
-                              size_t *size, BIO **pem, char problem[TLS_PROBLEM_MAX])
+/* If `*contents` is a PKCS12 or JKS store, points it at the PEM that the store holds. `*pem` then owns that text, and
+ * the caller frees it whatever the result. */
+static enum status open_store(const struct tls_settings *settings, const struct tls_source *source,
+                              struct space *contents, BIO **pem, char problem[TLS_PROBLEM_MAX])
 {
     const struct store_request request = {.identity = source != &settings->authorities,
                                           .password = source->password,
                                           .key_password = settings->key_password};
-    const struct bytes store = bytes_of(*data, *size);
+    const struct bytes store = bytes_of(contents->data, contents->size);
     enum store_result result;
     char *text = NULL;
 
@@ -381,8 +381,8 @@ static enum status open_store(const struct tls_settings *settings, const struct 
     *pem = BIO_new(BIO_s_secmem());
     result = *pem != NULL ? store_to_pem(store, &request, *pem) : STORE_DAMAGED;
     if (result == STORE_OK) {
-        *size = (size_t)BIO_get_mem_data(*pem, &text);
-        *data = (uint8_t *)text;
+        contents->size = (size_t)BIO_get_mem_data(*pem, &text);
+        contents->data = (uint8_t *)text;
     }
     return refuse_store(result, source, request.identity, problem);
 }
@@ -392,11 +392,11 @@ static enum status build_from_pem(const struct tls_settings *settings, const str
 {
     X509 *own;
 
-    if (settings->accepts && material->certificates == NULL) {
+    if (settings->accepts && material->certificates.data == NULL) {
         return refuse(problem, &settings->certificates,
                       "must be set: a TLS listener requires a private key and a certificate");
     }
-    if (material->certificates != NULL && material->key == NULL) {
+    if (material->certificates.data != NULL && material->key.data == NULL) {
         return refuse(problem, &settings->key, "must be set: a certificate requires its private key");
     }
     if (settings->accepts) {
@@ -425,14 +425,12 @@ enum status tls_contexts_build(const struct tls_settings *settings, const struct
     enum status status;
 
     *contexts = (struct tls_contexts){.expires_ms = INT64_MAX};
-    status = open_store(settings, &settings->key, &pem.key, &pem.key_size, &owners[0], problem);
+    status = open_store(settings, &settings->key, &pem.key, &owners[0], problem);
     if (status == STATUS_OK) {
-        status = open_store(settings, &settings->certificates, &pem.certificates, &pem.certificates_size, &owners[1],
-                            problem);
+        status = open_store(settings, &settings->certificates, &pem.certificates, &owners[1], problem);
     }
     if (status == STATUS_OK) {
-        status = open_store(settings, &settings->authorities, &pem.authorities, &pem.authorities_size, &owners[2],
-                            problem);
+        status = open_store(settings, &settings->authorities, &pem.authorities, &owners[2], problem);
     }
     if (status == STATUS_OK) {
         status = build_from_pem(settings, &pem, contexts, problem);

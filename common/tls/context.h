@@ -6,14 +6,11 @@
 
 #include <openssl/ssl.h>
 
-/* The contents of the files and texts that settings name: PEM, PKCS12 or JKS. */
+/* The contents of the files and texts that settings name: PEM, PKCS12 or JKS. Null where they name none. */
 struct tls_material {
-    uint8_t *certificates; /* NULL: none */
-    size_t certificates_size;
-    uint8_t *key;
-    size_t key_size;
-    uint8_t *authorities;
-    size_t authorities_size;
+    struct space certificates;
+    struct space key;
+    struct space authorities;
 };
 
 /* For both directions; a certificate is shown in each. */

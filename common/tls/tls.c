@@ -22,16 +22,14 @@ struct tls {
     struct tls_contexts contexts;
 };
 
-static enum status source_read(struct disk *disk, const struct tls_source *source, uint8_t **data, size_t *size,
+static enum status source_read(struct disk *disk, const struct tls_source *source, struct space *contents,
                                char problem[TLS_PROBLEM_MAX])
 {
     struct buffer text;
     enum status status;
 
-    *data = NULL;
-    *size = 0;
     if (source->path != NULL) {
-        status = disk_read_file(disk, source->path, FILE_BYTES_MAX, data, size);
+        status = disk_read_file(disk, source->path, FILE_BYTES_MAX, &contents->data, &contents->size);
         if (status != STATUS_OK) {
             snprintf(problem, TLS_PROBLEM_MAX, "%s: %.300s: %s", source->name, source->path, status_text(status));
         }
@@ -40,8 +38,7 @@ static enum status source_read(struct disk *disk, const struct tls_source *sourc
     if (source->text.data != NULL) {
         buffer_init(&text);
         pem_unfold(source->text, &text);
-        *data = memory_copy(text.data, text.size);
-        *size = text.size;
+        *contents = (struct space){memory_copy(text.data, text.size), text.size};
         buffer_deinit(&text);
     }
     return STATUS_OK;
@@ -49,12 +46,12 @@ static enum status source_read(struct disk *disk, const struct tls_source *sourc
 
 static void material_free(struct tls_material *material)
 {
-    if (material->key != NULL) {
-        OPENSSL_cleanse(material->key, material->key_size);
+    if (material->key.data != NULL) {
+        OPENSSL_cleanse(material->key.data, material->key.size);
     }
-    memory_free(material->certificates);
-    memory_free(material->key);
-    memory_free(material->authorities);
+    memory_free(material->certificates.data);
+    memory_free(material->key.data);
+    memory_free(material->authorities.data);
     *material = (struct tls_material){0};
 }
 
@@ -64,13 +61,12 @@ static enum status material_read(struct disk *disk, const struct tls_settings *s
     enum status status;
 
     *material = (struct tls_material){0};
-    status = source_read(disk, &settings->certificates, &material->certificates, &material->certificates_size, problem);
+    status = source_read(disk, &settings->certificates, &material->certificates, problem);
     if (status == STATUS_OK) {
-        status = source_read(disk, &settings->key, &material->key, &material->key_size, problem);
+        status = source_read(disk, &settings->key, &material->key, problem);
     }
     if (status == STATUS_OK) {
-        status = source_read(disk, &settings->authorities, &material->authorities, &material->authorities_size,
-                             problem);
+        status = source_read(disk, &settings->authorities, &material->authorities, problem);
     }
     if (status != STATUS_OK) {
         material_free(material);
@@ -78,16 +74,14 @@ static enum status material_read(struct disk *disk, const struct tls_settings *s
     return status;
 }
 
-static bool same(const uint8_t *a, size_t a_size, const uint8_t *b, size_t b_size)
+static bool same(struct space a, struct space b)
 {
-    return a_size == b_size && (a == NULL) == (b == NULL) && (a_size == 0 || memcmp(a, b, a_size) == 0);
+    return bytes_equal(bytes_of(a.data, a.size), bytes_of(b.data, b.size));
 }
 
 static bool material_equal(const struct tls_material *a, const struct tls_material *b)
 {
-    return same(a->certificates, a->certificates_size, b->certificates, b->certificates_size) &&
-           same(a->key, a->key_size, b->key, b->key_size) &&
-           same(a->authorities, a->authorities_size, b->authorities, b->authorities_size);
+    return same(a->certificates, b->certificates) && same(a->key, b->key) && same(a->authorities, b->authorities);
 }
 
 enum status tls_create(struct disk *disk, const struct tls_settings *settings, struct tls **out,
@@ -95,19 +89,16 @@ enum status tls_create(struct disk *disk, const struct tls_settings *settings, s
 {
     struct tls *tls = memory_alloc_zero(1, sizeof(*tls));
     enum status status;
+    bool changed;
 
     *out = NULL;
     tls->settings = *settings;
-    status = material_read(disk, settings, &tls->material, problem);
-    if (status == STATUS_OK) {
-        status = tls_contexts_build(settings, &tls->material, &tls->contexts, problem);
-    }
+    pthread_mutex_init(&tls->mutex, NULL);
+    status = tls_reload(tls, disk, &changed, problem);
     if (status != STATUS_OK) {
-        material_free(&tls->material);
-        memory_free(tls);
+        tls_destroy(tls);
         return status;
     }
-    pthread_mutex_init(&tls->mutex, NULL);
     *out = tls;
     return STATUS_OK;
 }
@@ -134,7 +125,8 @@ enum status tls_reload(struct tls *tls, struct disk *disk, bool *changed, char p
     if (status != STATUS_OK) {
         return status;
     }
-    if (material_equal(&material, &tls->material)) {
+    /* The first load builds contexts even if the settings name no material. */
+    if (tls->contexts.calling != NULL && material_equal(&material, &tls->material)) {
         material_free(&material);
         return STATUS_OK;
     }
