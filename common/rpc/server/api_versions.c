@@ -4,16 +4,6 @@
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 
-static int32_t rpc_count_finalized(const struct rpc_feature *features, size_t count)
-{
-    int32_t finalized = 0;
-
-    for (size_t i = 0; i < count; i++) {
-        finalized += features[i].finalized > 0 ? 1 : 0;
-    }
-    return finalized;
-}
-
 static void rpc_list_features(struct rpc_request *request, const struct rpc_feature *features, size_t count,
                               int64_t epoch)
 {
@@ -37,7 +27,6 @@ static void rpc_list_features(struct rpc_request *request, const struct rpc_feat
         return;
     }
     response->finalized_features_epoch = epoch;
-    response->finalized_features_count = rpc_count_finalized(features, count);
     response->finalized_features = arena_need(&request->arena, count, sizeof(*response->finalized_features));
     for (size_t i = 0; i < count; i++) {
         if (features[i].finalized > 0) {
@@ -47,6 +36,7 @@ static void rpc_list_features(struct rpc_request *request, const struct rpc_feat
             at++;
         }
     }
+    response->finalized_features_count = at;
 }
 
 /* KIP-511: letters and digits, with '-' and '.' between them. */
