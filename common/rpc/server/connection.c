@@ -92,9 +92,9 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
         return;
     }
     list_append(&server->connections, &connection->link);
-    server->connection_count++;
-    server->by_listener[rpc_listener_place(listener)]++;
-    connection->serial = ++server->connections_total;
+    server->stats.connections++;
+    server->stats.by_listener[rpc_listener_place(listener)]++;
+    connection->serial = ++server->stats.connections_total;
 }
 
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal)
@@ -303,7 +303,7 @@ static const struct rpc_route *rpc_route_find(const struct rpc_server *server, i
 static void rpc_connection_reject(struct rpc_connection *connection, const char *why,
                                   const struct request_header *header)
 {
-    connection->server->bad_frames_total++;
+    connection->server->stats.bad_frames_total++;
     trace_info("connection_rejected", T_TEXT("peer", stream_peer(connection->stream)), T_TEXT("why", why),
                T_INT("api_key", header->key), T_INT("api_version", header->version));
     rpc_connection_close(connection);
@@ -351,7 +351,7 @@ static void rpc_request_start(struct rpc_request *request)
 
     /* What handlers take from now on is in proportion to what was decoded. */
     request->arena.limit = SIZE_MAX / 2;
-    connection->server->requests_total++;
+    connection->server->stats.requests_total++;
     if (rpc_access_admits(request)) {
         rpc_order_begin(request);
         request->route->handle(request);

@@ -73,11 +73,7 @@ struct rpc_server {
     struct list requests_free;
     size_t requests_free_count;
     struct rpc_counters *tallies; /* one for each route */
-    uint32_t connection_count;
-    uint32_t by_listener[RPC_LISTENERS]; /* of them */
-    uint64_t connections_total;
-    uint64_t requests_total;
-    uint64_t bad_frames_total;
+    struct rpc_server_stats stats; /* but for `receive_bytes`, which `blocks` counts */
     struct env_timer idle_timer;
     struct env_timer stall_timer; /* runs while connections starve */
     struct env_timer retry_timer; /* some starve after others were resumed */

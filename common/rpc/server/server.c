@@ -554,22 +554,16 @@ void rpc_connection_reap(struct rpc_connection *connection)
     rpc_place_leave(connection->place, server->env);
     memory_free((void *)(uintptr_t)connection->principal.data);
     rpc_authenticator_destroy(connection->login);
-    server->by_listener[rpc_listener_place(connection->listener)]--;
+    server->stats.by_listener[rpc_listener_place(connection->listener)]--;
     memory_free(connection);
-    server->connection_count--;
+    server->stats.connections--;
     rpc_server_check_stopped(server);
 }
 
 void rpc_server_stats_get(const struct rpc_server *server, struct rpc_server_stats *stats)
 {
-    *stats = (struct rpc_server_stats){
-        .connections = server->connection_count,
-        .connections_total = server->connections_total,
-        .requests_total = server->requests_total,
-        .bad_frames_total = server->bad_frames_total,
-        .receive_bytes = server->blocks.bytes,
-    };
-    memcpy(stats->by_listener, server->by_listener, sizeof(stats->by_listener));
+    *stats = server->stats;
+    stats->receive_bytes = server->blocks.bytes;
 }
 
 const struct rpc_counters *rpc_server_tallies(const struct rpc_server *server)
