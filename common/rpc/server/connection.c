@@ -300,13 +300,18 @@ static const struct rpc_route *rpc_route_find(const struct rpc_server *server, i
     return NULL;
 }
 
-static void rpc_connection_reject(struct rpc_connection *connection, const char *why,
-                                  const struct request_header *header)
+static void rpc_connection_reject(struct rpc_connection *connection, const char *why, int16_t key, int16_t version)
 {
     connection->server->stats.bad_frames_total++;
     trace_info("connection_rejected", T_TEXT("peer", stream_peer(connection->stream)), T_TEXT("why", why),
-               T_INT("api_key", header->key), T_INT("api_version", header->version));
+               T_INT("api_key", key), T_INT("api_version", version));
     rpc_connection_close(connection);
+}
+
+static void rpc_request_reject_malformed(const struct rpc_request *request)
+{
+    rpc_connection_reject(request->connection, "the request is malformed or has too many elements", request->api->key,
+                          request->version);
 }
 
 /* Decodes the body; false if its bytes are wrong, or if it names more than `elements_max` things. */
@@ -380,9 +385,7 @@ static void rpc_request_decoded(struct rpc_request *request)
     const struct rpc_decoding *decoding = request->aside;
 
     if (!decoding->right && !connection->closing) {
-        const struct request_header header = {.key = request->api->key, .version = request->version};
-
-        rpc_connection_reject(connection, "the request is malformed or has too many elements", &header);
+        rpc_request_reject_malformed(request);
     }
     if (connection->closing) {
         rpc_request_complete_silently(request);
@@ -429,14 +432,15 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
     route = rpc_route_find(connection->server, header.key);
     request->api = route != NULL ? api_find(header.key) : NULL;
     if (!reader_ok(reader) || request->api == NULL) {
-        rpc_connection_reject(connection, reader_ok(reader) ? "unknown API key" : "malformed request header", &header);
+        rpc_connection_reject(connection, reader_ok(reader) ? "unknown API key" : "malformed request header",
+                              header.key, header.version);
         return false;
     }
     refusal = connection->login != NULL
                   ? rpc_authenticator_refuses(connection->login, header.key, env_now_ns(request->env))
                   : NULL;
     if (refusal != NULL) {
-        rpc_connection_reject(connection, refusal, &header);
+        rpc_connection_reject(connection, refusal, header.key, header.version);
         return false;
     }
     request->route = route;
@@ -447,7 +451,7 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
     if (header.version < route->version_min || header.version > route->version_max ||
         header.version < request->api->version_min) {
         if (header.key != API_API_VERSIONS) {
-            rpc_connection_reject(connection, "unsupported version", &header);
+            rpc_connection_reject(connection, "unsupported version", header.key, header.version);
             return false;
         }
         /* KIP-511: a client newer than us learns what we speak from an answer in version 0. */
@@ -461,7 +465,7 @@ static bool rpc_request_identify(struct rpc_request *request, struct reader *rea
  * be refused. False if the connection was closed. */
 static bool rpc_request_unwrap(struct rpc_request *request, struct reader *reader)
 {
-    struct request_header header = {.key = API_ENVELOPE};
+    int16_t key;
 
     if (request->api->key != API_ENVELOPE || !rpc_request_is_from_member(request) ||
         !rpc_envelope_open(request, reader)) {
@@ -470,11 +474,10 @@ static bool rpc_request_unwrap(struct rpc_request *request, struct reader *reade
     if (!rpc_request_identify(request, reader)) {
         return false;
     }
-    header.key = request->api->key;
-    header.version = request->version;
+    key = request->api->key;
     /* These are about the connection, which is the forwarder's. */
-    if (header.key == API_ENVELOPE || header.key == API_SASL_HANDSHAKE || header.key == API_SASL_AUTHENTICATE) {
-        rpc_connection_reject(request->connection, "the request cannot be forwarded", &header);
+    if (key == API_ENVELOPE || key == API_SASL_HANDSHAKE || key == API_SASL_AUTHENTICATE) {
+        rpc_connection_reject(request->connection, "the request cannot be forwarded", key, request->version);
         return false;
     }
     return true;
@@ -523,9 +526,7 @@ static void rpc_connection_frame(struct rpc_connection *connection, const uint8_
     behind_header = reader;
     right = rpc_request_decode(request, &reader, small ? RPC_REQUEST_ELEMENTS_MAX : RPC_REQUEST_ELEMENTS_FEW);
     if (!right && small) {
-        const struct request_header header = {.key = request->api->key, .version = request->version};
-
-        rpc_connection_reject(connection, "the request is malformed or has too many elements", &header);
+        rpc_request_reject_malformed(request);
         rpc_request_release(request);
         return;
     }
@@ -681,9 +682,7 @@ static void rpc_connection_parse(struct rpc_connection *connection)
         size = load_i32(block->data + block->parsed);
         problem = rpc_connection_size_problem(connection, size);
         if (problem != NULL) {
-            const struct request_header none = {.key = -1, .version = -1};
-
-            rpc_connection_reject(connection, problem, &none);
+            rpc_connection_reject(connection, problem, -1, -1);
             break;
         }
         if (have - 4 < (size_t)size ||
@@ -704,9 +703,7 @@ static void rpc_connection_parse(struct rpc_connection *connection)
     rpc_pipeline_drain(connection);
     connection->blocked = connection->blocked || rpc_connection_is_full(connection);
     /* A connection at rest holds no receive memory. */
-    if (connection->block != NULL && connection->block->parsed == connection->block->used) {
-        rpc_connection_drop_block(connection);
-    }
+    (void)rpc_connection_reclaim(connection);
 }
 
 /* Who shows a certificate is known by its subject; with SASL the credentials count, as with Kafka. */

@@ -451,7 +451,7 @@ void rpc_request_run_on(struct rpc_request *request, struct env *env, void (*run
     env_post(env, &request->message);
 }
 
-static void rpc_request_finish(struct rpc_request *request)
+void rpc_request_complete(struct rpc_request *request)
 {
     struct rpc_connection *connection = request->connection;
 
@@ -459,7 +459,7 @@ static void rpc_request_finish(struct rpc_request *request)
         if (request->at == NULL && !request->silent) {
             rpc_request_encode(request);
         }
-        rpc_request_run_on(request, request->env, rpc_request_finish);
+        rpc_request_run_on(request, request->env, rpc_request_complete);
         return;
     }
     ASSERT(!request->completed);
@@ -486,28 +486,23 @@ void rpc_request_hold_back(struct rpc_request *request)
     request->holds_back = true;
 }
 
-void rpc_request_complete(struct rpc_request *request)
-{
-    rpc_request_finish(request);
-}
-
 void rpc_request_complete_and_close(struct rpc_request *request)
 {
     request->close_after = true;
-    rpc_request_finish(request);
+    rpc_request_complete(request);
 }
 
 void rpc_request_complete_silently(struct rpc_request *request)
 {
     request->silent = true;
-    rpc_request_finish(request);
+    rpc_request_complete(request);
 }
 
 void rpc_request_complete_by_closing(struct rpc_request *request)
 {
     request->silent = true;
     request->close_after = true;
-    rpc_request_finish(request);
+    rpc_request_complete(request);
 }
 
 bool rpc_request_is_deserted(const struct rpc_request *request)

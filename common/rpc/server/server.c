@@ -484,8 +484,6 @@ struct rpc_server *rpc_server_create(struct env *env, const struct rpc_server_op
 
 void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), void *context)
 {
-    struct list *link;
-
     server->stopping = true;
     server->stopped = done;
     server->stopped_context = context;
@@ -493,7 +491,7 @@ void rpc_server_stop(struct rpc_server *server, void (*done)(void *context), voi
     env_timer_stop(server->env, &server->stall_timer);
     env_timer_stop(server->env, &server->retry_timer);
     env_timer_stop(server->env, &server->trim_timer);
-    for (link = server->connections.next; link != &server->connections; link = link->next) {
+    for (struct list *link = server->connections.next; link != &server->connections; link = link->next) {
         rpc_connection_close(LIST_ENTRY(link, struct rpc_connection, link));
     }
     rpc_server_check_stopped(server);
