@@ -68,7 +68,7 @@ struct rpc_client {
 struct rpc_client_send {
     struct send send;
     struct writer writer;
-    struct send_part *parts;
+    struct send_part part;
     struct rpc_call *call; /* that ends with the sending; NULL: it waits for an answer */
 };
 
@@ -223,7 +223,6 @@ static void rpc_client_sent(struct send *send, enum status status)
     struct rpc_call *call = out->call;
 
     writer_deinit(&out->writer);
-    memory_free(out->parts);
     memory_free(out);
     if (call != NULL) {
         rpc_call_finish(call, status);
@@ -246,16 +245,6 @@ static void rpc_client_renew(struct rpc_client *client)
     }
 }
 
-static void rpc_client_renewed(struct rpc_client *client)
-{
-    struct list *link;
-
-    client->renewing = false;
-    while (client->state != RPC_CLIENT_CLOSING && (link = list_take_first(&client->held)) != NULL) {
-        rpc_client_give(client, LIST_ENTRY(link, struct rpc_client_send, send.link));
-    }
-}
-
 static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call, const void *request)
 {
     struct rpc_client_send *out = memory_alloc_zero(1, sizeof(*out));
@@ -267,7 +256,6 @@ static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call
         .client_id = string_of(client->client_id),
     };
     size_t at = 0;
-    size_t count = 0;
 
     writer_init(writer);
     write_int32(writer, 0);
@@ -295,11 +283,10 @@ static void rpc_client_transmit(struct rpc_client *client, struct rpc_call *call
         writer_init(writer);
         writer->buffer = flat;
     }
-    out->parts = memory_alloc_zero(1, sizeof(*out->parts));
-    out->parts[count++] = (struct send_part){.data = writer->buffer.data, .size = writer->buffer.size};
+    out->part = (struct send_part){.data = writer->buffer.data, .size = writer->buffer.size};
     list_init(&out->send.link);
-    out->send.parts = out->parts;
-    out->send.part_count = count;
+    out->send.parts = &out->part;
+    out->send.part_count = 1;
     out->send.sent = rpc_client_sent;
     out->call = call->unanswered ? call : NULL;
     if (list_empty(&client->held) && !rpc_session_is_due(client->stream)) {
@@ -344,28 +331,26 @@ void rpc_client_call(struct rpc_client *client, struct rpc_call *call, int16_t k
     rpc_client_start(client, call, key, version, request, timeout_ms);
 }
 
-static struct api_versions_request rpc_client_introduction(int16_t version)
+static struct api_versions_request rpc_client_introduction(void)
 {
     struct api_versions_request request;
 
     api_versions_request_init(&request);
-    if (version >= 3) {
-        request.client_software_name = STRING("millrace");
-        request.client_software_version = STRING(MILLRACE_VERSION);
-    }
+    request.client_software_name = STRING("millrace");
+    request.client_software_version = STRING(MILLRACE_VERSION);
     return request;
 }
 
 static void rpc_client_greet(struct rpc_client *client, int16_t version)
 {
-    const struct api_versions_request request = rpc_client_introduction(version);
+    const struct api_versions_request request = rpc_client_introduction();
 
     rpc_client_start(client, &client->greeting, API_API_VERSIONS, version, &request, 10000);
 }
 
 void rpc_client_ping(struct rpc_client *client, struct rpc_call *call, uint32_t timeout_ms)
 {
-    const struct api_versions_request request = rpc_client_introduction(client->greeting.version);
+    const struct api_versions_request request = rpc_client_introduction();
 
     rpc_client_call(client, call, API_API_VERSIONS, client->greeting.version, &request, timeout_ms);
 }
@@ -397,9 +382,13 @@ static void rpc_client_greeted(struct rpc_call *call)
 static void rpc_client_stream_opened(void *context)
 {
     struct rpc_client *client = context;
+    struct list *link;
 
     if (client->renewing) {
-        rpc_client_renewed(client);
+        client->renewing = false;
+        while (client->state != RPC_CLIENT_CLOSING && (link = list_take_first(&client->held)) != NULL) {
+            rpc_client_give(client, LIST_ENTRY(link, struct rpc_client_send, send.link));
+        }
     }
     if (client->state != RPC_CLIENT_CONNECTING) {
         return;
