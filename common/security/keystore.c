@@ -82,11 +82,6 @@ static void look(struct env_job *job)
     }
 }
 
-static void look_later(struct keystore *keystore)
-{
-    env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
-}
-
 static void tell(struct listener_keys *keys, int64_t now_ms)
 {
     if (keys->changed) {
@@ -115,7 +110,7 @@ static void looked(struct env_job *job)
         keystore->again = false;
         keystore_reload(keystore);
     } else if (!keystore->stopped) {
-        look_later(keystore);
+        env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
     }
 }
 
@@ -163,7 +158,6 @@ enum status keystore_create(struct env *env, const struct config *config, struct
     env_timer_init(&keystore->timer, look_now, keystore);
     secured = tls_config_listeners(config, &keystore->arena, &count);
     keystore->keys = arena_need(&keystore->arena, count + 1, sizeof(*keystore->keys));
-    memset(keystore->keys, 0, (count + 1) * sizeof(*keystore->keys));
     if (security_is_encrypted(server_config_controller_protocol(config))) {
         keystore->controllers = controllers;
     }
@@ -177,7 +171,7 @@ enum status keystore_create(struct env *env, const struct config *config, struct
     }
     tls_config_warn_replication(config, &keystore->arena);
     if (keystore->count > 0) {
-        look_later(keystore);
+        env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
     }
     *out = keystore;
     return STATUS_OK;

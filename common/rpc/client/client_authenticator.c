@@ -79,16 +79,16 @@ static void sent(struct send *send, enum status status)
     memory_free(out);
 }
 
-static void say(struct entrance *entrance, int16_t key, int16_t version, const void *request)
+static void say(struct entrance *entrance, int16_t key, const void *request)
 {
     struct outgoing *out = memory_alloc_zero(1, sizeof(*out));
     const struct request_header header = {
-        .key = key, .version = version, .correlation_id = ++entrance->correlation_id, .client_id = STRING("millrace")};
+        .key = key, .version = VERSION, .correlation_id = ++entrance->correlation_id, .client_id = STRING("millrace")};
 
     writer_init(&out->writer);
     write_int32(&out->writer, 0);
     request_header_write(&header, &out->writer);
-    api_find(key)->request.write(request, &out->writer, version);
+    api_find(key)->request.write(request, &out->writer, VERSION);
     store_i32(out->writer.buffer.data, (int32_t)(out->writer.buffer.size - 4));
     out->part = (struct send_part){.data = out->writer.buffer.data, .size = out->writer.buffer.size};
     list_init(&out->send.link);
@@ -111,7 +111,7 @@ static void opened(void *context)
     const struct sasl_handshake_request request = {
         .mechanism = string_of(sasl_mechanism_name(entrance->identity->mechanism))};
 
-    say(entrance, API_SASL_HANDSHAKE, VERSION, &request);
+    say(entrance, API_SASL_HANDSHAKE, &request);
 }
 
 static struct space space(void *context)
@@ -156,7 +156,7 @@ static void worked(struct env_job *job)
     if (entrance->message.data != NULL) {
         const struct sasl_authenticate_request request = {.auth_bytes = entrance->message};
 
-        say(entrance, API_SASL_AUTHENTICATE, VERSION, &request);
+        say(entrance, API_SASL_AUTHENTICATE, &request);
     } else {
         entrance->in = true;
         if (entrance->handler->opened != NULL) {
