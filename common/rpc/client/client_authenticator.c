@@ -177,19 +177,11 @@ static void go_on(struct entrance *entrance, struct bytes answer)
     env_submit(entrance->env, ENV_LANE_COMPUTE, &entrance->job);
 }
 
-static void handshake_answered(struct entrance *entrance, struct reader *reader)
+static void handshake_answered(struct entrance *entrance, const struct sasl_handshake_response *response)
 {
-    struct sasl_handshake_response response;
-
-    sasl_handshake_response_init(&response);
-    sasl_handshake_response_read(&response, reader, VERSION);
-    if (!reader_ok(reader)) {
-        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
-        return;
-    }
-    if (response.error_code != ERROR_NONE) {
+    if (response->error_code != ERROR_NONE) {
         give_up(entrance, STATUS_LOGIN_UNKNOWN,
-                response.error_code == ERROR_UNSUPPORTED_SASL_MECHANISM
+                response->error_code == ERROR_UNSUPPORTED_SASL_MECHANISM
                     ? STRING("the server does not offer this mechanism: see its sasl.enabled.mechanisms")
                     : STRING("the server's listener does not use SASL"));
         return;
@@ -209,37 +201,36 @@ static void plan_renewal(struct entrance *entrance, int64_t lifetime_ms)
         expires ? env_clock_ns(entrance->env) + (half_ns > RENEWAL_MIN_NS ? half_ns : RENEWAL_MIN_NS) : 0;
 }
 
-static void authenticate_answered(struct entrance *entrance, struct reader *reader)
+static void authenticate_answered(struct entrance *entrance, const struct sasl_authenticate_response *response)
 {
-    struct sasl_authenticate_response response;
-
-    sasl_authenticate_response_init(&response);
-    sasl_authenticate_response_read(&response, reader, VERSION);
-    if (!reader_ok(reader)) {
-        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
+    if (response->error_code != ERROR_NONE) {
+        give_up(entrance, STATUS_LOGIN_REFUSED, response->error_message);
         return;
     }
-    if (response.error_code != ERROR_NONE) {
-        give_up(entrance, STATUS_LOGIN_REFUSED, response.error_message);
-        return;
-    }
-    plan_renewal(entrance, response.session_lifetime_ms);
-    go_on(entrance, response.auth_bytes);
+    plan_renewal(entrance, response->session_lifetime_ms);
+    go_on(entrance, response->auth_bytes);
 }
 
 static void frame_arrived(struct entrance *entrance)
 {
     const int16_t key = entrance->shaken ? API_SASL_AUTHENTICATE : API_SASL_HANDSHAKE;
+    const struct message_type *type = &api_find(key)->response;
     struct reader reader;
+    void *response;
+    bool expected;
 
     arena_reset(&entrance->arena);
+    response = arena_need(&entrance->arena, 1, type->size);
+    type->init(response);
     reader_init(&reader, bytes_of(entrance->frame, entrance->frame_size), &entrance->arena);
-    if (response_header_read(key, VERSION, &reader) != entrance->correlation_id) {
+    expected = response_header_read(key, VERSION, &reader) == entrance->correlation_id;
+    type->read(response, &reader, VERSION);
+    if (!expected || !reader_ok(&reader)) {
         give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
     } else if (entrance->shaken) {
-        authenticate_answered(entrance, &reader);
+        authenticate_answered(entrance, response);
     } else {
-        handshake_answered(entrance, &reader);
+        handshake_answered(entrance, response);
     }
 }
 
