@@ -10,7 +10,8 @@
 #include "common/base/threshold.h"
 
 enum status image_visit_records(struct image *image, const struct batch_header *header, struct bytes batch,
-                                record_visitor *visit)
+                                enum status (*visit)(struct image *image, const struct metadata_record *record,
+                                                     int64_t offset))
 {
     struct arena arena;
     struct buffer scratch;

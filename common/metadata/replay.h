@@ -14,12 +14,11 @@ struct image *image_own(struct image *image);
 /* Replays one record found at `offset` of the log. INVALID if it contradicts the image or says what this release cannot
  * keep; the image may then have changed. */
 MUST_USE enum status image_replay(struct image *image, const struct metadata_record *record, int64_t offset);
-
-typedef enum status record_visitor(struct image *image, const struct metadata_record *record, int64_t offset);
 /* Decodes the records of one data batch that batch_validate accepted, and passes each to `visit`, such as image_replay,
  * unless that is NULL. Stops at the first failure: CORRUPT if a record cannot be decoded, INVALID for a record of a
  * later release, or the result of `visit`. */
 MUST_USE enum status image_visit_records(struct image *image, const struct batch_header *header, struct bytes batch,
-                                         record_visitor *visit);
+                                         enum status (*visit)(struct image *image, const struct metadata_record *record,
+                                                              int64_t offset));
 
 #endif
