@@ -78,18 +78,18 @@ static void count_directory(struct holdings_image *image, struct uuid id, int by
 }
 
 /* What replica number `index` means for its node, besides being there. */
-struct part {
+struct role {
     bool away;
     bool leading;
     bool in_sync;
     bool waiting;
 };
 
-static struct part part_of(const struct partition_image *partition, int16_t index)
+static struct role role_of(const struct partition_image *partition, int16_t index)
 {
     const int32_t id = partition->replicas[index];
 
-    return (struct part){
+    return (struct role){
         .away = index == 0 && partition->leader >= 0 && partition->leader != id,
         .leading = partition->leader == id,
         .in_sync = partition->isr_count > 1 && ids_contain(partition->isr, partition->isr_count, id),
@@ -97,12 +97,12 @@ static struct part part_of(const struct partition_image *partition, int16_t inde
     };
 }
 
-static void count_part(struct holdings_image *image, struct part part, int by)
+static void count_role(struct holdings_image *image, struct role role, int by)
 {
-    image->away += part.away ? by : 0;
-    image->leading += part.leading ? by : 0;
-    image->in_sync += part.in_sync ? by : 0;
-    image->waiting += part.waiting ? by : 0;
+    image->away += role.away ? by : 0;
+    image->leading += role.leading ? by : 0;
+    image->in_sync += role.in_sync ? by : 0;
+    image->waiting += role.waiting ? by : 0;
 }
 
 /* Counts the partition's replicas, or takes them out again. */
@@ -114,7 +114,7 @@ static void count_replicas(struct image *image, struct topic_key *topic, const s
 
         item->image.replicas += by;
         item->image.preferred += i == 0 ? by : 0;
-        count_part(&item->image, part_of(partition, i), by);
+        count_role(&item->image, role_of(partition, i), by);
         if (partition->directories != NULL) {
             count_directory(&item->image, partition->directories[i], by);
         }
@@ -125,7 +125,7 @@ static void count_replicas(struct image *image, struct topic_key *topic, const s
     }
 }
 
-static bool places_equal(const struct partition_image *a, const struct partition_image *b)
+static bool assignments_equal(const struct partition_image *a, const struct partition_image *b)
 {
     const size_t count = (size_t)a->replica_count;
 
@@ -135,24 +135,24 @@ static bool places_equal(const struct partition_image *a, const struct partition
 }
 
 /* The replicas stay where they are: only the nodes for which something changed are touched. */
-static void count_parts(struct image *image, const struct partition_image *before, const struct partition_image *after)
+static void count_roles(struct image *image, const struct partition_image *before, const struct partition_image *after)
 {
     for (int16_t i = 0; i < after->replica_count; i++) {
-        const struct part old = part_of(before, i);
-        const struct part new = part_of(after, i);
+        const struct role old = role_of(before, i);
+        const struct role new = role_of(after, i);
 
         if (old.away != new.away || old.leading != new.leading || old.in_sync != new.in_sync ||
             old.waiting != new.waiting) {
             struct holdings_item *item = holdings_own(image, after->replicas[i]);
 
-            count_part(&item->image, old, -1);
-            count_part(&item->image, new, 1);
+            count_role(&item->image, old, -1);
+            count_role(&item->image, new, 1);
         }
     }
 }
 
 /* The topic has no replica on the node any more. */
-static void forget_topic(struct image *image, struct uuid topic, int32_t id)
+static void remove_topic(struct image *image, struct uuid topic, int32_t id)
 {
     struct holdings_item *item = ordered_own(&image->holdings, &id);
 
@@ -187,8 +187,8 @@ void holdings_add(struct image *image, const struct topic_image *topic, const st
 void holdings_change(struct image *image, const struct topic_image *topic, const struct partition_image *before,
                      const struct partition_image *after)
 {
-    if (places_equal(before, after)) {
-        count_parts(image, before, after);
+    if (assignments_equal(before, after)) {
+        count_roles(image, before, after);
         return;
     }
     count_replicas(image, topic->key, after, 1);
@@ -200,7 +200,7 @@ void holdings_left(struct image *image, const struct topic_image *topic, int32_t
 {
     for (int16_t i = 0; i < count; i++) {
         if (!topic_is_on(topic, index, left[i])) {
-            forget_topic(image, topic->key->id, left[i]);
+            remove_topic(image, topic->key->id, left[i]);
         }
     }
 }
@@ -212,7 +212,7 @@ void holdings_remove(struct image *image, const struct topic_image *topic)
     for (int32_t i = 0; topic_image_partition(topic, i, &partition); i++) {
         count_replicas(image, topic->key, &partition, -1);
         for (int16_t j = 0; j < partition.replica_count; j++) {
-            forget_topic(image, topic->key->id, partition.replicas[j]);
+            remove_topic(image, topic->key->id, partition.replicas[j]);
         }
     }
 }

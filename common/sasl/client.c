@@ -18,7 +18,7 @@ void sasl_client_deinit(struct sasl_client *client)
     arena_deinit(&client->arena);
 }
 
-static struct bytes say_plain(struct sasl_client *client)
+static struct bytes write_plain(struct sasl_client *client)
 {
     const size_t size = 2 + client->identity->name.size + client->identity->password.size;
     char *text = arena_need(&client->arena, size, 1);
@@ -28,7 +28,7 @@ static struct bytes say_plain(struct sasl_client *client)
     return bytes_of(text, size);
 }
 
-static struct bytes say_first(struct sasl_client *client)
+static struct bytes write_first(struct sasl_client *client)
 {
     client->first_bare =
         arena_format(&client->arena, "n=%.*s,r=%.*s", STRING_ARGS(scram_escape(client->identity->name, &client->arena)),
@@ -36,7 +36,7 @@ static struct bytes say_first(struct sasl_client *client)
     return bytes_of_string(arena_format(&client->arena, "n,,%.*s", STRING_ARGS(client->first_bare)));
 }
 
-static enum status say_final(struct sasl_client *client, struct string answer, struct bytes *message)
+static enum status write_final(struct sasl_client *client, struct string answer, struct bytes *message)
 {
     const size_t size = scram_key_size(client->mechanism);
     struct scram_challenge challenge;
@@ -93,10 +93,10 @@ enum status sasl_client_step(struct sasl_client *client, struct bytes answer, st
     *message = BYTES_NULL;
     switch (client->sent++) {
     case 0:
-        *message = client->mechanism == SASL_PLAIN ? say_plain(client) : say_first(client);
+        *message = client->mechanism == SASL_PLAIN ? write_plain(client) : write_first(client);
         return STATUS_OK;
     case 1:
-        return client->mechanism == SASL_PLAIN ? STATUS_OK : say_final(client, text, message);
+        return client->mechanism == SASL_PLAIN ? STATUS_OK : write_final(client, text, message);
     case 2:
         return check_signature(client, text);
     default:

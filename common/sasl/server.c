@@ -49,7 +49,7 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
 }
 
 /* A credential that no password fits and that looks like anybody's: the same name gets the same salt. */
-static void invent(struct sasl_server *server, const struct sasl_users *users, struct string name)
+static void make_decoy(struct sasl_server *server, const struct sasl_users *users, struct string name)
 {
     struct scram_key salt;
     uint8_t *copy = arena_need(&server->arena, SALT_SIZE, 1);
@@ -84,7 +84,7 @@ static void find_credential(struct sasl_server *server, const struct sasl_users 
         memcpy(salt, credential->salt.data, credential->salt.size);
         credential->salt.data = salt;
     } else {
-        invent(server, users, name);
+        make_decoy(server, users, name);
     }
 }
 
@@ -101,7 +101,7 @@ static bool asks_for_token(struct string extensions)
     return extensions.size >= token.size && memmem(extensions.data, extensions.size, token.data, token.size) != NULL;
 }
 
-static enum sasl_result answer_first(struct sasl_server *server, const struct sasl_users *users, struct string message,
+static enum sasl_result handle_first(struct sasl_server *server, const struct sasl_users *users, struct string message,
                                      struct bytes *answer)
 {
     struct scram_first *first = &server->first;
@@ -134,7 +134,7 @@ static bool nonce_matches(const struct sasl_server *server, struct string nonce)
     return string_equal(nonce, server->nonce);
 }
 
-static enum sasl_result answer_final(struct sasl_server *server, struct string message, struct bytes *answer)
+static enum sasl_result handle_final(struct sasl_server *server, struct string message, struct bytes *answer)
 {
     const enum sasl_mechanism mechanism = server->mechanism;
     const struct string header =
@@ -159,9 +159,9 @@ static enum sasl_result answer_final(struct sasl_server *server, struct string m
     return SASL_DONE;
 }
 
-/* Hashes the password as the user's kept credential was, or as nobody's: the time does not tell who exists. */
-static bool check_kept(struct sasl_server *server, const struct sasl_users *users, struct string name,
-                       struct string password)
+/* Hashes the password as the user's stored credential was, or as nobody's: the time does not tell who exists. */
+static bool check_stored(struct sasl_server *server, const struct sasl_users *users, struct string name,
+                         struct string password)
 {
     struct scram_credential *credential = &server->credential;
     enum sasl_mechanism mechanism = SASL_SCRAM_SHA_512;
@@ -174,7 +174,7 @@ static bool check_kept(struct sasl_server *server, const struct sasl_users *user
         mechanism = known ? SASL_SCRAM_SHA_256 : mechanism;
     }
     if (!known) {
-        invent(server, users, name);
+        make_decoy(server, users, name);
     }
     scram_salt_password(mechanism, bytes_of_string(password), credential->salt, credential->iterations, &salted);
     scram_make_keys(mechanism, &salted, &made);
@@ -206,7 +206,7 @@ static bool check_plain(struct sasl_server *server, const struct sasl_users *use
     }
     /* A stored credential never stands in for the member's configured password. It is still checked, so that the time
      * does not reveal the member's name. */
-    return check_kept(server, users, name, password) && !is_member(users, name);
+    return check_stored(server, users, name, password) && !is_member(users, name);
 }
 
 /* How many parts; the first three of them. */
@@ -276,5 +276,5 @@ enum sasl_result sasl_server_step(struct sasl_server *server, const struct sasl_
         scram_forget((char *)(uintptr_t)text.data, text.size);
         return result;
     }
-    return server->challenged ? answer_final(server, text, answer) : answer_first(server, users, text, answer);
+    return server->challenged ? handle_final(server, text, answer) : handle_first(server, users, text, answer);
 }

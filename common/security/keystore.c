@@ -8,20 +8,20 @@
 #include "common/trace/trace.h"
 
 /* Files are small, and a certificate that was renewed has time. */
-#define LOOK_NS (10 * NS_PER_SECOND)
+#define RELOAD_INTERVAL_NS (10 * NS_PER_SECOND)
 /* An operator has a week, and is told every day. */
 #define EXPIRES_SOON_MS (INT64_C(7) * 86400000)
-#define REMIND_MS INT64_C(86400000)
+#define WARN_INTERVAL_MS INT64_C(86400000)
 
 struct listener_keys {
     struct string name; /* of the listener */
     struct tls *tls;
-    /* Of the last look, on a worker: */
+    /* Of the last reload, on a worker: */
     enum status status;
     bool changed;
     char problem[TLS_PROBLEM_MAX];
-    char told[TLS_PROBLEM_MAX]; /* the problem that the log has */
-    int64_t reminded_ms;
+    char logged[TLS_PROBLEM_MAX]; /* the problem that the log has */
+    int64_t warned_ms;
 };
 
 struct keystore {
@@ -33,17 +33,17 @@ struct keystore {
     struct string controllers; /* name of their listener; null: they are spoken to in plain text */
     struct env_job job;
     struct env_timer timer;
-    bool looking;
-    bool again;   /* somebody asked while a worker looked */
+    bool reloading;
+    bool reload_pending; /* another reload was requested while one was in flight */
     bool stopped;
 };
 
-static void remind(struct listener_keys *keys, int64_t now_ms)
+static void warn_of_expiry(struct listener_keys *keys, int64_t now_ms)
 {
     const int64_t expires_ms = tls_expires_ms(keys->tls);
 
-    if (expires_ms - now_ms < EXPIRES_SOON_MS && now_ms - keys->reminded_ms >= REMIND_MS) {
-        keys->reminded_ms = now_ms;
+    if (expires_ms - now_ms < EXPIRES_SOON_MS && now_ms - keys->warned_ms >= WARN_INTERVAL_MS) {
+        keys->warned_ms = now_ms;
         trace_warn(expires_ms > now_ms ? "certificate_ends" : "certificate_ended",
                    T_STRING("listener", keys->name),
                    T_INT("hours", (expires_ms - now_ms) / 3600000),
@@ -65,13 +65,13 @@ static enum status add(struct keystore *keystore, const struct tls_listener *sec
     keys->name = name;
     keystore->count++;
     tls_config_warn(keystore->config, secured, keys->tls);
-    remind(keys, env_wall_ms(keystore->env));
+    warn_of_expiry(keys, env_wall_ms(keystore->env));
     return STATUS_OK;
 }
 
 /* --- renewal --- */
 
-static void look(struct env_job *job)
+static void reload_all(struct env_job *job)
 {
     struct keystore *keystore = CONTAINER_OF(job, struct keystore, job);
 
@@ -82,45 +82,45 @@ static void look(struct env_job *job)
     }
 }
 
-static void tell(struct listener_keys *keys, int64_t now_ms)
+static void log_reload(struct listener_keys *keys, int64_t now_ms)
 {
     if (keys->changed) {
         trace_info("certificate_renewed", T_STRING("listener", keys->name),
                    T_INT("hours", (tls_expires_ms(keys->tls) - now_ms) / 3600000));
     }
     if (keys->status == STATUS_OK) {
-        keys->told[0] = '\0';
-    } else if (strcmp(keys->told, keys->problem) != 0) {
-        memcpy(keys->told, keys->problem, sizeof(keys->told));
+        keys->logged[0] = '\0';
+    } else if (strcmp(keys->logged, keys->problem) != 0) {
+        memcpy(keys->logged, keys->problem, sizeof(keys->logged));
         trace_error("certificate_refused", T_STRING("listener", keys->name), T_TEXT("why", keys->problem),
                     T_TEXT("instead", "the previous certificate stays in use"));
     }
-    remind(keys, now_ms);
+    warn_of_expiry(keys, now_ms);
 }
 
-static void looked(struct env_job *job)
+static void reload_done(struct env_job *job)
 {
     struct keystore *keystore = CONTAINER_OF(job, struct keystore, job);
 
-    keystore->looking = false;
+    keystore->reloading = false;
     for (size_t i = 0; i < keystore->count; i++) {
-        tell(&keystore->keys[i], env_wall_ms(keystore->env));
+        log_reload(&keystore->keys[i], env_wall_ms(keystore->env));
     }
-    if (keystore->again) {
-        keystore->again = false;
+    if (keystore->reload_pending) {
+        keystore->reload_pending = false;
         keystore_reload(keystore);
     } else if (!keystore->stopped) {
-        env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
+        env_timer_start(keystore->env, &keystore->timer, RELOAD_INTERVAL_NS);
     }
 }
 
-static void look_now(void *context)
+static void start_reload(void *context)
 {
     struct keystore *keystore = context;
 
-    keystore->looking = true;
-    keystore->job.work = look;
-    keystore->job.done = looked;
+    keystore->reloading = true;
+    keystore->job.work = reload_all;
+    keystore->job.done = reload_done;
     env_submit(keystore->env, ENV_LANE_BACKGROUND, &keystore->job);
 }
 
@@ -130,14 +130,14 @@ void keystore_reload(struct keystore *keystore)
         return;
     }
     for (size_t i = 0; i < keystore->count; i++) {
-        keystore->keys[i].told[0] = '\0'; /* who asks is told again */
+        keystore->keys[i].logged[0] = '\0'; /* a requested reload logs its problem again */
     }
-    if (keystore->looking) {
-        keystore->again = true;
+    if (keystore->reloading) {
+        keystore->reload_pending = true;
         return;
     }
     env_timer_stop(keystore->env, &keystore->timer);
-    look_now(keystore);
+    start_reload(keystore);
 }
 
 /* --- beginning and end --- */
@@ -155,7 +155,7 @@ enum status keystore_create(struct env *env, const struct config *config, struct
     keystore->env = env;
     keystore->config = config;
     arena_init(&keystore->arena, SIZE_MAX / 2);
-    env_timer_init(&keystore->timer, look_now, keystore);
+    env_timer_init(&keystore->timer, start_reload, keystore);
     secured = tls_config_listeners(config, &keystore->arena, &count);
     keystore->keys = arena_need(&keystore->arena, count + 1, sizeof(*keystore->keys));
     if (security_is_encrypted(server_config_controller_protocol(config))) {
@@ -171,7 +171,7 @@ enum status keystore_create(struct env *env, const struct config *config, struct
     }
     tls_config_warn_replication(config, &keystore->arena);
     if (keystore->count > 0) {
-        env_timer_start(keystore->env, &keystore->timer, LOOK_NS);
+        env_timer_start(keystore->env, &keystore->timer, RELOAD_INTERVAL_NS);
     }
     *out = keystore;
     return STATUS_OK;
@@ -180,7 +180,7 @@ enum status keystore_create(struct env *env, const struct config *config, struct
 void keystore_stop(struct keystore *keystore)
 {
     keystore->stopped = true;
-    keystore->again = false;
+    keystore->reload_pending = false;
     env_timer_stop(keystore->env, &keystore->timer);
 }
 
@@ -189,7 +189,7 @@ void keystore_destroy(struct keystore *keystore)
     if (keystore == NULL) {
         return;
     }
-    ASSERT(!keystore->looking);
+    ASSERT(!keystore->reloading);
     env_timer_stop(keystore->env, &keystore->timer);
     for (size_t i = 0; i < keystore->count; i++) {
         tls_destroy(keystore->keys[i].tls);

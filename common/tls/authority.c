@@ -58,7 +58,7 @@ static bool extend(X509 *certificate, X509 *issuer, int kind, const char *value)
     return done;
 }
 
-static bool describe(X509 *certificate, X509 *issuer, const struct certificate_request *wish, EVP_PKEY *key)
+static bool describe(X509 *certificate, X509 *issuer, const struct certificate_request *request, EVP_PKEY *key)
 {
     const bool is_authority = issuer == certificate;
     X509_NAME *subject = X509_get_subject_name(certificate);
@@ -68,17 +68,17 @@ static bool describe(X509 *certificate, X509 *issuer, const struct certificate_r
     bool done;
 
     /* Positive, and never the same twice. */
-    if (RAND_bytes(serial, sizeof(serial)) != 1 || !format_hosts(wish->hosts, hosts)) {
+    if (RAND_bytes(serial, sizeof(serial)) != 1 || !format_hosts(request->hosts, hosts)) {
         return false;
     }
     serial[0] = (uint8_t)((serial[0] & 0x7f) | 0x40);
     number = BN_bin2bn(serial, sizeof(serial), NULL);
     done = number != NULL && BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate)) != NULL &&
            X509_set_version(certificate, 2) == 1 &&
-           ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)wish->from_s) != NULL &&
-           ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)wish->until_s) != NULL &&
-           X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)wish->name, -1, -1, 0) ==
-               1 &&
+           ASN1_TIME_set(X509_getm_notBefore(certificate), (time_t)request->from_s) != NULL &&
+           ASN1_TIME_set(X509_getm_notAfter(certificate), (time_t)request->until_s) != NULL &&
+           X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8, (const unsigned char *)request->name, -1, -1,
+                                      0) == 1 &&
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) == 1 &&
            X509_set_pubkey(certificate, key) == 1;
     BN_free(number);
@@ -125,7 +125,7 @@ static bool read_pair(const struct authority_pair *pair, EVP_PKEY **key, X509 **
     return *key != NULL && *certificate != NULL;
 }
 
-bool authority_issue(const struct authority_pair *authority, const struct certificate_request *wish,
+bool authority_issue(const struct authority_pair *authority, const struct certificate_request *request,
                      struct authority_pair *pair)
 {
     EVP_PKEY *key = EVP_EC_gen("P-256");
@@ -134,7 +134,7 @@ bool authority_issue(const struct authority_pair *authority, const struct certif
     X509 *issuer = NULL;
     bool done = key != NULL && certificate != NULL && (authority == NULL || read_pair(authority, &signer, &issuer));
 
-    done = done && describe(certificate, issuer != NULL ? issuer : certificate, wish, key) &&
+    done = done && describe(certificate, issuer != NULL ? issuer : certificate, request, key) &&
            X509_sign(certificate, signer != NULL ? signer : key, EVP_sha256()) > 0 &&
            write_pair(key, certificate, pair);
     EVP_PKEY_free(key);

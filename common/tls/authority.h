@@ -27,7 +27,7 @@ void authority_pair_deinit(struct authority_pair *pair);
 
 /* A new key, and a certificate for it by `authority`; NULL: it is an authority itself. `pair` is initialised and empty.
  * False: OpenSSL refuses, for want of memory or because `authority` is damaged. */
-MUST_USE bool authority_issue(const struct authority_pair *authority, const struct certificate_request *wish,
+MUST_USE bool authority_issue(const struct authority_pair *authority, const struct certificate_request *request,
                               struct authority_pair *pair);
 
 #endif

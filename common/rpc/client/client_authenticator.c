@@ -1,4 +1,4 @@
-/* The calling side of signing in (SaslHandshake, SaslAuthenticate), below whatever the stream is for. */
+/* The client side of SASL authentication (SaslHandshake, SaslAuthenticate), below whatever the stream is for. */
 #include "common/rpc/client/client_authenticator.h"
 
 #include "common/base/endian.h"
@@ -13,13 +13,13 @@
 
 /* Of both requests: SaslHandshake 0 would have messages without headers follow. */
 #define VERSION 1
-/* The answers of a server that has not proved anything yet. */
-#define ANSWER_MAX 65536
-#define ANSWER_ARENA ((size_t)1024 * 1024)
+/* Limits on the responses of a server that is not authenticated yet. */
+#define RESPONSE_MAX 65536
+#define RESPONSE_ARENA ((size_t)1024 * 1024)
 /* Servers refuse to re-authenticate a connection sooner than this. */
 #define RENEWAL_MIN_NS NS_PER_SECOND
 
-struct entrance {
+struct authenticator {
     struct stream base; /* what the user has */
     struct env *env;
     struct stream *stream; /* the real one */
@@ -27,12 +27,12 @@ struct entrance {
     void *context;
     const struct sasl_identity *identity;
     struct sasl_client exchange;
-    bool in;         /* the rest is the user's */
-    bool shaken;     /* the mechanism is agreed on */
-    bool working;    /* a worker has the exchange */
-    bool dismissed;  /* the user has closed it */
-    bool gone;       /* the stream, while a worker had it */
-    enum status why; /* we closed it for that */
+    bool authenticated;  /* further bytes are the user's */
+    bool handshake_done; /* the mechanism is agreed on */
+    bool working;        /* a worker has the exchange */
+    bool user_closed;
+    bool stream_closed;  /* while a worker had the exchange, so step_done frees the authenticator */
+    enum status why;     /* the failure for which we closed the stream */
     uint64_t renewal_ns; /* when the session is due for renewal, on env_clock_ns; 0: never */
     int32_t correlation_id;
     uint8_t size_bytes[4];
@@ -41,9 +41,9 @@ struct entrance {
     uint32_t frame_size;
     struct env_job job;
     enum status status; /* of the worker's step */
-    struct bytes answer;
+    struct bytes challenge;
     struct bytes message;
-    struct arena arena; /* of the server's last answer */
+    struct arena arena; /* of the server's last response */
 };
 
 /* A message on its way. */
@@ -53,20 +53,20 @@ struct outgoing {
     struct writer writer;
 };
 
-static void entrance_free(struct entrance *entrance)
+static void authenticator_free(struct authenticator *auth)
 {
-    sasl_client_deinit(&entrance->exchange);
-    arena_deinit(&entrance->arena);
-    memory_free(entrance->frame);
-    memory_free(entrance);
+    sasl_client_deinit(&auth->exchange);
+    arena_deinit(&auth->arena);
+    memory_free(auth->frame);
+    memory_free(auth);
 }
 
-static void give_up(struct entrance *entrance, enum status why, struct string text)
+static void fail(struct authenticator *auth, enum status why, struct string text)
 {
-    trace_warn("login_refused", T_TEXT("server", stream_peer(entrance->stream)),
-               T_TEXT("mechanism", sasl_mechanism_name(entrance->identity->mechanism)), T_STRING("why", text));
-    entrance->why = why;
-    stream_close(entrance->stream);
+    trace_warn("login_refused", T_TEXT("server", stream_peer(auth->stream)),
+               T_TEXT("mechanism", sasl_mechanism_name(auth->identity->mechanism)), T_STRING("why", text));
+    auth->why = why;
+    stream_close(auth->stream);
 }
 
 static void sent(struct send *send, enum status status)
@@ -79,11 +79,11 @@ static void sent(struct send *send, enum status status)
     memory_free(out);
 }
 
-static void say(struct entrance *entrance, int16_t key, const void *request)
+static void send_request(struct authenticator *auth, int16_t key, const void *request)
 {
     struct outgoing *out = memory_alloc_zero(1, sizeof(*out));
     const struct request_header header = {
-        .key = key, .version = VERSION, .correlation_id = ++entrance->correlation_id, .client_id = STRING("millrace")};
+        .key = key, .version = VERSION, .correlation_id = ++auth->correlation_id, .client_id = STRING("millrace")};
 
     writer_init(&out->writer);
     write_int32(&out->writer, 0);
@@ -95,189 +95,188 @@ static void say(struct entrance *entrance, int16_t key, const void *request)
     out->send.parts = &out->part;
     out->send.part_count = 1;
     out->send.sent = sent;
-    stream_send(entrance->stream, &out->send);
+    stream_send(auth->stream, &out->send);
 }
 
-static void begin_exchange(struct entrance *entrance)
+static void begin_exchange(struct authenticator *auth)
 {
-    struct env *env = entrance->env;
+    struct env *env = auth->env;
 
-    sasl_client_init(&entrance->exchange, entrance->identity, (uint64_t[2]){env_random(env), env_now_ns(env)});
+    sasl_client_init(&auth->exchange, auth->identity, (uint64_t[2]){env_random(env), env_now_ns(env)});
 }
 
 static void opened(void *context)
 {
-    struct entrance *entrance = context;
+    struct authenticator *auth = context;
     const struct sasl_handshake_request request = {
-        .mechanism = string_of(sasl_mechanism_name(entrance->identity->mechanism))};
+        .mechanism = string_of(sasl_mechanism_name(auth->identity->mechanism))};
 
-    say(entrance, API_SASL_HANDSHAKE, &request);
+    send_request(auth, API_SASL_HANDSHAKE, &request);
 }
 
 static struct space space(void *context)
 {
-    struct entrance *entrance = context;
+    struct authenticator *auth = context;
 
-    if (entrance->in) {
-        return entrance->handler->space(entrance->context);
+    if (auth->authenticated) {
+        return auth->handler->space(auth->context);
     }
-    if (entrance->frame == NULL) {
-        return (struct space){entrance->size_bytes + entrance->got, sizeof(entrance->size_bytes) - entrance->got};
+    if (auth->frame == NULL) {
+        return (struct space){auth->size_bytes + auth->got, sizeof(auth->size_bytes) - auth->got};
     }
-    return (struct space){entrance->frame + entrance->got, entrance->frame_size - entrance->got};
+    return (struct space){auth->frame + auth->got, auth->frame_size - auth->got};
 }
 
-static void work(struct env_job *job)
+static void run_step(struct env_job *job)
 {
-    struct entrance *entrance = CONTAINER_OF(job, struct entrance, job);
+    struct authenticator *auth = CONTAINER_OF(job, struct authenticator, job);
 
-    entrance->status = sasl_client_step(&entrance->exchange, entrance->answer, &entrance->message);
+    auth->status = sasl_client_step(&auth->exchange, auth->challenge, &auth->message);
 }
 
-static void worked(struct env_job *job)
+static void step_done(struct env_job *job)
 {
-    struct entrance *entrance = CONTAINER_OF(job, struct entrance, job);
+    struct authenticator *auth = CONTAINER_OF(job, struct authenticator, job);
 
-    entrance->working = false;
-    if (entrance->gone) {
-        entrance_free(entrance);
+    auth->working = false;
+    if (auth->stream_closed) {
+        authenticator_free(auth);
         return;
     }
-    if (entrance->why != STATUS_OK || entrance->dismissed) {
+    if (auth->why != STATUS_OK || auth->user_closed) {
         return;
     }
-    memory_free(entrance->frame);
-    entrance->frame = NULL;
-    entrance->got = 0;
-    if (entrance->status != STATUS_OK) {
-        give_up(entrance, STATUS_LOGIN_REFUSED, STRING("the server's SCRAM signature is invalid"));
+    memory_free(auth->frame);
+    auth->frame = NULL;
+    auth->got = 0;
+    if (auth->status != STATUS_OK) {
+        fail(auth, STATUS_LOGIN_REFUSED, STRING("the server's SCRAM signature is invalid"));
         return;
     }
-    if (entrance->message.data != NULL) {
-        const struct sasl_authenticate_request request = {.auth_bytes = entrance->message};
+    if (auth->message.data != NULL) {
+        const struct sasl_authenticate_request request = {.auth_bytes = auth->message};
 
-        say(entrance, API_SASL_AUTHENTICATE, &request);
+        send_request(auth, API_SASL_AUTHENTICATE, &request);
     } else {
-        entrance->in = true;
-        if (entrance->handler->opened != NULL) {
-            entrance->handler->opened(entrance->context);
+        auth->authenticated = true;
+        if (auth->handler->opened != NULL) {
+            auth->handler->opened(auth->context);
         }
     }
-    stream_resume(entrance->stream);
+    stream_resume(auth->stream);
 }
 
 /* The next step of the exchange, which may take milliseconds. Meanwhile there is no room for what comes, and the frame
  * stays. */
-static void go_on(struct entrance *entrance, struct bytes answer)
+static void submit_step(struct authenticator *auth, struct bytes challenge)
 {
-    entrance->answer = answer;
-    entrance->working = true;
-    entrance->job.work = work;
-    entrance->job.done = worked;
-    env_submit(entrance->env, ENV_LANE_COMPUTE, &entrance->job);
+    auth->challenge = challenge;
+    auth->working = true;
+    auth->job.work = run_step;
+    auth->job.done = step_done;
+    env_submit(auth->env, ENV_LANE_COMPUTE, &auth->job);
 }
 
-static void handshake_answered(struct entrance *entrance, const struct sasl_handshake_response *response)
+static void on_handshake(struct authenticator *auth, const struct sasl_handshake_response *response)
 {
     if (response->error_code != ERROR_NONE) {
-        give_up(entrance, STATUS_LOGIN_UNKNOWN,
-                response->error_code == ERROR_UNSUPPORTED_SASL_MECHANISM
-                    ? STRING("the server does not offer this mechanism: see its sasl.enabled.mechanisms")
-                    : STRING("the server's listener does not use SASL"));
+        fail(auth, STATUS_LOGIN_UNKNOWN,
+             response->error_code == ERROR_UNSUPPORTED_SASL_MECHANISM
+                 ? STRING("the server does not offer this mechanism: see its sasl.enabled.mechanisms")
+                 : STRING("the server's listener does not use SASL"));
         return;
     }
-    entrance->shaken = true;
-    go_on(entrance, bytes_of("", 0));
+    auth->handshake_done = true;
+    submit_step(auth, bytes_of("", 0));
 }
 
 /* Renews at half of the lifetime: the server checks for expiry when it reads a request, which can be long after the
  * request was sent if it waits behind others. */
-static void plan_renewal(struct entrance *entrance, int64_t lifetime_ms)
+static void plan_renewal(struct authenticator *auth, int64_t lifetime_ms)
 {
     const bool expires = lifetime_ms > 0 && lifetime_ms < INT64_MAX / (int64_t)NS_PER_MS;
     const uint64_t half_ns = expires ? (uint64_t)lifetime_ms * NS_PER_MS / 2 : 0;
 
-    entrance->renewal_ns =
-        expires ? env_clock_ns(entrance->env) + (half_ns > RENEWAL_MIN_NS ? half_ns : RENEWAL_MIN_NS) : 0;
+    auth->renewal_ns = expires ? env_clock_ns(auth->env) + (half_ns > RENEWAL_MIN_NS ? half_ns : RENEWAL_MIN_NS) : 0;
 }
 
-static void authenticate_answered(struct entrance *entrance, const struct sasl_authenticate_response *response)
+static void on_authenticate(struct authenticator *auth, const struct sasl_authenticate_response *response)
 {
     if (response->error_code != ERROR_NONE) {
-        give_up(entrance, STATUS_LOGIN_REFUSED, response->error_message);
+        fail(auth, STATUS_LOGIN_REFUSED, response->error_message);
         return;
     }
-    plan_renewal(entrance, response->session_lifetime_ms);
-    go_on(entrance, response->auth_bytes);
+    plan_renewal(auth, response->session_lifetime_ms);
+    submit_step(auth, response->auth_bytes);
 }
 
-static void frame_arrived(struct entrance *entrance)
+static void frame_arrived(struct authenticator *auth)
 {
-    const int16_t key = entrance->shaken ? API_SASL_AUTHENTICATE : API_SASL_HANDSHAKE;
+    const int16_t key = auth->handshake_done ? API_SASL_AUTHENTICATE : API_SASL_HANDSHAKE;
     const struct message_type *type = &api_find(key)->response;
     struct reader reader;
     void *response;
     bool expected;
 
-    arena_reset(&entrance->arena);
-    response = arena_need(&entrance->arena, 1, type->size);
+    arena_reset(&auth->arena);
+    response = arena_need(&auth->arena, 1, type->size);
     type->init(response);
-    reader_init(&reader, bytes_of(entrance->frame, entrance->frame_size), &entrance->arena);
-    expected = response_header_read(key, VERSION, &reader) == entrance->correlation_id;
+    reader_init(&reader, bytes_of(auth->frame, auth->frame_size), &auth->arena);
+    expected = response_header_read(key, VERSION, &reader) == auth->correlation_id;
     type->read(response, &reader, VERSION);
     if (!expected || !reader_ok(&reader)) {
-        give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
-    } else if (entrance->shaken) {
-        authenticate_answered(entrance, response);
+        fail(auth, STATUS_CORRUPT, STRING("the server sent a malformed response"));
+    } else if (auth->handshake_done) {
+        on_authenticate(auth, response);
     } else {
-        handshake_answered(entrance, response);
+        on_handshake(auth, response);
     }
 }
 
 static void received(void *context, size_t size)
 {
-    struct entrance *entrance = context;
+    struct authenticator *auth = context;
 
-    if (entrance->in) {
-        entrance->handler->received(entrance->context, size);
+    if (auth->authenticated) {
+        auth->handler->received(auth->context, size);
         return;
     }
-    entrance->got += size;
-    if (entrance->frame == NULL) {
-        if (entrance->got < sizeof(entrance->size_bytes)) {
+    auth->got += size;
+    if (auth->frame == NULL) {
+        if (auth->got < sizeof(auth->size_bytes)) {
             return;
         }
-        entrance->frame_size = load_u32(entrance->size_bytes);
-        if (entrance->frame_size < 4 || entrance->frame_size > ANSWER_MAX) {
-            give_up(entrance, STATUS_CORRUPT, STRING("the server sent a malformed response"));
+        auth->frame_size = load_u32(auth->size_bytes);
+        if (auth->frame_size < 4 || auth->frame_size > RESPONSE_MAX) {
+            fail(auth, STATUS_CORRUPT, STRING("the server sent a malformed response"));
             return;
         }
-        entrance->frame = memory_alloc(entrance->frame_size);
-        entrance->got = 0;
+        auth->frame = memory_alloc(auth->frame_size);
+        auth->got = 0;
         return;
     }
-    if (entrance->got == entrance->frame_size) {
-        frame_arrived(entrance);
+    if (auth->got == auth->frame_size) {
+        frame_arrived(auth);
     }
 }
 
 static void drained(void *context)
 {
-    const struct entrance *entrance = context;
+    const struct authenticator *auth = context;
 
-    if (entrance->in && entrance->handler->drained != NULL) {
-        entrance->handler->drained(entrance->context);
+    if (auth->authenticated && auth->handler->drained != NULL) {
+        auth->handler->drained(auth->context);
     }
 }
 
 static void closed(void *context, enum status why)
 {
-    struct entrance *entrance = context;
+    struct authenticator *auth = context;
 
-    entrance->handler->closed(entrance->context, entrance->why != STATUS_OK ? entrance->why : why);
-    entrance->gone = true;
-    if (!entrance->working) {
-        entrance_free(entrance);
+    auth->handler->closed(auth->context, auth->why != STATUS_OK ? auth->why : why);
+    auth->stream_closed = true;
+    if (!auth->working) {
+        authenticator_free(auth);
     }
 }
 
@@ -286,42 +285,42 @@ static const struct stream_handler HANDLER = {
 
 /* --- the user's end --- */
 
-static struct entrance *entrance_of(const struct stream *stream)
+static struct authenticator *authenticator_of(const struct stream *stream)
 {
-    return CONTAINER_OF((struct stream *)(uintptr_t)stream, struct entrance, base);
+    return CONTAINER_OF((struct stream *)(uintptr_t)stream, struct authenticator, base);
 }
 
 static void user_sends(struct stream *stream, struct send *send)
 {
-    stream_send(entrance_of(stream)->stream, send);
+    stream_send(authenticator_of(stream)->stream, send);
 }
 
 static size_t user_unsent(const struct stream *stream)
 {
-    return stream_unsent(entrance_of(stream)->stream);
+    return stream_unsent(authenticator_of(stream)->stream);
 }
 
 static void user_resumes(struct stream *stream)
 {
-    stream_resume(entrance_of(stream)->stream);
+    stream_resume(authenticator_of(stream)->stream);
 }
 
 static void user_closes(struct stream *stream)
 {
-    struct entrance *entrance = entrance_of(stream);
+    struct authenticator *auth = authenticator_of(stream);
 
-    entrance->dismissed = true;
-    stream_close(entrance->stream);
+    auth->user_closed = true;
+    stream_close(auth->stream);
 }
 
 static const char *user_peer(const struct stream *stream)
 {
-    return stream_peer(entrance_of(stream)->stream);
+    return stream_peer(authenticator_of(stream)->stream);
 }
 
 static const char *user_subject(const struct stream *stream)
 {
-    return stream_subject(entrance_of(stream)->stream);
+    return stream_subject(authenticator_of(stream)->stream);
 }
 
 static const struct net_ops USER_OPS = {.send = user_sends,
@@ -335,38 +334,38 @@ static const struct net USER_NET = {&USER_OPS};
 struct stream *rpc_connect(struct env *env, const char *host, uint16_t port, struct tls *tls,
                            const struct sasl_identity *identity, const struct stream_handler *handler, void *context)
 {
-    struct entrance *entrance;
+    struct authenticator *auth;
 
     if (identity == NULL) {
         return net_connect_secured(env->net, host, port, tls, handler, context);
     }
-    entrance = memory_alloc_zero(1, sizeof(*entrance));
-    *entrance = (struct entrance){.base = {.net = (struct net *)(uintptr_t)&USER_NET},
-                                  .env = env,
-                                  .handler = handler,
-                                  .context = context,
-                                  .identity = identity};
-    arena_init(&entrance->arena, ANSWER_ARENA);
-    begin_exchange(entrance);
-    entrance->stream = net_connect_secured(env->net, host, port, tls, &HANDLER, entrance);
-    return &entrance->base;
+    auth = memory_alloc_zero(1, sizeof(*auth));
+    *auth = (struct authenticator){.base = {.net = (struct net *)(uintptr_t)&USER_NET},
+                                   .env = env,
+                                   .handler = handler,
+                                   .context = context,
+                                   .identity = identity};
+    arena_init(&auth->arena, RESPONSE_ARENA);
+    begin_exchange(auth);
+    auth->stream = net_connect_secured(env->net, host, port, tls, &HANDLER, auth);
+    return &auth->base;
 }
 
 bool rpc_session_is_due(const struct stream *stream)
 {
-    const struct entrance *entrance = stream->net == &USER_NET ? entrance_of(stream) : NULL;
+    const struct authenticator *auth = stream->net == &USER_NET ? authenticator_of(stream) : NULL;
 
     /* Not the turn's clock: a command that was blocked on its output calls with a time that is long past. */
-    return entrance != NULL && entrance->renewal_ns != 0 && env_clock_ns(entrance->env) >= entrance->renewal_ns;
+    return auth != NULL && auth->renewal_ns != 0 && env_clock_ns(auth->env) >= auth->renewal_ns;
 }
 
 void rpc_reauthenticate(struct stream *stream)
 {
-    struct entrance *entrance = entrance_of(stream);
+    struct authenticator *auth = authenticator_of(stream);
 
-    entrance->in = false;
-    entrance->shaken = false;
-    sasl_client_deinit(&entrance->exchange);
-    begin_exchange(entrance);
-    opened(entrance);
+    auth->authenticated = false;
+    auth->handshake_done = false;
+    sasl_client_deinit(&auth->exchange);
+    begin_exchange(auth);
+    opened(auth);
 }

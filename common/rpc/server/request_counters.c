@@ -1,4 +1,4 @@
-/* Adding up and telling what became of requests: see request_counters.h. */
+/* See request_counters.h. */
 #include "common/rpc/server/request_counters.h"
 
 #include "common/metrics/exposition.h"
@@ -27,7 +27,7 @@ void rpc_stats_merge(struct rpc_server_stats *into, const struct rpc_server_stat
     into->receive_bytes += from->receive_bytes;
 }
 
-struct tallies {
+struct families {
     struct exposition *out;
     const struct rpc_route *routes;
     size_t count;
@@ -35,41 +35,41 @@ struct tallies {
 };
 
 /* A family with a sample for each API that was asked for. */
-static void write_family(const struct tallies *tallies, enum metric_kind kind, const char *name, const char *help,
+static void write_family(const struct families *families, enum metric_kind kind, const char *name, const char *help,
                          void (*write)(struct exposition *out, const struct metric_label *api,
-                                       const struct rpc_counters *tally))
+                                       const struct rpc_counters *counters))
 {
-    exposition_family(tallies->out, kind, name, help);
-    for (size_t i = 0; i < tallies->count; i++) {
-        const struct metric_label api = {"request", string_of(api_find(tallies->routes[i].key)->name)};
+    exposition_family(families->out, kind, name, help);
+    for (size_t i = 0; i < families->count; i++) {
+        const struct metric_label api = {"request", string_of(api_find(families->routes[i].key)->name)};
 
-        if (histogram_count(&tallies->each[i].latency) > 0) {
-            write(tallies->out, &api, &tallies->each[i]);
+        if (histogram_count(&families->each[i].latency) > 0) {
+            write(families->out, &api, &families->each[i]);
         }
     }
 }
 
-static void write_count(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
+static void write_count(struct exposition *out, const struct metric_label *api, const struct rpc_counters *counters)
 {
-    exposition_count(out, api, 1, histogram_count(&tally->latency));
+    exposition_count(out, api, 1, histogram_count(&counters->latency));
 }
 
-static void write_latency(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
+static void write_latency(struct exposition *out, const struct metric_label *api, const struct rpc_counters *counters)
 {
-    exposition_histogram(out, api, 1, &tally->latency);
+    exposition_histogram(out, api, 1, &counters->latency);
 }
 
-static void write_bytes_in(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
+static void write_bytes_in(struct exposition *out, const struct metric_label *api, const struct rpc_counters *counters)
 {
-    exposition_count(out, api, 1, tally->bytes_in);
+    exposition_count(out, api, 1, counters->bytes_in);
 }
 
-static void write_bytes_out(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
+static void write_bytes_out(struct exposition *out, const struct metric_label *api, const struct rpc_counters *counters)
 {
-    exposition_count(out, api, 1, tally->bytes_out);
+    exposition_count(out, api, 1, counters->bytes_out);
 }
 
-static void write_errors(struct exposition *out, const struct metric_label *api, const struct rpc_counters *tally)
+static void write_errors(struct exposition *out, const struct metric_label *api, const struct rpc_counters *counters)
 {
     /* Codes without a name, which a newer controller may return, have one label and so one series. */
     const char *const nameless = kafka_error_name(INT16_MAX);
@@ -79,9 +79,9 @@ static void write_errors(struct exposition *out, const struct metric_label *api,
     for (int i = 0; i < RPC_ERRORS; i++) {
         labels[1].value = string_of(kafka_error_name((int16_t)(i == 0 ? -1 : i)));
         if (string_is(labels[1].value, nameless)) {
-            others += tally->errors[i];
-        } else if (tally->errors[i] > 0) {
-            exposition_count(out, labels, 2, tally->errors[i]);
+            others += counters->errors[i];
+        } else if (counters->errors[i] > 0) {
+            exposition_count(out, labels, 2, counters->errors[i]);
         }
     }
     if (others > 0) {
@@ -93,17 +93,17 @@ static void write_errors(struct exposition *out, const struct metric_label *api,
 void rpc_counters_write(struct exposition *out, const struct rpc_route *routes, size_t route_count,
                         const struct rpc_counters *each)
 {
-    const struct tallies tallies = {out, routes, route_count, each};
+    const struct families families = {out, routes, route_count, each};
 
-    write_family(&tallies, METRIC_COUNTER, "kafka_network_requestmetrics_requests_total", "Completed requests.",
+    write_family(&families, METRIC_COUNTER, "kafka_network_requestmetrics_requests_total", "Completed requests.",
                  write_count);
-    write_family(&tallies, METRIC_COUNTER, "kafka_network_requestmetrics_errors_total",
+    write_family(&families, METRIC_COUNTER, "kafka_network_requestmetrics_errors_total",
                  "Responses that contain an error, counted under their first error code.", write_errors);
-    write_family(&tallies, METRIC_HISTOGRAM, "millrace_request_seconds",
+    write_family(&families, METRIC_HISTOGRAM, "millrace_request_seconds",
                  "Time from receiving a request to sending its response, including all waiting.", write_latency);
-    write_family(&tallies, METRIC_COUNTER, "millrace_request_bytes_total", "Bytes received in requests.",
+    write_family(&families, METRIC_COUNTER, "millrace_request_bytes_total", "Bytes received in requests.",
                  write_bytes_in);
-    write_family(&tallies, METRIC_COUNTER, "millrace_response_bytes_total", "Bytes sent in responses.",
+    write_family(&families, METRIC_COUNTER, "millrace_response_bytes_total", "Bytes sent in responses.",
                  write_bytes_out);
 }
 

@@ -1,4 +1,4 @@
-/* The gate of a connection that has to sign in, with Kafka's answers. */
+/* Authenticates a connection by SASL, with Kafka's responses. */
 #include "common/rpc/server/server_authenticator.h"
 
 #include "common/base/assert.h"
@@ -11,8 +11,8 @@
 #include "wire/sasl_authenticate.h"
 #include "wire/sasl_handshake.h"
 
-/* Who signs in again more often than that is told that he is signed in. */
-#define AGAIN_MIN_NS NS_PER_SECOND
+/* A handshake that follows the previous one sooner than this gets ILLEGAL_SASL_STATE. */
+#define REAUTHENTICATION_MIN_NS NS_PER_SECOND
 
 enum login_state { LOGIN_HANDSHAKE, LOGIN_EXCHANGE, LOGIN_DONE, LOGIN_FAILED };
 
@@ -20,26 +20,26 @@ struct rpc_authenticator {
     const struct sasl_rules *rules;
     enum login_state state;
     bool tokens; /* messages come without a header */
-    bool again;  /* somebody has signed in before */
+    bool reauthenticating;
     enum sasl_mechanism mechanism;
     struct sasl_server exchange; /* while EXCHANGE */
     struct image *image;         /* that the worker looks at */
     enum sasl_result result;
-    struct bytes answer;
+    struct bytes message;
     uint64_t begun_ns;
     uint64_t expires_ns; /* 0: never */
-    struct env_timer delay; /* of the answer to a failed login */
-    struct rpc_request *late;
+    struct env_timer delay; /* of the response to a failed authentication */
+    struct rpc_request *delayed;
 };
 
-static void answer_late(void *context);
+static void complete_failure(void *context);
 
 struct rpc_authenticator *rpc_authenticator_create(const struct sasl_rules *rules)
 {
     struct rpc_authenticator *login = memory_alloc_zero(1, sizeof(*login));
 
     login->rules = rules;
-    env_timer_init(&login->delay, answer_late, login);
+    env_timer_init(&login->delay, complete_failure, login);
     return login;
 }
 
@@ -55,7 +55,7 @@ static void end_exchange(struct rpc_authenticator *login)
 void rpc_authenticator_destroy(struct rpc_authenticator *login)
 {
     if (login != NULL) {
-        ASSERT(login->late == NULL);
+        ASSERT(login->delayed == NULL);
         end_exchange(login);
         memory_free(login);
     }
@@ -96,12 +96,12 @@ static struct rpc_authenticator *login_of(const struct rpc_request *request)
 
 /* --- failing --- */
 
-static void answer_late(void *context)
+static void complete_failure(void *context)
 {
     struct rpc_authenticator *login = context;
-    struct rpc_request *request = login->late;
+    struct rpc_request *request = login->delayed;
 
-    login->late = NULL;
+    login->delayed = NULL;
     if (login->tokens) {
         rpc_request_complete_by_closing(request); /* there is no way to say it */
     } else {
@@ -110,12 +110,12 @@ static void answer_late(void *context)
 }
 
 /* The client has gone, or memory is short. */
-static void answer_now(struct rpc_request *request)
+static void cancel_delay(struct rpc_request *request)
 {
     struct rpc_authenticator *login = login_of(request);
 
     env_timer_stop(request->env, &login->delay);
-    answer_late(login);
+    complete_failure(login);
 }
 
 /* The response is filled; it and the end of the connection follow after a while, so that guessing takes time. */
@@ -125,12 +125,12 @@ static void fail(struct rpc_request *request)
 
     end_exchange(login);
     login->state = LOGIN_FAILED;
-    login->late = request;
+    login->delayed = request;
     if (rpc_request_is_deserted(request)) {
-        answer_late(login);
+        complete_failure(login);
         return;
     }
-    request->cancel = answer_now;
+    request->cancel = cancel_delay;
     env_timer_start(request->env, &login->delay, login->rules->failure_delay_ns);
 }
 
@@ -149,12 +149,12 @@ static void list_mechanisms(struct rpc_request *request, const struct sasl_rules
     }
 }
 
-/* Signed in already: again only where that is wanted, and not all the time. */
+/* Re-authentication is allowed only for a session that expires, and at a limited rate. */
 static bool may_begin(const struct rpc_authenticator *login, uint64_t now_ns)
 {
     return login != NULL && (login->state == LOGIN_HANDSHAKE ||
                              (login->state == LOGIN_DONE && login->expires_ns != 0 &&
-                              now_ns - login->begun_ns >= AGAIN_MIN_NS));
+                              now_ns - login->begun_ns >= REAUTHENTICATION_MIN_NS));
 }
 
 void rpc_handle_sasl_handshake(struct rpc_request *request)
@@ -182,7 +182,7 @@ void rpc_handle_sasl_handshake(struct rpc_request *request)
         fail(request);
         return;
     }
-    login->again = login->state == LOGIN_DONE;
+    login->reauthenticating = login->state == LOGIN_DONE;
     login->mechanism = mechanism;
     login->tokens = request->version == 0;
     login->begun_ns = now_ns;
@@ -205,19 +205,19 @@ static void refuse(struct rpc_request *request, int16_t error, struct string tex
 static bool find_credential(const void *context, enum sasl_mechanism mechanism, struct string name,
                             struct scram_credential *credential)
 {
-    const struct credential_image *kept = image_credential(context, name, (int8_t)mechanism);
+    const struct credential_image *stored = image_credential(context, name, (int8_t)mechanism);
 
-    if (kept == NULL) {
+    if (stored == NULL) {
         return false;
     }
-    credential->salt = kept->salt;
-    credential->iterations = kept->iterations;
-    memcpy(credential->stored_key.data, kept->stored_key.data, kept->stored_key.size);
-    memcpy(credential->server_key.data, kept->server_key.data, kept->server_key.size);
+    credential->salt = stored->salt;
+    credential->iterations = stored->iterations;
+    memcpy(credential->stored_key.data, stored->stored_key.data, stored->stored_key.size);
+    memcpy(credential->server_key.data, stored->server_key.data, stored->server_key.size);
     return true;
 }
 
-static void tell_failure(struct rpc_request *request, struct string why)
+static void fail_authentication(struct rpc_request *request, struct string why)
 {
     /* No name: people type their password there. */
     trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
@@ -236,9 +236,9 @@ static void succeed(struct rpc_request *request)
     const struct string principal = arena_format(&request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(user));
 
     if (!rpc_request_sign_in(request, principal)) {
-        tell_failure(request, arena_format(&request->arena,
-                                           "Cannot change principals during re-authentication from %.*s to %.*s",
-                                           STRING_ARGS(request->principal), STRING_ARGS(principal)));
+        fail_authentication(request, arena_format(&request->arena,
+                                                  "Cannot change principals during re-authentication from %.*s to %.*s",
+                                                  STRING_ARGS(request->principal), STRING_ARGS(principal)));
         return;
     }
     end_exchange(login);
@@ -257,18 +257,18 @@ static void stepped(struct rpc_request *request)
 
     if (login->result == SASL_REFUSED) {
         const char *why = login->exchange.why;
+        const char *phase = login->reauthenticating ? "re-authentication" : "authentication";
 
-        tell_failure(request, why != NULL ? arena_copy_string(&request->arena, string_of(why))
-                                          : arena_format(&request->arena,
-                                                         "Authentication failed during %s due to invalid credentials "
-                                                         "with SASL mechanism %s",
-                                                         login->again ? "re-authentication" : "authentication",
-                                                         sasl_mechanism_name(login->mechanism)));
+        fail_authentication(request, why != NULL ? arena_copy_string(&request->arena, string_of(why))
+                                                 : arena_format(&request->arena,
+                                                                "Authentication failed during %s due to invalid "
+                                                                "credentials with SASL mechanism %s",
+                                                                phase, sasl_mechanism_name(login->mechanism)));
         return;
     }
     /* The exchange may be gone before the answer is encoded. */
     response->auth_bytes = bytes_of_string(arena_copy_string(
-        &request->arena, (struct string){(const char *)login->answer.data, login->answer.size}));
+        &request->arena, (struct string){(const char *)login->message.data, login->message.size}));
     if (login->result == SASL_DONE) {
         succeed(request);
     } else {
@@ -287,7 +287,7 @@ static void step(struct rpc_request *request)
                                      .member = login->rules->member,
                                      .secret = login->rules->secret};
 
-    login->result = sasl_server_step(&login->exchange, &users, body->auth_bytes, &login->answer);
+    login->result = sasl_server_step(&login->exchange, &users, body->auth_bytes, &login->message);
     rpc_request_run_on(request, request->env, stepped);
 }
 
