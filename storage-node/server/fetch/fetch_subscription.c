@@ -7,6 +7,7 @@
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
+#include "storage-node/replica/partition_key.h"
 #include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/shard/service.h"
 
@@ -63,23 +64,12 @@ struct fetch_subscription {
     bool ending;
 };
 
-struct followed_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-static uint64_t followed_hash(struct uuid topic_id, int32_t partition)
-{
-    return hash_u64(hash_bytes(topic_id.data, sizeof(topic_id.data)) + (uint64_t)(uint32_t)partition);
-}
-
 static bool followed_is(const void *value, const void *key)
 {
     const struct followed *followed = value;
-    const struct followed_key *wanted = key;
+    const struct partition_key *wanted = key;
 
-    return followed->position.partition == wanted->partition &&
-           uuid_equal(followed->position.topic_id, wanted->topic_id);
+    return followed->position.partition == wanted->index && uuid_equal(followed->position.topic_id, wanted->topic_id);
 }
 
 static bool subscription_is_follower(const struct fetch_subscription *subscription)
@@ -135,15 +125,6 @@ static void followed_find_partition(struct followed *followed)
             list_append(&followed->partition->readers, &followed->reader.link);
         }
     }
-}
-
-static struct followed *subscription_find(const struct fetch_subscription *subscription,
-                                          const struct fetch_position *position)
-{
-    const struct followed_key key = {position->topic_id, position->partition};
-
-    return map_find(&subscription->partitions, followed_hash(position->topic_id, position->partition), followed_is,
-                    &key);
 }
 
 /* --- fetch positions --- */
@@ -244,16 +225,6 @@ static void followed_free(struct followed *followed)
     }
 }
 
-static void subscription_forget(struct fetch_subscription *subscription, struct followed *followed)
-{
-    const bool removed =
-        map_remove(&subscription->partitions,
-                   followed_hash(followed->position.topic_id, followed->position.partition), followed);
-
-    ASSERT(removed);
-    followed_free(followed);
-}
-
 /* A higher fetch offset proves that the follower has received the last slice, so no socket refers to it any more and
  * the log may reuse its segment. Only in the same leader epoch: in a later one the offset may belong to other
  * records. */
@@ -271,11 +242,16 @@ static void followed_return_slice(struct followed *followed, const struct fetch_
 
 static void subscription_set_position(struct fetch_subscription *subscription, const struct fetch_position *position)
 {
-    struct followed *followed = subscription_find(subscription, position);
+    const struct partition_key key = {position->topic_id, position->partition};
+    const uint64_t hash = partition_hash(key.topic_id, key.index);
+    struct followed *followed = map_find(&subscription->partitions, hash, followed_is, &key);
 
     if (position->forget) {
         if (followed != NULL) {
-            subscription_forget(subscription, followed);
+            const bool removed = map_remove(&subscription->partitions, hash, followed);
+
+            ASSERT(removed);
+            followed_free(followed);
         }
         return;
     }
@@ -287,7 +263,7 @@ static void subscription_set_position(struct fetch_subscription *subscription, c
         followed->reader.news = followed_changed;
         list_init(&followed->reader.link);
         list_init(&followed->link);
-        map_insert(&subscription->partitions, followed_hash(position->topic_id, position->partition), followed);
+        map_insert(&subscription->partitions, hash, followed);
     }
     followed->stuck = followed->lent >= 0 && position->offset == followed->position.offset;
     followed_return_slice(followed, position);

@@ -4,7 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "storage-node/replica/partition.h"
+#include "storage-node/replica/partition_key.h"
 
 /* More workers than there are would not help, and each may be about to add a copy. */
 #define CONVERSIONS_WORKING_MAX THRESHOLD("conversion.workers", 16, 1, 2)
@@ -12,39 +12,27 @@
 
 struct conversion_queue {
     struct conversions *conversions;
-    uint64_t hash;
-    struct uuid topic_id;
-    int32_t partition;
+    struct partition_key key;
     struct list batches; /* of struct conversion, as they came */
     struct env_step step; /* goes on with those that are ready */
 };
 
-struct queue_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-static uint64_t queue_hash(struct uuid topic_id, int32_t partition)
-{
-    return hash_bytes(&topic_id, sizeof(topic_id)) ^ hash_u64((uint64_t)(uint32_t)partition);
-}
-
 static bool queue_is(const void *value, const void *key)
 {
     const struct conversion_queue *queue = value;
-    const struct queue_key *wanted = key;
+    const struct partition_key *wanted = key;
 
-    return queue->partition == wanted->partition && uuid_equal(queue->topic_id, wanted->topic_id);
+    return queue->key.index == wanted->index && uuid_equal(queue->key.topic_id, wanted->topic_id);
 }
 
 static struct conversion_queue *queue_find(const struct conversions *conversions, struct uuid topic_id,
                                            int32_t partition)
 {
-    const struct queue_key key = {topic_id, partition};
+    const struct partition_key key = {topic_id, partition};
 
     return conversions->queues.count == 0
                ? NULL
-               : map_find(&conversions->queues, queue_hash(topic_id, partition), queue_is, &key);
+               : map_find(&conversions->queues, partition_hash(topic_id, partition), queue_is, &key);
 }
 
 void conversions_init(struct conversions *conversions, struct env *env)
@@ -99,7 +87,7 @@ static void queue_drain(struct env_step *step)
             return;
         }
     }
-    (void)map_remove(&queue->conversions->queues, queue->hash, queue);
+    (void)map_remove(&queue->conversions->queues, partition_hash(queue->key.topic_id, queue->key.index), queue);
     memory_free(queue);
 }
 
@@ -162,13 +150,11 @@ void conversion_start(struct conversions *conversions, struct conversion *conver
     if (queue == NULL) {
         queue = memory_alloc_zero(1, sizeof(*queue));
         queue->conversions = conversions;
-        queue->hash = queue_hash(conversion->topic_id, conversion->partition);
-        queue->topic_id = conversion->topic_id;
-        queue->partition = conversion->partition;
+        queue->key = (struct partition_key){conversion->topic_id, conversion->partition};
         list_init(&queue->batches);
         list_init(&queue->step.link);
         queue->step.run = queue_drain;
-        map_insert(&conversions->queues, queue->hash, queue);
+        map_insert(&conversions->queues, partition_hash(queue->key.topic_id, queue->key.index), queue);
     }
     conversion->conversions = conversions;
     conversion->queue = queue;

@@ -9,6 +9,7 @@
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/peer/peer_queue.h"
+#include "storage-node/replica/partition_key.h"
 #include "storage-node/server/shard/coordinator_route.h"
 #include "wire/add_partitions_to_txn.h"
 
@@ -42,8 +43,7 @@ static bool question_is(const void *value, const void *key)
 static uint64_t question_hash(const struct gate_question *question)
 {
     return hash_keyed(&question->producer_id, sizeof(question->producer_id)) ^
-           hash_bytes(question->topic_id.data, sizeof(question->topic_id.data)) ^
-           hash_u64((uint64_t)(uint32_t)question->partition);
+           partition_hash(question->topic_id, question->partition);
 }
 
 static struct gate_question *gate_find(const struct transaction_verifier *verifier, const struct partition *partition,
