@@ -163,14 +163,11 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
     item->nearest = -1;
     if (session != NULL && session->resolved_at == image_offset(image) && !nearest) {
         item->result.error = session->resolved_error;
-        item->position.topic_id = session->real_topic_id;
         return;
     }
     item->result.error = shard_resolve(fetch->home, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
                                        item->topic_id, item->position.partition, &topic, &row);
-    if (topic != NULL) {
-        item->position.topic_id = topic_image_id(topic);
-    }
+    item->position.topic_id = topic != NULL ? topic_image_id(topic) : UUID_ZERO;
     if (nearest && item->result.error == ERROR_NONE) {
         item->nearest = replica_selector_select(fetch->home, image, &row, rack);
     } else if (nearest && item->result.error == ERROR_NOT_LEADER_OR_FOLLOWER &&
@@ -181,7 +178,7 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
     if (session != NULL) {
         session->resolved_at = image_offset(image);
         session->resolved_error = item->result.error;
-        session->real_topic_id = item->position.topic_id;
+        session->position.topic_id = item->position.topic_id;
     }
 }
 
@@ -217,16 +214,11 @@ static void fetch_add_request(struct fetch *fetch, const struct image *image, co
         const struct fetch_request_topics *topic = &body->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            const struct fetch_request_topics_partitions *partition = &topic->partitions[j];
             struct fetch_item *item = &fetch->items[at++];
 
             item->topic = topic->topic;
             item->topic_id = topic->topic_id;
-            item->position.partition = partition->partition;
-            item->position.offset = partition->fetch_offset;
-            item->position.leader_epoch = partition->current_leader_epoch;
-            item->position.last_fetched_epoch = partition->last_fetched_epoch;
-            item->position.bytes_max = partition->partition_max_bytes;
+            item->position = fetch_position_of(UUID_ZERO, &topic->partitions[j]);
             fetch_add(fetch, image, item);
         }
     }
@@ -246,11 +238,7 @@ static void fetch_add_session(struct fetch *fetch, const struct image *image)
         item->session = partition;
         item->topic = partition->topic;
         item->topic_id = partition->topic_id;
-        item->position.partition = partition->partition;
-        item->position.offset = partition->fetch_offset;
-        item->position.leader_epoch = partition->current_leader_epoch;
-        item->position.last_fetched_epoch = partition->last_fetched_epoch;
-        item->position.bytes_max = partition->partition_max_bytes;
+        item->position = partition->position;
         fetch_add(fetch, image, item);
     }
     ASSERT(at == fetch->item_count);

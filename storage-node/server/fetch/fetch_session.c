@@ -27,7 +27,7 @@ static bool session_partition_is(const void *value, const void *key)
     const struct session_partition *partition = value;
     const struct session_key *wanted = key;
 
-    return partition->partition == wanted->partition && uuid_equal(partition->topic_id, wanted->topic_id) &&
+    return partition->position.partition == wanted->partition && uuid_equal(partition->topic_id, wanted->topic_id) &&
            (wanted->topic.data == NULL || string_equal(partition->topic, wanted->topic));
 }
 
@@ -42,7 +42,7 @@ static uint64_t session_key_hash(const struct session_key *key)
 
 static struct session_key session_key_of(const struct session_partition *partition)
 {
-    return (struct session_key){partition->topic, partition->topic_id, partition->partition};
+    return (struct session_key){partition->topic, partition->topic_id, partition->position.partition};
 }
 
 void fetch_session_cache_init(struct fetch_session_cache *cache, struct env *env, size_t count_max, uint64_t seed)
@@ -208,7 +208,6 @@ static struct session_partition *session_add_partition(struct fetch_session_cach
     if (!session->uses_topic_ids) {
         partition->topic = (struct string){memory_copy(key->topic.data, key->topic.size), key->topic.size};
     }
-    partition->partition = key->partition;
     partition->resolved_at = INT64_MIN;
     partition->sent_high_watermark = -1;
     partition->sent_log_start_offset = -1;
@@ -253,10 +252,7 @@ static bool session_take(struct fetch_session_cache *cache, struct fetch_session
         }
         partition = session_add_partition(cache, session, &key);
     }
-    partition->current_leader_epoch = wanted->current_leader_epoch;
-    partition->fetch_offset = wanted->fetch_offset;
-    partition->last_fetched_epoch = wanted->last_fetched_epoch;
-    partition->partition_max_bytes = wanted->partition_max_bytes;
+    partition->position = fetch_position_of(partition->position.topic_id, wanted);
     if (session->news != NULL) {
         partition->sent_error = false; /* the next one is about something else */
         fetch_session_name(session, partition);

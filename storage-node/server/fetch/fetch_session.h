@@ -4,13 +4,9 @@
 #ifndef SERVER_FETCH_SESSION_H
 #define SERVER_FETCH_SESSION_H
 
-#include "common/base/bytes.h"
-#include "common/base/list.h"
-#include "common/base/map.h"
 #include "common/base/prng.h"
 #include "common/base/threshold.h"
-#include "common/base/uuid.h"
-#include "common/env/env.h"
+#include "storage-node/server/fetch/partition_read.h"
 
 struct fetch_request;
 
@@ -28,15 +24,10 @@ struct session_partition {
     struct list named_link; /* in the session's list `named` */
     struct uuid topic_id; /* zero for requests by name */
     struct string topic;  /* owned; null for requests by id. As the client spelt it, which may be any bytes */
-    int32_t partition;
-    int32_t current_leader_epoch;
-    int64_t fetch_offset;
-    int32_t last_fetched_epoch;
-    int32_t partition_max_bytes;
+    struct fetch_position position; /* with the topic's id from the metadata */
     /* What the metadata said of it: its topic's id, or why this node does not serve it. Asked again when there is other
      * metadata: looking up thousands of topics for each fetch would be most of its work. */
     int64_t resolved_at; /* the image's offset; INT64_MIN: never */
-    struct uuid real_topic_id;
     int16_t resolved_error;
     /* What the last answer said; -1 or an error make the next answer repeat it. */
     int64_t sent_high_watermark;

@@ -9,6 +9,17 @@
 
 #include <stdlib.h>
 
+struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch_request_topics_partitions *wanted)
+{
+    return (struct fetch_position){.topic_id = topic_id,
+                                   .partition = wanted->partition,
+                                   .leader_epoch = wanted->current_leader_epoch,
+                                   .last_fetched_epoch = wanted->last_fetched_epoch,
+                                   .bytes_max = wanted->partition_max_bytes,
+                                   .offset = wanted->fetch_offset,
+                                   .log_start = wanted->log_start_offset};
+}
+
 struct read_result read_result_of(int16_t error)
 {
     return (struct read_result){.high_watermark = -1,

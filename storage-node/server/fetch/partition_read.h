@@ -25,6 +25,10 @@ struct fetch_position {
     bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
 };
 
+struct fetch_request_topics_partitions;
+
+struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch_request_topics_partitions *wanted);
+
 enum read_isolation {
     READ_UNCOMMITTED, /* up to the high watermark */
     READ_COMMITTED,   /* up to the last stable offset, with the list of aborted transactions */

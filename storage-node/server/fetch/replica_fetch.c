@@ -131,16 +131,9 @@ static void session_send_positions(struct replica_session *session, const struct
         const struct fetch_request_topics *topic = &body->topics[i];
 
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            const struct fetch_request_topics_partitions *partition = &topic->partitions[j];
+            const struct fetch_position position = fetch_position_of(topic->topic_id, &topic->partitions[j]);
 
-            fetch_subscriber_add_position(&session->reader,
-                                          &(struct fetch_position){.topic_id = topic->topic_id,
-                                                                   .partition = partition->partition,
-                                                                   .leader_epoch = partition->current_leader_epoch,
-                                                                   .last_fetched_epoch = partition->last_fetched_epoch,
-                                                                   .bytes_max = partition->partition_max_bytes,
-                                                                   .offset = partition->fetch_offset,
-                                                                   .log_start = partition->log_start_offset});
+            fetch_subscriber_add_position(&session->reader, &position);
         }
     }
     fetch_subscriber_send_updates(&session->reader, true, body->max_bytes);

@@ -64,7 +64,8 @@ static struct session_partition *consumer_find(const struct consumer *consumer, 
     {
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
 
-        if (partition->partition == item->partition && uuid_equal(partition->real_topic_id, item->topic_id)) {
+        if (partition->position.partition == item->partition &&
+            uuid_equal(partition->position.topic_id, item->topic_id)) {
             return partition;
         }
     }
@@ -81,7 +82,7 @@ static void response_add_error(struct response_builder *builder, const struct co
 {
     const struct read_result result = read_result_of(error);
 
-    response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &result);
+    response_builder_add(builder, partition->topic, partition->topic_id, partition->position.partition, &result);
     partition->sent_error = true;
     partition->error_due_ns = consumer->expires_ns;
     partition->sent_high_watermark = -1;
@@ -99,7 +100,7 @@ static int16_t consumer_error(const struct consumer *consumer, const struct sess
         return error;
     }
     known = shard_resolve(home, home->image, consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
-                          partition->topic_id, partition->partition, &topic, &row);
+                          partition->topic_id, partition->position.partition, &topic, &row);
     return known != ERROR_NONE ? known : error;
 }
 
@@ -111,7 +112,7 @@ static void response_add_item(struct response_builder *builder, struct consumer 
     struct session_partition *partition = consumer_find(consumer, item);
     struct topic_traffic *traffic;
 
-    if (partition == NULL || partition->fetch_offset != item->offset || partition->answer == consumer->response) {
+    if (partition == NULL || partition->position.offset != item->offset || partition->answer == consumer->response) {
         return;
     }
     fetch_session_name(consumer->session, partition); /* the position stays unless the next fetch changes it */
@@ -126,7 +127,7 @@ static void response_add_item(struct response_builder *builder, struct consumer 
     traffic = traffic_of(&consumer->reader.home->traffic, item->topic_id);
     traffic->fetches++;
     traffic->bytes_out += item->result.slice.size;
-    response_builder_add(builder, partition->topic, partition->topic_id, partition->partition, &item->result);
+    response_builder_add(builder, partition->topic, partition->topic_id, partition->position.partition, &item->result);
     partition->sent_error = false;
     partition->sent_high_watermark = item->result.high_watermark;
     partition->sent_log_start_offset = item->result.log_start_offset;
@@ -222,28 +223,24 @@ static void consumer_add_position(struct consumer *consumer, struct session_part
     const struct shard *home = consumer->reader.home;
     /* As in Kafka, a partition that was added to the session is reported once even if it has no records. */
     const bool lacks_watermark = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
+    struct fetch_position position;
     const struct topic_image *topic;
     struct partition_image row;
 
     partition->resolved_at = image_offset(home->image);
     partition->resolved_error =
         shard_resolve(home, home->image, consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
-                      partition->topic_id, partition->partition, &topic, &row);
+                      partition->topic_id, partition->position.partition, &topic, &row);
     if (topic != NULL) {
-        partition->real_topic_id = topic_image_id(topic);
+        partition->position.topic_id = topic_image_id(topic);
     }
     if (partition->resolved_error != ERROR_NONE) {
         list_append(&consumer->unserved, &partition->named_link);
         return;
     }
-    fetch_subscriber_add_position(&consumer->reader,
-                                  &(struct fetch_position){.topic_id = partition->real_topic_id,
-                                                           .partition = partition->partition,
-                                                           .leader_epoch = partition->current_leader_epoch,
-                                                           .last_fetched_epoch = partition->last_fetched_epoch,
-                                                           .bytes_max = partition->partition_max_bytes,
-                                                           .offset = partition->fetch_offset,
-                                                           .wants_watermark = lacks_watermark});
+    position = partition->position;
+    position.wants_watermark = lacks_watermark;
+    fetch_subscriber_add_position(&consumer->reader, &position);
 }
 
 static void consumer_send_positions(struct rpc_request *request)
@@ -273,11 +270,11 @@ static void consumer_send_positions(struct rpc_request *request)
 static void consumer_forget(struct session_news *base, const struct session_partition *partition)
 {
     struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
+    struct fetch_position position = partition->position;
 
     if (partition->resolved_error == ERROR_NONE) {
-        fetch_subscriber_add_position(&consumer->reader, &(struct fetch_position){.topic_id = partition->real_topic_id,
-                                                                                  .partition = partition->partition,
-                                                                                  .forget = true});
+        position.forget = true;
+        fetch_subscriber_add_position(&consumer->reader, &position);
     }
 }
 

@@ -143,7 +143,7 @@ static const struct session_partition *partition_of(const struct fixture *fixtur
     LIST_EACH(link, &fixture->session->partitions) {
         const struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
 
-        if (partition->partition == index) {
+        if (partition->position.partition == index) {
             return partition;
         }
     }
@@ -161,7 +161,7 @@ static void a_full_fetch_opens_a_session(void **state)
     assert_true(fixture->full);
     assert_true(fixture->session->id > 0);
     assert_int_equal(fixture->session->by_partition.count, 3);
-    assert_int_equal(partition_of(fixture, 2)->fetch_offset, 10);
+    assert_int_equal(partition_of(fixture, 2)->position.offset, 10);
     assert_int_equal(partition_of(fixture, 2)->sent_high_watermark, -1);
     end(fixture);
 }
@@ -199,9 +199,9 @@ static void incremental_fetches_carry_changes_only(void **state)
     assert_false(fixture->full);
     assert_int_equal(fixture->session->by_partition.count, 3);
     assert_null(partition_of(fixture, 0));
-    assert_int_equal(partition_of(fixture, 1)->fetch_offset, 20);
-    assert_int_equal(partition_of(fixture, 2)->fetch_offset, 10);
-    assert_int_equal(partition_of(fixture, 7)->fetch_offset, 70);
+    assert_int_equal(partition_of(fixture, 1)->position.offset, 20);
+    assert_int_equal(partition_of(fixture, 2)->position.offset, 10);
+    assert_int_equal(partition_of(fixture, 7)->position.offset, 70);
     end(fixture);
     /* Forgetting what is not there is nothing. */
     ask(fixture, id, 2);
