@@ -40,11 +40,6 @@ static uint64_t session_key_hash(const struct session_key *key)
     return hash_keyed(parts, sizeof(parts));
 }
 
-static struct session_key session_key_of(const struct session_partition *partition)
-{
-    return (struct session_key){partition->topic, partition->topic_id, partition->position.partition};
-}
-
 void fetch_session_cache_init(struct fetch_session_cache *cache, struct env *env, size_t count_max, uint64_t seed)
 {
     *cache = (struct fetch_session_cache){.env = env, .count_max = count_max};
@@ -59,17 +54,6 @@ static void session_partition_free(struct session_partition *partition)
     list_remove(&partition->named_link);
     memory_free((void *)(uintptr_t)partition->topic.data);
     memory_free(partition);
-}
-
-static void session_remove_partition(struct fetch_session_cache *cache, struct fetch_session *session,
-                                     struct session_partition *partition)
-{
-    const struct session_key key = session_key_of(partition);
-    const bool removed = map_remove(&session->by_partition, session_key_hash(&key), partition);
-
-    ASSERT(removed);
-    cache->partition_count--;
-    session_partition_free(partition);
 }
 
 static void fetch_session_free(struct env_job *job)
@@ -183,9 +167,8 @@ static bool fetch_session_make_room(struct fetch_session_cache *cache, size_t se
 
 static struct fetch_session *fetch_session_create(struct fetch_session_cache *cache)
 {
-    struct fetch_session *session;
+    struct fetch_session *session = memory_alloc_zero(1, sizeof(*session));
 
-    session = memory_alloc_zero(1, sizeof(*session));
     do {
         session->id = (int32_t)(prng_next(&cache->prng) & INT32_MAX);
     } while (session->id == 0 ||
@@ -193,7 +176,6 @@ static struct fetch_session *fetch_session_create(struct fetch_session_cache *ca
     map_init(&session->by_partition);
     list_init(&session->partitions);
     list_init(&session->named);
-    list_init(&session->link);
     map_insert(&cache->sessions, hash_u64((uint32_t)session->id), session);
     list_append(&cache->recency, &session->link);
     return session;
@@ -218,22 +200,22 @@ static struct session_partition *session_add_partition(struct fetch_session_cach
     return partition;
 }
 
+static struct session_key session_key_for(const struct fetch_session *session, struct string topic,
+                                          struct uuid topic_id, int32_t partition)
+{
+    return (struct session_key){session->uses_topic_ids ? STRING_NULL : topic,
+                                session->uses_topic_ids ? topic_id : UUID_ZERO, partition};
+}
+
 static struct session_partition *session_find(const struct fetch_session *session, const struct session_key *key)
 {
     return map_find(&session->by_partition, session_key_hash(key), session_partition_is, key);
 }
 
-static struct session_key session_key_for(const struct fetch_session *session, struct string topic,
-                                          struct uuid topic_id, int32_t partition)
-{
-    return (struct session_key){session->uses_topic_ids ? STRING_NULL : topic, topic_id, partition};
-}
-
 struct session_partition *fetch_session_find(const struct fetch_session *session, struct string topic,
                                              struct uuid topic_id, int32_t partition)
 {
-    const struct session_key key = {session->uses_topic_ids ? STRING_NULL : topic,
-                                    session->uses_topic_ids ? topic_id : UUID_ZERO, partition};
+    const struct session_key key = session_key_for(session, topic, topic_id, partition);
 
     return session_find(session, &key);
 }
@@ -266,12 +248,17 @@ static void session_forget(struct fetch_session_cache *cache, struct fetch_sessi
     const struct session_key key = session_key_for(session, topic->topic, topic->topic_id, index);
     struct session_partition *partition = session_find(session, &key);
 
-    if (partition != NULL) {
-        if (session->news != NULL) {
-            session->news->forget(session->news, partition);
-        }
-        session_remove_partition(cache, session, partition);
+    if (partition == NULL) {
+        return;
     }
+    if (session->news != NULL) {
+        session->news->forget(session->news, partition);
+    }
+    const bool removed = map_remove(&session->by_partition, session_key_hash(&key), partition);
+
+    ASSERT(removed);
+    cache->partition_count--;
+    session_partition_free(partition);
 }
 
 /* Moves on to the next of `count` partitions, or to the next topic. */
@@ -323,13 +310,6 @@ static int64_t fetch_request_partitions(const struct fetch_request *request)
     return count;
 }
 
-static void fetch_session_touch(struct fetch_session_cache *cache, struct fetch_session *session, uint64_t now_ns)
-{
-    session->used_ns = now_ns;
-    list_remove(&session->link);
-    list_append(&cache->recency, &session->link);
-}
-
 /* A session copies the names that its client wrote, once for each partition: only what could be a topic's. */
 static bool fetch_request_is_remembered(const struct fetch_request *request)
 {
@@ -364,7 +344,6 @@ int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetc
         }
         found = fetch_session_create(cache);
         found->uses_topic_ids = uses_topic_ids;
-        found->epoch = 0;
     } else {
         *full = false;
         if (found == NULL) {
@@ -381,16 +360,17 @@ int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetc
             return ERROR_FETCH_SESSION_ID_NOT_FOUND;
         }
     }
-    fetch_session_touch(cache, found, now_ns);
+    found->used_ns = now_ns;
+    list_remove(&found->link);
+    list_append(&cache->recency, &found->link);
     found->epoch = found->epoch == INT32_MAX ? 1 : found->epoch + 1;
     found->busy = true;
     *session = found;
     return ERROR_NONE;
 }
 
-void fetch_session_end(struct fetch_session_cache *cache, struct fetch_session *session)
+void fetch_session_end(struct fetch_session *session)
 {
-    (void)cache;
     ASSERT(session->busy);
     session->busy = false;
 }

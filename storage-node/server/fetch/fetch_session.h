@@ -102,6 +102,6 @@ struct session_partition *fetch_session_find(const struct fetch_session *session
 /* For a stop: sessions have no news any more. */
 void fetch_session_cache_stop(struct fetch_session_cache *cache);
 /* The answer is made: the session waits for its next request. */
-void fetch_session_end(struct fetch_session_cache *cache, struct fetch_session *session);
+void fetch_session_end(struct fetch_session *session);
 
 #endif

@@ -91,7 +91,7 @@ void response_builder_complete(struct response_builder *builder, struct fetch_se
 
     if (session != NULL) {
         ((struct fetch_response *)request->response)->session_id = session->id;
-        fetch_session_end(home->sessions, session);
+        fetch_session_end(session);
     }
     if (builder->needs_leader_hints && request->version >= 16) {
         add_leader_hints(home, request);

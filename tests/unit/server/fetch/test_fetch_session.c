@@ -124,7 +124,7 @@ static int16_t begin(struct fixture *fixture, int16_t version)
 
 static void end(struct fixture *fixture)
 {
-    fetch_session_end(&fixture->cache, fixture->session);
+    fetch_session_end(fixture->session);
 }
 
 /* Opens a session by topic id with `count` partitions and ends its first request; its id. */
@@ -379,7 +379,7 @@ static void a_session_that_is_being_answered_stays(void **state)
     ask(fixture, busy->id, 0);
     add(fixture, STRING_NULL, 1, 0, 1, 10);
     assert_int_equal(begin(fixture, 13), ERROR_NONE);
-    fetch_session_end(&fixture->cache, busy);
+    fetch_session_end(busy);
     ask(fixture, busy->id, busy->epoch);
     assert_int_equal(begin(fixture, 13), ERROR_NONE);
     end(fixture);
