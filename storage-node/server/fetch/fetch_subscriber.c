@@ -5,8 +5,6 @@
 #include "common/base/memory.h"
 #include "storage-node/server/shard/shard.h"
 
-#include <string.h>
-
 struct subscription_slot {
     struct fetch_subscription *subscription; /* NULL: nothing was ever sent to this loop */
     struct fetch_update *update;             /* the next update; NULL: none yet */
@@ -49,40 +47,28 @@ static void reader_result_arrived(void *context, struct fetch_result *report)
     }
 }
 
-static void reader_subscription_ended(void *context, struct fetch_subscription *subscription)
+static void reader_subscription_ended(void *context)
 {
     struct fetch_subscriber *reader = context;
 
-    fetch_subscription_destroy(subscription);
     reader->subscription_count--;
     reader_free_if_done(reader);
 }
 
-/* Returns the next update for the slot's loop, with capacity for one more position. */
-static struct fetch_update *reader_next_update(struct subscription_slot *subscription)
-{
-    if (subscription->update == NULL) {
-        subscription->capacity = 1;
-        subscription->update = fetch_update_create(subscription->capacity);
-    } else if (subscription->update->count == subscription->capacity) {
-        struct fetch_update *larger = fetch_update_create(subscription->capacity * 2);
-
-        memcpy(larger->positions, subscription->update->positions,
-               subscription->update->count * sizeof(larger->positions[0]));
-        larger->count = subscription->update->count;
-        memory_free(subscription->update);
-        subscription->update = larger;
-        subscription->capacity *= 2;
-    }
-    return subscription->update;
-}
-
 void fetch_subscriber_add_position(struct fetch_subscriber *reader, const struct fetch_position *fetch_position)
 {
-    struct fetch_update *update = reader_next_update(
-        &reader->subscriptions[shard_of(reader->home, fetch_position->topic_id, fetch_position->partition)]);
+    struct subscription_slot *slot =
+        &reader->subscriptions[shard_of(reader->home, fetch_position->topic_id, fetch_position->partition)];
+    const size_t position_size = sizeof(slot->update->positions[0]);
 
-    update->positions[update->count++] = *fetch_position;
+    if (slot->update == NULL) {
+        slot->capacity = 1;
+        slot->update = memory_alloc_zero(1, sizeof(*slot->update) + position_size);
+    } else if (slot->update->count == slot->capacity) {
+        slot->capacity *= 2;
+        slot->update = memory_resize(slot->update, 1, sizeof(*slot->update) + (slot->capacity * position_size));
+    }
+    slot->update->positions[slot->update->count++] = *fetch_position;
 }
 
 static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
@@ -116,7 +102,7 @@ void fetch_subscriber_send_updates(struct fetch_subscriber *reader, bool report,
             report && !subscription->requested && (subscription->update != NULL || subscription->subscription != NULL);
 
         if (ask && subscription->update == NULL) {
-            subscription->update = fetch_update_create(0);
+            subscription->update = memory_alloc_zero(1, sizeof(*subscription->update));
         }
         if (subscription->update != NULL) {
             subscription->update->report = ask;

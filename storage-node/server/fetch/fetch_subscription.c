@@ -99,19 +99,14 @@ static void followed_mark_ready(struct followed *followed)
 
 /* --- attaching to partitions --- */
 
-static void followed_leave(struct followed *followed)
-{
-    list_remove(&followed->reader.link);
-    followed->partition = NULL;
-    followed->applied = false;
-}
-
 static void followed_changed(struct partition_reader *reader)
 {
     struct followed *followed = CONTAINER_OF(reader, struct followed, reader);
 
     if (followed->partition->state == PARTITION_CLOSING) {
-        followed_leave(followed);
+        list_remove(&followed->reader.link);
+        followed->partition = NULL;
+        followed->applied = false;
     }
     followed_mark_ready(followed);
 }
@@ -671,15 +666,6 @@ struct fetch_subscription *fetch_subscription_create(const struct fetch_subscrip
     return subscription;
 }
 
-struct fetch_update *fetch_update_create(uint32_t capacity)
-{
-    struct fetch_update *update = memory_alloc(sizeof(*update) + capacity * sizeof(update->positions[0]));
-
-    *update = (struct fetch_update){0};
-    list_init(&update->link);
-    return update;
-}
-
 void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *update)
 {
     update->subscription = subscription;
@@ -694,8 +680,10 @@ void fetch_subscription_send(struct fetch_subscription *subscription, struct fet
 static void subscription_ended(struct env_message *message)
 {
     struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, end);
+    const struct fetch_subscription_options options = subscription->options;
 
-    subscription->options.ended(subscription->options.context, subscription);
+    memory_free(subscription);
+    options.ended(options.context);
 }
 
 static void subscription_check_ended(struct fetch_subscription *subscription)
@@ -725,7 +713,6 @@ static void subscription_end_arrived(struct env_message *message)
         followed_free(followed);
     }
     map_deinit(&subscription->partitions);
-    map_init(&subscription->partitions);
     subscription_check_ended(subscription);
 }
 
@@ -733,11 +720,6 @@ void fetch_subscription_end(struct fetch_subscription *subscription)
 {
     subscription->end.deliver = subscription_end_arrived;
     env_post(subscription_env(subscription), &subscription->end);
-}
-
-void fetch_subscription_destroy(struct fetch_subscription *subscription)
-{
-    memory_free(subscription);
 }
 
 void fetch_result_free(struct fetch_result *report)

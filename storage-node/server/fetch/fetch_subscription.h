@@ -21,6 +21,7 @@ struct fetch_subscription;
 /* The maximum number of partitions in one result. */
 #define FETCH_RESULT_ITEMS_MAX THRESHOLD("feed.report_partitions", 256, 1, 4)
 
+/* Allocated with memory_alloc. The sender sets `report`, `bytes_max` and the positions, and zeroes the rest. */
 struct fetch_update {
     struct env_message message;
     struct fetch_subscription *subscription;
@@ -52,20 +53,18 @@ struct fetch_result {
 struct fetch_subscription_options {
     struct shard *shard; /* the shard that owns the partitions */
     struct env *home;
-    int32_t follower_id;                                                   /* -1: a consumer */
-    int64_t broker_epoch;                                                  /* of the follower */
-    void (*reported)(void *context, struct fetch_result *report);          /* the home loop then owns the result */
-    void (*ended)(void *context, struct fetch_subscription *subscription); /* the last callback, on the home loop */
+    int32_t follower_id;                                          /* -1: a consumer */
+    int64_t broker_epoch;                                         /* of the follower */
+    void (*reported)(void *context, struct fetch_result *report); /* the home loop then owns the result */
+    void (*ended)(void *context);                                 /* the last callback, on the home loop */
     void *context;
 };
 
 /* The functions below are called on the home loop. fetch_subscription_send takes ownership of the update. */
 struct fetch_subscription *fetch_subscription_create(const struct fetch_subscription_options *options);
-struct fetch_update *fetch_update_create(uint32_t capacity); /* empty; `capacity` is in positions */
 void fetch_subscription_send(struct fetch_subscription *subscription, struct fetch_update *update);
-/* No update may follow. Results in flight still arrive before `ended`, which must destroy the subscription. */
+/* No update may follow. Results in flight still arrive before `ended`; the subscription is freed by then. */
 void fetch_subscription_end(struct fetch_subscription *subscription);
-void fetch_subscription_destroy(struct fetch_subscription *subscription);
 void fetch_result_free(struct fetch_result *report);
 
 #endif
