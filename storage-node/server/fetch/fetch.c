@@ -17,7 +17,6 @@
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
-#include "storage-node/server/fetch/replica_fetch.h"
 #include "storage-node/server/fetch/subscribed_fetch.h"
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/shard/replica_selector.h"
@@ -26,8 +25,6 @@
 
 static const struct scatter_parallel fetch_scatter = {
     .part_size = sizeof(struct fetch_part), .direct = true, .run = fetch_part_read};
-
-static void fetch_read(struct fetch *fetch);
 
 /* How many bytes must come to one of the partitions at least before there may be enough: a fetch that waits for much is
  * not woken by each record. A partition gives no more than the client allows for it. */
@@ -82,7 +79,7 @@ static void fetch_judge(struct scatter *scatter)
         return;
     }
     fetch->bytes_each = fetch_bytes_each(fetch, bytes);
-    fetch->state = FETCH_WATCHING;
+    fetch->watching = true;
     if (!env_timer_active(&fetch->timer)) {
         env_timer_start(fetch->home->env, &fetch->timer, deadline_ns - now_ns);
     }
@@ -102,6 +99,12 @@ static void fetch_judge(struct scatter *scatter)
     }
 }
 
+static void fetch_read(struct fetch *fetch)
+{
+    fetch->watching = false;
+    shard_scatter(fetch->request, &fetch->scatter);
+}
+
 /* A READ's reports overtake no wake-up that another loop sent before; one that is in our own queue could be overtaken,
  * and would then find the request gone. So that one is waited for. */
 static void fetch_woken(struct wake *wake)
@@ -116,7 +119,7 @@ static void fetch_woken(struct wake *wake)
 /* The fetch is to look again when its turn comes. */
 static void fetch_wake(struct fetch *fetch)
 {
-    if (fetch->state == FETCH_WATCHING && !fetch->home_wake && list_empty(&fetch->wake.link)) {
+    if (fetch->watching && !fetch->home_wake && list_empty(&fetch->wake.link)) {
         wakes_add(fetch->home->wakes, &fetch->wake);
     }
 }
@@ -143,12 +146,6 @@ static void fetch_time_is_up(void *context)
 static void fetch_cancel(struct rpc_request *request)
 {
     fetch_time_is_up(request->handler_state);
-}
-
-static void fetch_read(struct fetch *fetch)
-{
-    fetch->state = FETCH_READING;
-    shard_scatter(fetch->request, &fetch->scatter);
 }
 
 /* What the metadata says of the item's partition. */

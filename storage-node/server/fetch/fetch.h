@@ -14,8 +14,6 @@
 /* So often what a look-up needs is brought into memory; then it waits for the disk: memory must be very short. */
 #define FETCH_WARMINGS_MAX THRESHOLD("fetch.warmings", 32, 0, 2)
 
-enum fetch_state { FETCH_READING, FETCH_WATCHING, FETCH_WARMING, FETCH_ANSWERED };
-
 struct fetch_part;
 
 /* One partition of the fetch. Lives in the request's arena. */
@@ -82,7 +80,7 @@ struct fetch {
     struct prefetch prefetch;
     size_t prefetched; /* entries of `sliced` that the prefetch has passed */
     struct response_builder builder;
-    enum fetch_state state;
+    bool watching;  /* between a WATCH and the next READ */
     bool home_wake; /* a wake-up of the home part is in this loop's queue: the next READ starts when it arrives */
     struct session_place place; /* how far the session knows what the request says */
     bool refused;    /* a partition had an error at home that its client must know now */
@@ -91,12 +89,11 @@ struct fetch {
     bool hurry; /* time is up or the connection is gone: answer with what there is */
 };
 
-/* Orders to a part, delivered on the loop that owns its partitions. READ: what can be had now, then
- * the part returns home. */
+/* Orders to a part, delivered on the loop that owns its partitions. READ: what can be had now; then it goes home. */
 void fetch_part_read(struct scatter_part *base);
 /* WATCH: `fetch_part_woke` at home, once, when one of them has something new, or has already. */
 void fetch_part_watch(struct env_message *message);
-/* What they report, in fetch.c. */
+/* The wake-up arrives at home; in fetch.c. */
 void fetch_part_woke(struct env_message *message);
 
 /* Whether the item's error must be told now. One that lasts is no reason to end the wait for other partitions: the

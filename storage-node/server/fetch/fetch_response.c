@@ -78,24 +78,6 @@ static bool fetch_tells(const struct fetch *fetch, const struct fetch_item *item
     return fetch->full || (!item->loading && fetch_item_has_news(item));
 }
 
-static void fetch_list(struct fetch *fetch)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < fetch->item_count; i++) {
-        count += fetch_tells(fetch, &fetch->items[i]) ? 1 : 0;
-    }
-    response_builder_init(&fetch->builder, fetch->request, count);
-    fetch->builder.committed = fetch->committed;
-    for (size_t i = 0; i < fetch->item_count; i++) {
-        const struct fetch_item *item = &fetch->items[i];
-
-        if (fetch_tells(fetch, item)) {
-            response_builder_add(&fetch->builder, item->topic, item->topic_id, item->position.partition, &item->result);
-        }
-    }
-}
-
 /* What the answer says is what the session remembers; partitions that gave data go to the end of its order. Nobody else
  * touches a session that is being answered. */
 static void fetch_remember(struct fetch *fetch)
@@ -116,7 +98,20 @@ static void fetch_remember(struct fetch *fetch)
 /* On the home loop, or on a worker. */
 static void fetch_fill(struct fetch *fetch)
 {
-    fetch_list(fetch);
+    size_t count = 0;
+
+    for (size_t i = 0; i < fetch->item_count; i++) {
+        count += fetch_tells(fetch, &fetch->items[i]) ? 1 : 0;
+    }
+    response_builder_init(&fetch->builder, fetch->request, count);
+    fetch->builder.committed = fetch->committed;
+    for (size_t i = 0; i < fetch->item_count; i++) {
+        const struct fetch_item *item = &fetch->items[i];
+
+        if (fetch_tells(fetch, item)) {
+            response_builder_add(&fetch->builder, item->topic, item->topic_id, item->position.partition, &item->result);
+        }
+    }
     if (fetch->session != NULL) {
         fetch_remember(fetch);
     }
@@ -167,7 +162,6 @@ static void fetch_complete(void *context)
 {
     struct fetch *fetch = context;
 
-    fetch->state = FETCH_ANSWERED;
     if (fetch->item_count > RPC_LOOK_AT_ONCE) {
         rpc_request_run_aside(fetch->request, fetch_fill_aside);
         return;
@@ -202,7 +196,6 @@ void fetch_answer(struct fetch *fetch)
         fetch_complete(fetch);
         return;
     }
-    fetch->state = FETCH_WARMING;
     fetch->prefetched = 0;
     fetch->prefetch = (struct prefetch){.next = fetch_next_cold, .done = fetch_complete, .context = fetch};
     prefetch_start(fetch->home->env, cold->file->drive, &fetch->prefetch);

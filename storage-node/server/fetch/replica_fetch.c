@@ -10,7 +10,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "storage-node/server/fetch/replica_fetch.h"
+#include "storage-node/server/fetch/fetch_handlers.h"
 #include "storage-node/server/fetch/fetch_subscriber.h"
 #include "storage-node/server/fetch/response_builder.h"
 #include "wire/fetch.h"

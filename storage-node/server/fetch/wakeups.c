@@ -3,23 +3,15 @@
 
 #include "common/base/assert.h"
 
-static void wakes_look(struct wakes *wakes, struct wake *wake)
-{
-    env_spend(wakes->env, &wakes->budget, 1 + (uint32_t)(wake->partitions / WAKES_PER_COST));
-    wake->look(wake);
-}
-
-static bool wakes_may_look(const struct wakes *wakes)
-{
-    return env_spent(wakes->env, &wakes->budget) < WAKES_TURN_COST && !list_empty(&wakes->waiting);
-}
-
 static void wakes_go_on(void *context)
 {
     struct wakes *wakes = context;
 
-    while (wakes_may_look(wakes)) {
-        wakes_look(wakes, LIST_ENTRY(list_take_first(&wakes->waiting), struct wake, link));
+    while (env_spent(wakes->env, &wakes->budget) < WAKES_TURN_COST && !list_empty(&wakes->waiting)) {
+        struct wake *wake = LIST_ENTRY(list_take_first(&wakes->waiting), struct wake, link);
+
+        env_spend(wakes->env, &wakes->budget, 1 + (uint32_t)(wake->partitions / WAKES_PER_COST));
+        wake->look(wake);
     }
     if (!list_empty(&wakes->waiting)) {
         /* Not 0: that would be this turn. */
