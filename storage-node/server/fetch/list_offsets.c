@@ -59,7 +59,6 @@ struct offsets_item {
 /* A look into the records of one batch, on a worker. */
 struct offsets_job {
     struct env_job job;
-    struct scatter *scatter;
     struct offsets_item *item;
     struct log_slice slice;
     int64_t time; /* TIME_MAX: the record with the largest timestamp */
@@ -173,7 +172,7 @@ static void offsets_done(struct env_job *base)
 {
     struct offsets_job *job = CONTAINER_OF(base, struct offsets_job, job);
     struct list_offsets_response_topics_partitions *answer = job->item->answer;
-    struct scatter *scatter = job->scatter;
+    struct scatter *scatter = job->item->scatter;
     struct offsets_item *next = job->item->next;
 
     file_unref(job->slice.file);
@@ -242,7 +241,6 @@ static bool offsets_find(struct shard *shard, struct scatter *scatter, struct of
                  : partition_log_find_time(partition->log, item->time, item->after, end, &slice);
     partition_log_avoid_disk(partition->log, NULL);
     if (status == STATUS_COLD) {
-        item->scatter = scatter;
         prefetch_slice(shard->env, &cold, offsets_prefetched, item);
         return true;
     }
@@ -262,7 +260,6 @@ static bool offsets_find(struct shard *shard, struct scatter *scatter, struct of
         return false;
     }
     job = memory_alloc_zero(1, sizeof(*job));
-    job->scatter = scatter;
     job->item = item;
     job->slice = slice;
     job->time = item->time;
@@ -290,9 +287,10 @@ static void offsets_tell_times(struct shard *shard, struct scatter *scatter, str
 }
 
 /* Its partition is opened, or time is up: on the loop of the partition. */
-static void offsets_go_on(struct offsets_item *item)
+static void offsets_go_on(void *context)
 {
-    struct shard *shard = shard_at(item->scatter->home, (uint32_t)item->shard);
+    struct offsets_item *item = context;
+    struct shard *shard = scatter_shard(item->scatter);
 
     list_remove(&item->load.link);
     env_timer_stop(shard->env, &item->patience);
@@ -302,11 +300,6 @@ static void offsets_go_on(struct offsets_item *item)
 static void offsets_loaded(struct load_watch *load)
 {
     offsets_go_on(CONTAINER_OF(load, struct offsets_item, load));
-}
-
-static void offsets_impatient(void *context)
-{
-    offsets_go_on(context);
 }
 
 /* All partitions of a request are waited for together, not one after the other. */
@@ -319,11 +312,10 @@ static bool offsets_park(struct shard *shard, struct scatter *scatter, struct of
     if (partition == NULL || now_ns >= end_ns) {
         return false;
     }
-    item->scatter = scatter;
     item->load.loaded = offsets_loaded;
     list_init(&item->load.link);
     partition_watch_load(partition, &item->load);
-    env_timer_init(&item->patience, offsets_impatient, item);
+    env_timer_init(&item->patience, offsets_go_on, item);
     env_timer_start(shard->env, &item->patience, end_ns - now_ns);
     return true;
 }
@@ -390,6 +382,7 @@ static void offsets_continue(struct shard *shard, struct scatter *scatter, struc
             scatter_pause(scatter, offsets_go_on_later, item);
             return;
         }
+        item->scatter = scatter;
         if (!offsets_answer(shard, scatter, item)) {
             return;
         }
@@ -418,9 +411,6 @@ static void offsets_finish(struct scatter *scatter)
 static int16_t offsets_version_of(int64_t time)
 {
     switch (time) {
-    case TIME_LATEST:
-    case TIME_EARLIEST:
-        return 1;
     case TIME_MAX:
         return 7;
     case TIME_EARLIEST_LOCAL:
@@ -430,7 +420,7 @@ static int16_t offsets_version_of(int64_t time)
     case TIME_EARLIEST_PENDING_UPLOAD:
         return 11;
     default:
-        return time < 0 ? INT16_MAX : 1;
+        return time < TIME_EARLIEST ? INT16_MAX : 1;
     }
 }
 
@@ -546,7 +536,6 @@ static void offsets_plan(struct rpc_request *request, const struct image *image)
             item->read_from = topic->partitions[j].read_from;
             item->read_from_count = topic->partitions[j].read_from_count;
             item->current_leader_epoch = topic->partitions[j].current_leader_epoch;
-            item->shard = -1;
             item->answer->error_code = offsets_resolve(request, image, topic->name, *namings++, item);
             *last = item;
             last = &item->next;
