@@ -57,13 +57,12 @@ void response_builder_add(struct response_builder *builder, struct string topic,
 }
 
 /* KIP-951: names the leaders of the partitions that this node does not lead. */
-static void add_leader_hints(struct shard *home, struct rpc_request *request)
+static void add_leader_hints(struct rpc_request *request)
 {
     struct fetch_response *response = request->response;
     struct leader_endpoint endpoints[LEADER_HINT_MAX];
-    struct leader_hint hint;
+    struct leader_hint hint = {.request = request};
 
-    leader_hint_init(&hint, home, request);
     for (int32_t i = 0; i < response->responses_count; i++) {
         const struct fetch_response_responses *topic = &response->responses[i];
 
@@ -87,14 +86,13 @@ static void add_leader_hints(struct shard *home, struct rpc_request *request)
 void response_builder_complete(struct response_builder *builder, struct fetch_session *session)
 {
     struct rpc_request *request = builder->request;
-    struct shard *home = shard_of_request(request);
 
     if (session != NULL) {
         ((struct fetch_response *)request->response)->session_id = session->id;
         fetch_session_end(session);
     }
     if (builder->needs_leader_hints && request->version >= 16) {
-        add_leader_hints(home, request);
+        add_leader_hints(request);
     }
     rpc_request_complete(request);
 }

@@ -158,16 +158,15 @@ void handover_name_leader(struct produce_item *item, const struct partition *par
 }
 
 /* Names the leaders of the partitions that this node does not lead, with their addresses (KIP-951). */
-static void name_leaders(struct shard *home, struct rpc_request *request)
+static void name_leaders(struct rpc_request *request)
 {
     struct produce_response *response = request->response;
     struct leader_endpoint endpoints[LEADER_HINT_MAX];
-    struct leader_hint hint;
+    struct leader_hint hint = {.request = request};
 
     if (request->version < 10) {
         return;
     }
-    leader_hint_init(&hint, home, request);
     for (int32_t i = 0; i < response->responses_count; i++) {
         const struct produce_response_responses *topic = &response->responses[i];
 
@@ -221,7 +220,7 @@ void handover_respond(const struct produce *produce)
     const struct scatter *scatter = &produce->scatter;
     int32_t leader;
 
-    name_leaders(scatter->home, scatter->request);
+    name_leaders(scatter->request);
     leader = relay_target(scatter);
     if (leader >= 0) {
         produce_relay_pass(scatter->home->relay, scatter->request, scatter->home->image, leader);

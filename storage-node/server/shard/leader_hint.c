@@ -4,14 +4,6 @@
 #include "common/wire/error.h"
 #include "storage-node/server/shard/describe.h"
 
-void leader_hint_init(struct leader_hint *hint, struct shard *shard, struct rpc_request *request)
-{
-    hint->shard = shard;
-    hint->request = request;
-    hint->looks = 0;
-    hint->count = 0;
-}
-
 static void hint_remember(struct leader_hint *hint, int32_t id)
 {
     for (int32_t i = 0; i < hint->count; i++) {
@@ -32,7 +24,8 @@ bool leader_hint_wanted(int16_t error)
 void leader_hint_partition(struct leader_hint *hint, int16_t error, struct string name, struct uuid topic_id,
                            int32_t partition, int32_t *id, int32_t *epoch)
 {
-    const struct image *image = hint->shard->image;
+    const struct shard *shard = shard_of_request(hint->request);
+    const struct image *image = shard->image;
     const struct topic_image *topic;
     struct partition_image row;
 
@@ -48,7 +41,7 @@ void leader_hint_partition(struct leader_hint *hint, int16_t error, struct strin
         hint_remember(hint, *id);
         return;
     }
-    if (error == ERROR_NOT_LEADER_OR_FOLLOWER && row.leader == hint->shard->node_id) {
+    if (error == ERROR_NOT_LEADER_OR_FOLLOWER && row.leader == shard->node_id) {
         return;
     }
     *id = row.leader;
@@ -58,13 +51,14 @@ void leader_hint_partition(struct leader_hint *hint, int16_t error, struct strin
 
 int32_t leader_hint_endpoints(const struct leader_hint *hint, struct leader_endpoint endpoints[LEADER_HINT_MAX])
 {
+    const struct shard *shard = shard_of_request(hint->request);
     struct arena *arena = &hint->request->arena;
     int32_t count = 0;
 
     for (int32_t i = 0; i < hint->count; i++) {
-        const struct broker_image *broker = image_broker(hint->shard->image, hint->ids[i]);
+        const struct broker_image *broker = image_broker(shard->image, hint->ids[i]);
         const struct endpoint_image *endpoint =
-            broker != NULL ? describe_endpoint(hint->shard, broker, hint->request->listener) : NULL;
+            broker != NULL ? describe_endpoint(shard, broker, hint->request->listener) : NULL;
 
         if (endpoint != NULL) {
             endpoints[count++] = (struct leader_endpoint){

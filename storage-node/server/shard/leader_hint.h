@@ -11,8 +11,8 @@
 /* Partitions of one answer that are looked up: whoever asks for more finds out about the others by Metadata. */
 #define LEADER_HINT_LOOKS THRESHOLD("leader_hint.looks", 256, 0, 2)
 
+/* The caller sets `request` and zeroes the rest. At home, before completing: the shard's image is looked at. */
 struct leader_hint {
-    struct shard *shard;
     struct rpc_request *request;
     int32_t looks;
     int32_t count;
@@ -26,8 +26,6 @@ struct leader_endpoint {
     struct string rack;
 };
 
-/* Borrows both. At home, before completing: the shard's image is looked at. */
-void leader_hint_init(struct leader_hint *hint, struct shard *shard, struct rpc_request *request);
 /* Whether an answer with this error says who leads: NOT_LEADER_OR_FOLLOWER and FENCED_LEADER_EPOCH do. */
 bool leader_hint_wanted(int16_t error);
 /* If so and the partition is known, puts its leader and epoch into `*id` and `*epoch`, which may have a newer one from
