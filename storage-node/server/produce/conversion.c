@@ -37,12 +37,9 @@ static struct conversion_queue *queue_find(const struct conversions *conversions
 
 void conversions_init(struct conversions *conversions, struct env *env)
 {
-    conversions->env = env;
-    conversions->lens = (struct batch_lens){0};
+    *conversions = (struct conversions){.env = env};
     map_init(&conversions->queues);
     list_init(&conversions->waiting);
-    conversions->working = 0;
-    conversions->copied = 0;
 }
 
 void conversions_deinit(struct conversions *conversions)

@@ -39,7 +39,7 @@ struct conversion {
     void *owner;
 
     enum batch_error error; /* if the owner sets it, the batch is refused already and only `invalid` is made */
-    struct batch_copy copy;
+    struct space copy; /* data NULL: none */
     struct invalid_records invalid;
 
     struct list link; /* the rest is private */

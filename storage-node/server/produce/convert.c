@@ -42,29 +42,15 @@ static int compression_level_of(const struct topic_config *config)
     return 0;
 }
 
-/* What the records of a batch say of it, if it is judged good. Those of a codec are in the lens then. */
-static enum batch_error batch_look(const struct batch_limits *limits, const struct batch_header *header,
-                                   struct bytes batch, struct batch_lens *lens, int64_t *max_timestamp)
-{
-    struct records_summary summary;
-    const enum batch_error error =
-        batch_validate_records(batch, header, limits, lens->context, &lens->scratch, &summary);
-
-    if (error == BATCH_ERROR_NONE) {
-        *max_timestamp = summary.max_timestamp;
-    }
-    return error;
-}
-
-/* The batch with its records, which were looked at, under another codec. Everything else of it stays, the checksum is
- * new. */
+/* The batch with its records, which were looked at, under another codec. Those of a codec are in `scratch`. Everything
+ * else of it stays, the checksum is new. */
 static enum batch_error batch_recompress(const struct topic_config *config, const struct batch_header *header,
-                                         struct bytes batch, const struct batch_lens *lens, struct batch_copy *copy)
+                                         struct bytes batch, const struct buffer *scratch, struct space *copy)
 {
     const struct bytes records =
         header->compression == COMPRESSION_NONE
             ? bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE)
-            : buffer_bytes(&lens->scratch);
+            : buffer_bytes(scratch);
     struct batch_header stored_header = *header;
     struct buffer stored;
 
@@ -84,10 +70,9 @@ static enum batch_error batch_recompress(const struct topic_config *config, cons
     stored_header.attributes =
         (uint16_t)((header->attributes & ~(unsigned)BATCH_COMPRESSION_MASK) | (unsigned)config->compression_type);
     stored_header.batch_length = (int32_t)(stored.size - RECORD_BATCH_OVERHEAD);
-    batch_header_write(&stored_header, (struct space){stored.data, stored.size});
-    batch_set_crc((struct space){stored.data, stored.size});
-    copy->data = stored.data;
-    copy->size = stored.size;
+    *copy = (struct space){stored.data, stored.size};
+    batch_header_write(&stored_header, *copy);
+    batch_set_crc(*copy);
     return BATCH_ERROR_NONE;
 }
 
@@ -108,27 +93,23 @@ static void batch_stamp(const struct topic_config *config, int64_t now_ms, int64
 }
 
 enum batch_error batch_convert(const struct topic_config *config, int64_t now_ms, const struct batch_header *header,
-                               struct space batch, struct batch_copy *copy)
+                               struct space batch, struct space *copy)
 {
     const struct batch_limits limits = topic_batch_limits(config, now_ms);
     const struct bytes bytes = bytes_of(batch.data, batch.size);
-    struct batch_lens lens = {0};
-    int64_t max_timestamp;
-    enum batch_error error = batch_look(&limits, header, bytes, &lens, &max_timestamp);
+    struct buffer scratch = {0};
+    struct records_summary summary;
+    enum batch_error error = batch_validate_records(bytes, header, &limits, NULL, &scratch, &summary);
 
-    *copy = (struct batch_copy){NULL, 0};
+    *copy = (struct space){NULL, 0};
     if (error == BATCH_ERROR_NONE && batch_is_recompressed(config, header)) {
-        error = batch_recompress(config, header, bytes, &lens, copy);
+        error = batch_recompress(config, header, bytes, &scratch, copy);
     }
-    batch_lens_deinit(&lens);
-    if (error != BATCH_ERROR_NONE) {
-        return error;
+    buffer_deinit(&scratch);
+    if (error == BATCH_ERROR_NONE) {
+        batch_stamp(config, now_ms, summary.max_timestamp, copy->data != NULL ? *copy : batch);
     }
-    if (copy->data != NULL) {
-        batch = (struct space){copy->data, copy->size};
-    }
-    batch_stamp(config, now_ms, max_timestamp, batch);
-    return BATCH_ERROR_NONE;
+    return error;
 }
 
 bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms, const struct batch_header *header,
@@ -136,7 +117,7 @@ bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms, co
 {
     struct batch_limits limits = topic_batch_limits(config, now_ms);
     const bool compressed = header->compression != COMPRESSION_NONE;
-    int64_t max_timestamp;
+    struct records_summary summary;
 
     if (batch_is_recompressed(config, header) || header->record_count > QUICK_RECORDS_MAX ||
         (compressed && batch.size > QUICK_BYTES_MAX)) {
@@ -148,12 +129,13 @@ bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms, co
     if (limits.decompressed_size_max > QUICK_BYTES_MAX) {
         limits.decompressed_size_max = QUICK_BYTES_MAX;
     }
-    *error = batch_look(&limits, header, bytes_of(batch.data, batch.size), lens, &max_timestamp);
+    *error = batch_validate_records(bytes_of(batch.data, batch.size), header, &limits, lens->context, &lens->scratch,
+                                    &summary);
     if (*error == BATCH_ERROR_DECOMPRESSED_SIZE) {
         return false;
     }
     if (*error == BATCH_ERROR_NONE) {
-        batch_stamp(config, now_ms, max_timestamp, batch);
+        batch_stamp(config, now_ms, summary.max_timestamp, batch);
     }
     return true;
 }
@@ -182,10 +164,10 @@ struct invalid_records batch_list_invalid(const struct topic_config *config, int
     return list;
 }
 
-void batch_copy_free(struct batch_copy *copy)
+void batch_copy_free(struct space *copy)
 {
     memory_free(copy->data);
-    *copy = (struct batch_copy){NULL, 0};
+    *copy = (struct space){NULL, 0};
 }
 
 void batch_lens_deinit(struct batch_lens *lens)

@@ -8,12 +8,6 @@
 #include "common/batch/record.h"
 #include "common/config/topic_config.h"
 
-/* A stored form that needed memory of its own; data NULL: none. */
-struct batch_copy {
-    uint8_t *data;
-    size_t size;
-};
-
 /* Invalid records that one Produce response names at most: more than clients put into a batch by default. */
 #define INVALID_RECORDS_MAX 16384
 
@@ -32,10 +26,11 @@ struct batch_lens {
 /* For batch_validate of a client's batch at wall clock `now_ms`. */
 struct batch_limits topic_batch_limits(const struct topic_config *config, int64_t now_ms);
 /* Judges the records of `batch`, whose header was judged good, and recompresses them into `copy` if the topic asks for
- * another codec. The stored form gets its greatest time, in place. The caller frees the copy. May take long. */
+ * another codec. The stored form gets its greatest time, in place. The caller frees the copy (data NULL: none). May
+ * take long. */
 MUST_USE enum batch_error batch_convert(const struct topic_config *config, int64_t now_ms,
-                                        const struct batch_header *header, struct space batch, struct batch_copy *copy);
-void batch_copy_free(struct batch_copy *copy);
+                                        const struct batch_header *header, struct space batch, struct space *copy);
+void batch_copy_free(struct space *copy);
 /* The same if it takes a tenth of a millisecond at most; else false, and nothing is done. */
 MUST_USE bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms,
                                     const struct batch_header *header, struct space batch, struct batch_lens *lens,

@@ -354,7 +354,7 @@ static void produce_item_converted(struct conversion *conversion)
     memory_free(conversion->invalid.rows);
     if (answer->error_code == ERROR_NONE) {
         if (conversion->copy.data != NULL) {
-            item->batch = (struct space){conversion->copy.data, conversion->copy.size};
+            item->batch = conversion->copy;
         }
         produce_item_append(item, partition);
     } else {

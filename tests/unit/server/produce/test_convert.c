@@ -27,13 +27,13 @@ static struct topic_config config_of(enum topic_compression compression)
     };
 }
 
-static enum batch_error convert(const struct topic_config *config, struct space batch, struct batch_copy *copy)
+static enum batch_error convert(const struct topic_config *config, struct space batch, struct space *copy)
 {
     const struct batch_limits limits = topic_batch_limits(config, NOW);
     struct batch_header header;
     const enum batch_error error = batch_validate(bytes_of(batch.data, batch.size), &limits, &header);
 
-    *copy = (struct batch_copy){NULL, 0};
+    *copy = (struct space){NULL, 0};
     return error != BATCH_ERROR_NONE ? error : batch_convert(config, NOW, &header, batch, copy);
 }
 
@@ -71,7 +71,7 @@ static void the_producers_bytes_are_kept_where_nothing_else_is_asked(void **stat
         struct space batch =
             batch_make(&(struct batch_recipe){.records = 5, .timestamp = NOW, .compression = (enum compression)codec});
         uint8_t *before = memory_copy(batch.data, batch.size);
-        struct batch_copy copy;
+        struct space copy;
 
         assert_int_equal(convert(&config, batch, &copy), BATCH_ERROR_NONE);
         assert_null(copy.data);
@@ -89,7 +89,7 @@ static void every_codec_becomes_every_other(void **state)
             const struct topic_config config = config_of((enum topic_compression)to);
             struct space batch = batch_make(&(struct batch_recipe){
                 .records = 20, .value_size = 300, .timestamp = NOW, .compression = (enum compression)from});
-            struct batch_copy copy;
+            struct space copy;
 
             assert_int_equal(convert(&config, batch, &copy), BATCH_ERROR_NONE);
             assert_int_equal(copy.data != NULL, from != to);
@@ -112,7 +112,7 @@ static void append_time_stands_for_all_records(void **state)
         struct space batch = batch_make(&(struct batch_recipe){.records = 3, .timestamp = 5,
                                                                .compression = COMPRESSION_GZIP});
         struct batch_header header;
-        struct batch_copy copy;
+        struct space copy;
         struct bytes stored;
 
         config.message_timestamp_append = true;
@@ -134,7 +134,7 @@ static void times_out_of_range_are_refused(void **state)
     static const int64_t GOOD[] = {NOW, NOW - 1000, NOW + 2000, -1};
     static const int64_t BAD[] = {NOW - 1001, NOW + 2001, 0, INT64_MAX};
     struct topic_config config = config_of(TOPIC_COMPRESSION_PRODUCER);
-    struct batch_copy copy;
+    struct space copy;
 
     (void)state;
     config.message_timestamp_before_max_ms = 1000;
@@ -163,7 +163,7 @@ static void batches_larger_than_the_topic_allows_are_refused(void **state)
 {
     struct topic_config config = config_of(TOPIC_COMPRESSION_PRODUCER);
     struct space batch = batch_make(&(struct batch_recipe){.value_size = 5000, .timestamp = NOW});
-    struct batch_copy copy;
+    struct space copy;
 
     (void)state;
     config.max_message_bytes = (int32_t)batch.size;
@@ -178,7 +178,7 @@ static void batches_that_grow_beyond_the_limit_are_refused(void **state)
     struct topic_config config = config_of(TOPIC_COMPRESSION_NONE);
     struct space batch = batch_make(
         &(struct batch_recipe){.records = 10, .value_size = 5000, .timestamp = NOW, .compression = COMPRESSION_ZSTD});
-    struct batch_copy copy;
+    struct space copy;
 
     (void)state;
     assert_true(batch.size < 1000);
@@ -215,7 +215,7 @@ static void damaged_records_are_refused_where_the_codec_stays(void **state)
     for (int codec = 0; codec < 5; codec++) {
         struct space batch =
             batch_make(&(struct batch_recipe){.records = 10, .timestamp = NOW, .compression = (enum compression)codec});
-        struct batch_copy copy;
+        struct space copy;
 
         assert_int_equal(convert_quickly(&config, batch), BATCH_ERROR_NONE);
         memset(batch.data + RECORD_BATCH_HEADER_SIZE, 0x55, batch.size - RECORD_BATCH_HEADER_SIZE);
@@ -231,7 +231,7 @@ static void every_records_time_has_to_be_in_range(void **state)
 {
     struct topic_config config = config_of(TOPIC_COMPRESSION_PRODUCER);
     struct batch_header header;
-    struct batch_copy copy;
+    struct space copy;
 
     (void)state;
     config.message_timestamp_before_max_ms = 1000;
@@ -258,7 +258,7 @@ static void the_header_gets_the_greatest_time(void **state)
         const struct topic_config config = config_of((enum topic_compression)to);
         struct space batch = batch_make(&(struct batch_recipe){.records = 3, .timestamp = NOW - 10, .step = 2});
         struct batch_header header;
-        struct batch_copy copy;
+        struct space copy;
         struct bytes stored;
 
         assert_int_equal(batch_header_read(bytes_of(batch.data, batch.size), &header), STATUS_OK);
@@ -302,7 +302,7 @@ static void damaged_records_are_refused_when_they_must_be_read(void **state)
     const struct topic_config config = config_of(TOPIC_COMPRESSION_LZ4);
     struct space batch =
         batch_make(&(struct batch_recipe){.records = 10, .timestamp = NOW, .compression = COMPRESSION_GZIP});
-    struct batch_copy copy;
+    struct space copy;
 
     (void)state;
     batch.data[RECORD_BATCH_HEADER_SIZE + 12] ^= 0x55;
@@ -323,7 +323,7 @@ static void compacted_topics_want_keys(void **state)
         struct topic_config config = config_of(TYPES[i]);
         struct space with = batch_make(&(struct batch_recipe){.records = 2, .timestamp = NOW});
         struct space without = batch_make(&(struct batch_recipe){.records = 2, .timestamp = NOW, .no_key = true});
-        struct batch_copy copy;
+        struct space copy;
 
         config.cleanup_compact = true;
         assert_int_equal(convert(&config, with, &copy), BATCH_ERROR_NONE);
