@@ -77,18 +77,6 @@ static const void *relay_write(void *context, struct list *errands, int16_t vers
     return relayed->request->body;
 }
 
-/* Copies the leader's result for one batch, including the message: the leader's response is freed first. */
-static void relay_take_result(struct produce_response_responses_partition_responses *answer,
-                              const struct produce_response_responses_partition_responses *said, struct arena *arena)
-{
-    answer->error_code = said->error_code;
-    answer->base_offset = said->base_offset;
-    answer->log_append_time_ms = said->log_append_time_ms;
-    answer->log_start_offset = said->log_start_offset;
-    answer->error_message = said->error_message.data != NULL ? arena_copy_string(arena, said->error_message)
-                                                             : STRING_NULL;
-}
-
 /* The request was sent but got no response. The leader may have stored the batches, which NOT_LEADER_OR_FOLLOWER would
  * deny. */
 static void relay_lose_results(const struct rpc_request *request)
@@ -102,17 +90,25 @@ static void relay_lose_results(const struct rpc_request *request)
     }
 }
 
-static void relay_take_results(struct rpc_request *request, const struct produce_response *said)
+/* Copies the leader's results, including the messages: the leader's response is freed first. */
+static void relay_take_results(struct rpc_request *request, const struct produce_response *from)
 {
-    const struct produce_response *answer = request->response;
+    const struct produce_response *to = request->response;
 
-    for (int32_t i = 0; i < answer->responses_count && i < said->responses_count; i++) {
-        const struct produce_response_responses *topic = &answer->responses[i];
+    for (int32_t i = 0; i < to->responses_count && i < from->responses_count; i++) {
+        const struct produce_response_responses *topic = &to->responses[i];
 
-        for (int32_t j = 0; j < topic->partition_responses_count && j < said->responses[i].partition_responses_count;
+        for (int32_t j = 0; j < topic->partition_responses_count && j < from->responses[i].partition_responses_count;
              j++) {
-            relay_take_result(&topic->partition_responses[j], &said->responses[i].partition_responses[j],
-                              &request->arena);
+            const struct produce_response_responses_partition_responses *result =
+                &from->responses[i].partition_responses[j];
+            struct produce_response_responses_partition_responses *answer = &topic->partition_responses[j];
+
+            answer->error_code = result->error_code;
+            answer->base_offset = result->base_offset;
+            answer->log_append_time_ms = result->log_append_time_ms;
+            answer->log_start_offset = result->log_start_offset;
+            answer->error_message = arena_copy_string(&request->arena, result->error_message);
         }
     }
 }
