@@ -10,11 +10,6 @@
 
 #define PRODUCER_IDS_TIMEOUT_MS 10000
 
-struct producer_id_call {
-    struct rpc_call call;
-    struct shard *shard;
-};
-
 /* Completes the oldest waiting request. */
 static void producer_id_give(struct shard *shard, int64_t id)
 {
@@ -34,20 +29,19 @@ static void producer_ids_fail(struct shard *shard)
 
 static void producer_ids_serve(struct shard *shard);
 
-static void producer_ids_answered(struct rpc_call *base)
+static void producer_ids_answered(struct rpc_call *call)
 {
-    struct producer_id_call *call = CONTAINER_OF(base, struct producer_id_call, call);
-    struct shard *shard = call->shard;
-    const struct allocate_producer_ids_response *response = base->response;
+    struct shard *shard = call->context;
+    const struct allocate_producer_ids_response *response = call->response;
 
     shard->producer_ids.asking = false;
-    if (base->status == STATUS_OK && response->error_code == ERROR_NONE && response->producer_id_len > 0) {
+    if (call->status == STATUS_OK && response->error_code == ERROR_NONE && response->producer_id_len > 0) {
         shard->producer_ids.next = response->producer_id_start;
         shard->producer_ids.end = response->producer_id_start + response->producer_id_len;
     } else {
         producer_ids_fail(shard);
     }
-    rpc_call_deinit(base);
+    rpc_call_deinit(call);
     memory_free(call);
     producer_ids_serve(shard);
 }
@@ -57,7 +51,7 @@ static void producer_ids_ask(struct shard *shard)
     struct controller_link *link = shard->service->link;
     struct rpc_client *client = controller_link_client(link);
     struct allocate_producer_ids_request ask;
-    struct producer_id_call *call;
+    struct rpc_call *call;
 
     if (shard->producer_ids.asking) {
         return;
@@ -67,13 +61,12 @@ static void producer_ids_ask(struct shard *shard)
         return;
     }
     call = memory_alloc_zero(1, sizeof(*call));
-    call->shard = shard;
     shard->producer_ids.asking = true;
     allocate_producer_ids_request_init(&ask);
     ask.broker_id = shard->node_id;
     ask.broker_epoch = controller_link_broker_epoch(link);
-    rpc_call_init(&call->call, producer_ids_answered, NULL);
-    rpc_client_call(client, &call->call, API_ALLOCATE_PRODUCER_IDS, 0, &ask, PRODUCER_IDS_TIMEOUT_MS);
+    rpc_call_init(call, producer_ids_answered, shard);
+    rpc_client_call(client, call, API_ALLOCATE_PRODUCER_IDS, 0, &ask, PRODUCER_IDS_TIMEOUT_MS);
 }
 
 static void producer_ids_serve(struct shard *shard)
