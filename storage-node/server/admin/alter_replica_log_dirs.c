@@ -16,35 +16,27 @@ struct target {
     int16_t error;
 };
 
-/* A partition and its destination. */
-struct wanted_move {
-    const struct target *target;
-    int32_t partition;
-};
-
 static void move_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    const struct wanted_move *wanted = item->wanted;
+    const struct target *target = item->wanted;
     struct alter_replica_log_dirs_response_results_partitions *answer = item->answer;
-    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, wanted->partition);
+    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, answer->partition_index);
 
     (void)scatter;
     if (partition != NULL && partition->state == PARTITION_OFFLINE) {
         answer->error_code = ERROR_KAFKA_STORAGE_ERROR;
     } else if (partition == NULL || shard->replicas.stopping ||
                /* Fails while an earlier move is being completed. */
-               !replica_set_move(&shard->replicas, partition, wanted->target->directory, wanted->target->path)) {
+               !replica_set_move(&shard->replicas, partition, target->directory, target->path)) {
         answer->error_code = ERROR_REPLICA_NOT_AVAILABLE;
     }
 }
 
-static void reassignment_plan_topic(struct rpc_request *request, const struct image *image, struct scatter *scatter,
-                                    const struct target *target,
-                                    const struct alter_replica_log_dirs_request_dirs_topics *topic,
-                                    struct alter_replica_log_dirs_response_results *result)
+static void move_plan_topic(struct rpc_request *request, const struct image *image, struct scatter *scatter,
+                            const struct target *target, const struct alter_replica_log_dirs_request_dirs_topics *topic,
+                            struct alter_replica_log_dirs_response_results *result)
 {
     const struct topic_image *known = image_topic_by_name(image, topic->name);
-    struct wanted_move *wanted = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*wanted));
     struct partition_image row;
 
     alter_replica_log_dirs_response_results_init(result);
@@ -59,9 +51,7 @@ static void reassignment_plan_topic(struct rpc_request *request, const struct im
             (known == NULL || !topic_image_partition(known, topic->partitions[i], &row))) {
             result->partitions[i].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (target->error == ERROR_NONE) {
-            wanted[i] = (struct wanted_move){.target = target, .partition = topic->partitions[i]};
-            scatter_add_replica(scatter, topic_image_id(known), topic->partitions[i], &wanted[i],
-                                &result->partitions[i]);
+            scatter_add_replica(scatter, topic_image_id(known), topic->partitions[i], target, &result->partitions[i]);
         }
     }
 }
@@ -80,8 +70,8 @@ static void move_plan(struct rpc_request *request, const struct image *image)
     response->results = arena_need(&request->arena, topics, sizeof(*response->results));
     for (int32_t i = 0; i < body->dirs_count; i++) {
         for (int32_t j = 0; j < body->dirs[i].topics_count; j++) {
-            reassignment_plan_topic(request, image, scatter, &targets[i], &body->dirs[i].topics[j],
-                                    &response->results[response->results_count++]);
+            move_plan_topic(request, image, scatter, &targets[i], &body->dirs[i].topics[j],
+                            &response->results[response->results_count++]);
         }
     }
     shard_scatter(request, scatter);

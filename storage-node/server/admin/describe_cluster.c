@@ -48,7 +48,6 @@ void handle_describe_cluster(struct rpc_request *request)
         if (endpoint == NULL || (!in_service && !body->include_fenced_brokers)) {
             continue;
         }
-        describe_cluster_response_brokers_init(&response->brokers[response->brokers_count]);
         response->brokers[response->brokers_count++] =
             (struct describe_cluster_response_brokers){.broker_id = broker->id,
                                                        .host = endpoint->host,

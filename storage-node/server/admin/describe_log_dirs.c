@@ -6,6 +6,7 @@
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/describe.h"
+#include "storage-node/server/shard/replica_selector.h"
 #include "storage-node/server/shard/scatter.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_log_dirs.h"
@@ -31,24 +32,13 @@ struct log_dirs {
     size_t count;
 };
 
-static bool log_dirs_is_here(const struct rpc_request *request, const struct partition_image *partition)
-{
-    for (int16_t i = 0; i < partition->replica_count; i++) {
-        if (partition->replicas[i] == shard_of_request(request)->node_id) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void log_dirs_add(struct rpc_request *request, struct scatter *scatter, const struct topic_image *topic,
-                         int32_t index)
+static void log_dirs_add(struct scatter *scatter, const struct topic_image *topic, int32_t index)
 {
     struct log_dirs *found = scatter->context;
     struct partition_image partition;
     struct log_dir_row *row;
 
-    if (!topic_image_partition(topic, index, &partition) || !log_dirs_is_here(request, &partition)) {
+    if (!topic_image_partition(topic, index, &partition) || !replica_selector_is_local(scatter->home, &partition)) {
         return;
     }
     row = &found->rows[found->count++];
@@ -66,7 +56,7 @@ static void log_dirs_add_all(struct rpc_request *request, const struct image *im
         const struct topic_image *topic = image_topic_at(image, i);
 
         for (int32_t j = 0; j < topic_image_partition_count(topic); j++) {
-            log_dirs_add(request, scatter, topic, j);
+            log_dirs_add(scatter, topic, j);
         }
     }
 }
@@ -81,7 +71,7 @@ static void log_dirs_add_named(struct rpc_request *request, const struct image *
         const struct topic_image *topic = image_topic_by_name(image, body->topics[i].topic);
 
         for (int32_t j = 0; topic != NULL && j < body->topics[i].partitions_count; j++) {
-            log_dirs_add(request, scatter, topic, body->topics[i].partitions[j]);
+            log_dirs_add(scatter, topic, body->topics[i].partitions[j]);
         }
     }
 }

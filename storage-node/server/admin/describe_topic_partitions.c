@@ -19,8 +19,7 @@ struct partitions_page {
     struct rpc_request *request;
     struct describe_topic_partitions_response *response;
     int32_t left;
-    struct string cursor_topic; /* null: from the beginning */
-    int32_t cursor_partition;
+    const struct describe_topic_partitions_request_cursor *cursor; /* NULL: from the beginning */
 };
 
 static void partitions_fill(struct partitions_page *page, int32_t index, const struct partition_image *row,
@@ -67,8 +66,8 @@ static bool partitions_topic(struct partitions_page *page, const struct topic_im
     }
     answer->topic_id = topic_image_id(topic);
     answer->is_internal = topic_name_internal(name);
-    if (page->cursor_topic.data != NULL && string_equal(page->cursor_topic, name)) {
-        first = page->cursor_partition < count ? page->cursor_partition : count;
+    if (page->cursor != NULL && string_equal(page->cursor->topic_name, name)) {
+        first = page->cursor->partition_index < count ? page->cursor->partition_index : count;
     }
     answer->partitions = arena_need(&page->request->arena, (size_t)(count - first), sizeof(*answer->partitions));
     for (int32_t i = first; i < count; i++) {
@@ -115,16 +114,12 @@ static void partitions_look(struct rpc_request *request, const struct image *ima
     struct partitions_page page = {.image = image, .request = request, .response = request->response};
     const bool all = body->topics_count == 0;
     const size_t count = all ? image_topic_count(image) : (size_t)body->topics_count;
-    size_t first = 0;
+    const size_t first = all && body->cursor != NULL ? image_topic_lower_bound(image, body->cursor->topic_name) : 0;
 
     describe_hold_image(image, request);
     page.left = body->response_partition_limit < PARTITIONS_MAX ? body->response_partition_limit : PARTITIONS_MAX;
     page.left = page.left > 0 ? page.left : 1;
-    if (body->cursor != NULL) {
-        page.cursor_topic = body->cursor->topic_name;
-        page.cursor_partition = body->cursor->partition_index;
-        first = all ? image_topic_lower_bound(image, page.cursor_topic) : 0;
-    }
+    page.cursor = body->cursor;
     page.response->topics = arena_need(&request->arena, count, sizeof(*page.response->topics));
     if (!all) {
         qsort(body->topics, (size_t)body->topics_count, sizeof(*body->topics), partitions_compare_names);
@@ -134,7 +129,7 @@ static void partitions_look(struct rpc_request *request, const struct image *ima
                                               : image_topic_by_name(image, body->topics[i].name);
         const struct string name = all ? topic_image_name(topic) : body->topics[i].name;
 
-        if (!all && page.cursor_topic.data != NULL && string_compare(name, page.cursor_topic) < 0) {
+        if (!all && page.cursor != NULL && string_compare(name, page.cursor->topic_name) < 0) {
             continue;
         }
         if (!all && i > 0 && string_equal(name, body->topics[i - 1].name)) {

@@ -34,7 +34,6 @@ static void metadata_brokers(struct rpc_request *request, const struct image *im
             !(in_service || disconnected_nodes_just_fenced(&shard->service->lost, broker->id, shard->env))) {
             continue;
         }
-        metadata_response_brokers_init(&response->brokers[response->brokers_count]);
         response->brokers[response->brokers_count++] = (struct metadata_response_brokers){
             .node_id = broker->id, .host = endpoint->host, .port = endpoint->port, .rack = broker->rack};
         /* Clients may send administration to any node: as in Kafka some live one is named. */
@@ -54,7 +53,6 @@ static void metadata_partitions(struct rpc_request *request, const struct image 
     for (int32_t i = 0; i < count; i++) {
         struct metadata_response_topics_partitions *partition = &answer->partitions[i];
         struct partition_image row;
-        int32_t *offline;
 
         metadata_response_topics_partitions_init(partition);
         if (!topic_image_partition(topic, i, &row)) {
@@ -69,8 +67,7 @@ static void metadata_partitions(struct rpc_request *request, const struct image 
         partition->isr_nodes_count = row.isr_count;
         partition->isr_nodes = (int32_t *)(uintptr_t)row.isr;
         partition->offline_replicas_count = describe_offline(shard_of_request(request), image, &request->arena, &row,
-                                                             request->listener, &offline);
-        partition->offline_replicas = offline;
+                                                             request->listener, &partition->offline_replicas);
     }
 }
 
