@@ -5,7 +5,6 @@
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/server/admin/election_wait.h"
 #include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 #include "storage-node/server/shard/describe.h"
@@ -16,6 +15,8 @@
 
 /* Topics that one request may make by asking for them. */
 #define METADATA_WISHES_MAX 100
+#define ELECTION_TIMEOUT_NS (150 * NS_PER_MS)
+#define ELECTION_POLL_NS (5 * NS_PER_MS)
 
 static void metadata_brokers(struct rpc_request *request, const struct image *image)
 {
@@ -262,7 +263,53 @@ static void metadata_begin(struct rpc_request *request)
     rpc_request_look(request, image, metadata_size(request, image), metadata_look);
 }
 
+struct election_wait {
+    struct env_timer timer;
+    struct rpc_request *request;
+    bool decided; /* the election is over; one more pause lets the new leaders learn of it too */
+};
+
+static bool leader_is_lost(const struct shard *shard)
+{
+    const struct image *image = shard->image;
+
+    for (size_t i = 0; i < image_broker_count(image); i++) {
+        const struct broker_image *broker = image_broker_at(image, i);
+
+        if (describe_lost(shard, broker) && image_holdings(image, broker->id)->leading > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void election_poll(void *context)
+{
+    struct election_wait *wait = context;
+    struct rpc_request *request = wait->request;
+
+    if (wait->decided || env_now_ns(request->env) - request->received_ns >= ELECTION_TIMEOUT_NS) {
+        metadata_begin(request);
+        return;
+    }
+    wait->decided = !leader_is_lost(shard_of_request(request));
+    env_timer_start(request->env, &wait->timer, ELECTION_POLL_NS);
+}
+
+/* Waits while a partition is led by a node whose connection to this node has just broken. When a node dies, its clients
+ * refresh their metadata at once and then cache it for a second or longer, but the controllers need some tens of
+ * milliseconds to elect new leaders. An immediate response would leave those clients with the dead leader until their
+ * next refresh. */
 void handle_metadata(struct rpc_request *request)
 {
-    election_wait(request, metadata_begin);
+    struct election_wait *wait;
+
+    if (!leader_is_lost(shard_of_request(request))) {
+        metadata_begin(request);
+        return;
+    }
+    wait = arena_need(&request->arena, 1, sizeof(*wait));
+    wait->request = request;
+    env_timer_init(&wait->timer, election_poll, wait);
+    env_timer_start(request->env, &wait->timer, ELECTION_POLL_NS);
 }
