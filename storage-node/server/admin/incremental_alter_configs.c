@@ -55,7 +55,7 @@ void handle_incremental_alter_configs(struct rpc_request *request)
 {
     struct incremental_alter_configs_request *body = request->body;
     struct refused_groups *refused = arena_need(&request->arena, 1, sizeof(*refused));
-    int32_t kept = 0;
+    int32_t forwarded = 0;
 
     *refused = (struct refused_groups){0};
     for (int32_t i = 0; i < body->resources_count; i++) {
@@ -63,7 +63,7 @@ void handle_incremental_alter_configs(struct rpc_request *request)
         const struct string problem = resource_problem(request, resource);
 
         if (problem.data == NULL) {
-            body->resources[kept++] = *resource;
+            body->resources[forwarded++] = *resource;
             continue;
         }
         if (refused->results == NULL) {
@@ -75,6 +75,6 @@ void handle_incremental_alter_configs(struct rpc_request *request)
                                                                   .resource_type = resource->resource_type,
                                                                   .resource_name = resource->resource_name};
     }
-    body->resources_count = kept;
+    body->resources_count = forwarded;
     forward_and_amend(request, refused->count > 0 ? add_refused : NULL, refused);
 }

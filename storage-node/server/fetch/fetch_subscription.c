@@ -473,7 +473,7 @@ static void subscription_send_report(struct fetch_subscription *subscription, st
 
 /* Whether the follower's position was accepted and this node still leads the partition. While a worker truncates the
  * log the partition is not online; its readers are notified when the log is back. */
-static bool followed_is_led(const struct followed *followed)
+static bool followed_is_served(const struct followed *followed)
 {
     return followed->applied && followed->partition != NULL && followed->partition->state == PARTITION_ONLINE &&
            followed->partition->role.leader;
@@ -485,7 +485,7 @@ static void subscription_delay_offsets(struct fetch_subscription *subscription, 
 {
     int64_t start;
 
-    if (!subscription_is_follower(subscription) || !followed_is_led(followed) || !list_empty(&followed->link)) {
+    if (!subscription_is_follower(subscription) || !followed_is_served(followed) || !list_empty(&followed->link)) {
         return;
     }
     start = partition_log_start_offset(followed->partition->log);
@@ -548,7 +548,7 @@ static void subscription_add_late(struct fetch_subscription *subscription, struc
         struct followed *followed = LIST_ENTRY(link, struct followed, link);
         const struct partition_read read = followed_arguments(followed);
 
-        if (!followed_is_led(followed)) {
+        if (!followed_is_served(followed)) {
             continue;
         }
         report->items[report->count].result = read_result_of(ERROR_NONE);
@@ -570,7 +570,7 @@ static uint32_t subscription_count(const struct list *list, uint32_t most)
 }
 
 /* Reports at the end of the iteration, after its request handlers, which may append more records. */
-static void subscription_gather_on(struct env_message *message)
+static void subscription_gather_ended(struct env_message *message)
 {
     struct fetch_subscription *subscription = CONTAINER_OF(message, struct fetch_subscription, gather);
 
@@ -595,7 +595,7 @@ static bool subscription_gathers(struct fetch_subscription *subscription)
     subscription->gather_ns = subscription->gather_ns == 0 ? now_ns : subscription->gather_ns;
     if (more && now_ns - subscription->gather_ns < SUBSCRIPTION_GATHER_NS) {
         subscription->gathering = true;
-        subscription->gather.deliver = subscription_gather_on;
+        subscription->gather.deliver = subscription_gather_ended;
         env_post(subscription_env(subscription), &subscription->gather);
         return true;
     }

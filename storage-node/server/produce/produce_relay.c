@@ -14,7 +14,7 @@
 
 /* A request being relayed, in its own arena. */
 struct relayed {
-    struct peer_queue_item errand;
+    struct peer_queue_item item;
     struct rpc_request *request;
     bool sent;
 };
@@ -66,9 +66,9 @@ static bool relay_prepare(struct rpc_request *request, const struct image *image
     return true;
 }
 
-static const void *relay_write(void *context, struct list *errands, int16_t version, struct arena *arena)
+static const void *relay_write(void *context, struct list *items, int16_t version, struct arena *arena)
 {
-    struct relayed *relayed = CONTAINER_OF(errands->next, struct relayed, errand.link);
+    struct relayed *relayed = CONTAINER_OF(items->next, struct relayed, item.link);
 
     (void)context;
     (void)version;
@@ -113,14 +113,14 @@ static void relay_take_results(struct rpc_request *request, const struct produce
     }
 }
 
-static void relay_answered(void *context, struct list *errands, const void *response, int16_t version)
+static void relay_answered(void *context, struct list *items, const void *response, int16_t version)
 {
     struct list *link;
 
     (void)context;
     (void)version;
-    while ((link = list_take_first(errands)) != NULL) {
-        const struct relayed *relayed = CONTAINER_OF(link, struct relayed, errand.link);
+    while ((link = list_take_first(items)) != NULL) {
+        const struct relayed *relayed = CONTAINER_OF(link, struct relayed, item.link);
         struct rpc_request *request = relayed->request;
 
         if (response != NULL) {
@@ -146,12 +146,12 @@ void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t no
                                                .write = relay_write,
                                                .answered = relay_answered};
 
-    *relay = (struct produce_relay){.errands = peer_queue_create(&options)};
+    *relay = (struct produce_relay){.queue = peer_queue_create(&options)};
 }
 
 void produce_relay_set_image(struct produce_relay *relay, const struct image *image)
 {
-    peer_queue_set_image(relay->errands, image);
+    peer_queue_set_image(relay->queue, image);
 }
 
 void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request, const struct image *image,
@@ -164,23 +164,23 @@ void produce_relay_pass(struct produce_relay *relay, struct rpc_request *request
         return;
     }
     relayed = arena_need(&request->arena, 1, sizeof(*relayed));
-    *relayed = (struct relayed){.errand = {.sender = request}, .request = request};
-    list_init(&relayed->errand.link);
-    peer_queue_add(relay->errands, leader, &relayed->errand);
+    *relayed = (struct relayed){.item = {.sender = request}, .request = request};
+    list_init(&relayed->item.link);
+    peer_queue_add(relay->queue, leader, &relayed->item);
 }
 
 void produce_relay_stop(struct produce_relay *relay)
 {
     relay->stopping = true;
-    peer_queue_stop(relay->errands);
+    peer_queue_stop(relay->queue);
 }
 
 bool produce_relay_idle(const struct produce_relay *relay)
 {
-    return peer_queue_idle(relay->errands);
+    return peer_queue_idle(relay->queue);
 }
 
 void produce_relay_deinit(struct produce_relay *relay)
 {
-    peer_queue_destroy(relay->errands);
+    peer_queue_destroy(relay->queue);
 }

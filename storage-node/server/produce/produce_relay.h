@@ -11,7 +11,7 @@
 struct peer_queue;
 
 struct produce_relay {
-    struct peer_queue *errands;
+    struct peer_queue *queue;
     bool stopping;
 };
 

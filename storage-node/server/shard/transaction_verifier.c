@@ -13,17 +13,17 @@
 #include "storage-node/server/shard/coordinator_route.h"
 #include "wire/add_partitions_to_txn.h"
 
-#define QUESTIONS_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
-#define QUESTIONS_TIMEOUT_MS 5000
+#define INQUIRIES_PER_REQUEST THRESHOLD("transactions.verified_per_request", 512, 1, 2)
+#define REQUEST_TIMEOUT_MS 5000
 /* Retry interval and time limit while the previous transaction is still completing or the coordinator is unavailable.
  * After the limit the client gets a retriable error. */
-#define AGAIN_NS (5 * NS_PER_MS)
-#define PATIENCE_NS NS_PER_SECOND
+#define RETRY_NS (5 * NS_PER_MS)
+#define TIMEOUT_NS NS_PER_SECOND
 
 /* The pending verification of one producer for one partition. */
-struct gate_question {
-    struct peer_queue_item errand; /* in its coordinator's queue, or in the verifier's `again` */
-    struct list visitors;          /* of struct verification */
+struct inquiry {
+    struct peer_queue_item item; /* in its coordinator's queue, or in the verifier's `retries` */
+    struct list writes;          /* of struct verification */
     struct uuid topic_id;
     struct string topic; /* owned */
     int32_t partition;
@@ -31,127 +31,127 @@ struct gate_question {
     uint64_t since_ns;
 };
 
-static bool question_is(const void *value, const void *key)
+static bool inquiry_is(const void *value, const void *key)
 {
-    const struct gate_question *question = value;
-    const struct gate_question *wanted = key;
+    const struct inquiry *inquiry = value;
+    const struct inquiry *wanted = key;
 
-    return question->producer_id == wanted->producer_id && question->partition == wanted->partition &&
-           uuid_equal(question->topic_id, wanted->topic_id);
+    return inquiry->producer_id == wanted->producer_id && inquiry->partition == wanted->partition &&
+           uuid_equal(inquiry->topic_id, wanted->topic_id);
 }
 
-static uint64_t question_hash(const struct gate_question *question)
+static uint64_t inquiry_hash(const struct inquiry *inquiry)
 {
-    return hash_keyed(&question->producer_id, sizeof(question->producer_id)) ^
-           partition_hash(question->topic_id, question->partition);
+    return hash_keyed(&inquiry->producer_id, sizeof(inquiry->producer_id)) ^
+           partition_hash(inquiry->topic_id, inquiry->partition);
 }
 
-static struct gate_question *gate_find(const struct transaction_verifier *verifier, const struct partition *partition,
-                                       int64_t producer_id)
+static struct inquiry *inquiry_find(const struct transaction_verifier *verifier, const struct partition *partition,
+                                    int64_t producer_id)
 {
-    const struct gate_question key = {
+    const struct inquiry key = {
         .topic_id = partition->topic->id, .partition = partition->index, .producer_id = producer_id};
 
-    return verifier->questions.count == 0 ? NULL
-                                          : map_find(&verifier->questions, question_hash(&key), question_is, &key);
+    return verifier->inquiries.count == 0 ? NULL
+                                          : map_find(&verifier->inquiries, inquiry_hash(&key), inquiry_is, &key);
 }
 
-static struct verification *question_first(const struct gate_question *question)
+static struct verification *inquiry_first(const struct inquiry *inquiry)
 {
-    return LIST_ENTRY(question->visitors.next, struct verification, link);
+    return LIST_ENTRY(inquiry->writes.next, struct verification, link);
 }
 
-/* Completes all writes that wait for the question. It is removed from the map first, because a callback may start
+/* Completes all writes that wait for the inquiry. It is removed from the map first, because a callback may start
  * another verification for the same producer and partition. */
-static void question_answer(struct transaction_verifier *verifier, struct gate_question *question, int16_t error)
+static void inquiry_complete(struct transaction_verifier *verifier, struct inquiry *inquiry, int16_t error)
 {
-    const int16_t epoch = question_first(question)->producer_epoch;
-    const int64_t last_marker = question_first(question)->last_marker;
+    const int16_t epoch = inquiry_first(inquiry)->producer_epoch;
+    const int64_t last_marker = inquiry_first(inquiry)->last_marker;
     struct list *link;
 
-    list_remove(&question->errand.link);
-    map_remove(&verifier->questions, question_hash(question), question);
-    while ((link = list_take_first(&question->visitors)) != NULL) {
-        struct verification *visitor = LIST_ENTRY(link, struct verification, link);
+    list_remove(&inquiry->item.link);
+    map_remove(&verifier->inquiries, inquiry_hash(inquiry), inquiry);
+    while ((link = list_take_first(&inquiry->writes)) != NULL) {
+        struct verification *write = LIST_ENTRY(link, struct verification, link);
         /* The result holds only for the first write's transaction: the same epoch and, in version 1, no marker in
          * between. Other writes get a retriable error. */
-        const bool meant = visitor->producer_epoch == epoch && (visitor->joins || visitor->last_marker == last_marker);
+        const bool applies = write->producer_epoch == epoch && (write->joins || write->last_marker == last_marker);
 
-        visitor->passed(visitor, meant ? error : ERROR_NOT_ENOUGH_REPLICAS);
+        write->passed(write, applies ? error : ERROR_NOT_ENOUGH_REPLICAS);
     }
-    memory_free((char *)(uintptr_t)question->topic.data);
-    memory_free(question);
+    memory_free((char *)(uintptr_t)inquiry->topic.data);
+    memory_free(inquiry);
 }
 
-static void question_put_off(struct transaction_verifier *verifier, struct gate_question *question)
+static void inquiry_retry_later(struct transaction_verifier *verifier, struct inquiry *inquiry)
 {
-    list_remove(&question->errand.link);
-    list_append(&verifier->again, &question->errand.link);
+    list_remove(&inquiry->item.link);
+    list_append(&verifier->retries, &inquiry->item.link);
     if (!env_timer_active(&verifier->timer)) {
-        env_timer_start(verifier->env, &verifier->timer, AGAIN_NS);
+        env_timer_start(verifier->env, &verifier->timer, RETRY_NS);
     }
 }
 
-static void question_ask(struct transaction_verifier *verifier, struct gate_question *question)
+static void inquiry_send(struct transaction_verifier *verifier, struct inquiry *inquiry)
 {
-    const struct coordinator_location place = coordinator_location_find(*verifier->image, COORDINATOR_KEY_TRANSACTION,
-                                                                        question_first(question)->transactional_id);
+    const struct coordinator_location location = coordinator_location_find(
+        *verifier->image, COORDINATOR_KEY_TRANSACTION, inquiry_first(inquiry)->transactional_id);
 
     if (verifier->stopping ||
-        (place.error != ERROR_NONE && env_now_ns(verifier->env) - question->since_ns >= PATIENCE_NS)) {
-        question_answer(verifier, question, ERROR_NOT_ENOUGH_REPLICAS);
-    } else if (place.error != ERROR_NONE) {
-        question_put_off(verifier, question);
+        (location.error != ERROR_NONE && env_now_ns(verifier->env) - inquiry->since_ns >= TIMEOUT_NS)) {
+        inquiry_complete(verifier, inquiry, ERROR_NOT_ENOUGH_REPLICAS);
+    } else if (location.error != ERROR_NONE) {
+        inquiry_retry_later(verifier, inquiry);
     } else {
-        peer_queue_add(verifier->errands, place.leader, &question->errand);
+        peer_queue_add(verifier->queue, location.leader, &inquiry->item);
     }
 }
 
-static void gate_ask_again(void *context)
+static void verifier_retry(void *context)
 {
     struct transaction_verifier *verifier = context;
-    struct list again;
+    struct list retries;
     struct list *link;
 
-    list_init(&again);
-    list_move_all(&again, &verifier->again);
-    while ((link = list_take_first(&again)) != NULL) {
-        question_ask(verifier, CONTAINER_OF(link, struct gate_question, errand.link));
+    list_init(&retries);
+    list_move_all(&retries, &verifier->retries);
+    while ((link = list_take_first(&retries)) != NULL) {
+        inquiry_send(verifier, CONTAINER_OF(link, struct inquiry, item.link));
     }
 }
 
 /* --- requests --- */
 
-/* Writes one entry per question; the response has its entries in the same order. */
-static const void *gate_write(void *context, struct list *errands, int16_t version, struct arena *arena)
+/* Writes one entry per inquiry; the response has its entries in the same order. */
+static const void *request_build(void *context, struct list *items, int16_t version, struct arena *arena)
 {
     struct add_partitions_to_txn_request *request = arena_need(arena, 1, sizeof(*request));
 
     (void)context;
     (void)version;
     add_partitions_to_txn_request_init(request);
-    request->transactions = arena_need(arena, QUESTIONS_PER_REQUEST, sizeof(*request->transactions));
-    LIST_EACH(link, errands)
+    request->transactions = arena_need(arena, INQUIRIES_PER_REQUEST, sizeof(*request->transactions));
+    LIST_EACH(link, items)
     {
-        struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
-        const struct verification *visitor = question_first(question);
+        struct inquiry *inquiry = CONTAINER_OF(link, struct inquiry, item.link);
+        const struct verification *write = inquiry_first(inquiry);
         struct add_partitions_to_txn_request_transactions *row = &request->transactions[request->transactions_count++];
 
         add_partitions_to_txn_request_transactions_init(row);
-        row->transactional_id = visitor->transactional_id;
-        row->producer_id = visitor->producer_id;
-        row->producer_epoch = visitor->producer_epoch;
-        row->verify_only = !visitor->joins;
+        row->transactional_id = write->transactional_id;
+        row->producer_id = write->producer_id;
+        row->producer_epoch = write->producer_epoch;
+        row->verify_only = !write->joins;
         row->topics = arena_need(arena, 1, sizeof(*row->topics));
         row->topics_count = 1;
-        row->topics->name = question->topic;
-        row->topics->partitions = &question->partition;
+        row->topics->name = inquiry->topic;
+        row->topics->partitions = &inquiry->partition;
         row->topics->partitions_count = 1;
     }
     return request;
 }
 
-static int16_t gate_error(const struct add_partitions_to_txn_response *response, int32_t index)
+static int16_t response_error(const struct add_partitions_to_txn_response *response, int32_t index)
 {
     const struct add_partitions_to_txn_response_results_by_transaction *row;
 
@@ -165,7 +165,7 @@ static int16_t gate_error(const struct add_partitions_to_txn_response *response,
 }
 
 /* Maps the coordinator's error to the one that the producer gets. */
-static int16_t gate_told_error(int16_t error)
+static int16_t producer_error(int16_t error)
 {
     switch (error) {
     case ERROR_PRODUCER_FENCED:
@@ -180,22 +180,22 @@ static int16_t gate_told_error(int16_t error)
     }
 }
 
-static void gate_answered(void *context, struct list *errands, const void *response, int16_t version)
+static void response_arrived(void *context, struct list *items, const void *response, int16_t version)
 {
     struct transaction_verifier *verifier = context;
     struct list *link;
     int32_t index = 0;
 
     (void)version;
-    while ((link = list_take_first(errands)) != NULL) {
-        struct gate_question *question = CONTAINER_OF(link, struct gate_question, errand.link);
-        const int16_t error = gate_error(response, index++);
+    while ((link = list_take_first(items)) != NULL) {
+        struct inquiry *inquiry = CONTAINER_OF(link, struct inquiry, item.link);
+        const int16_t error = response_error(response, index++);
 
         if ((error == ERROR_CONCURRENT_TRANSACTIONS || error == ERROR_NOT_COORDINATOR) && !verifier->stopping &&
-            env_now_ns(verifier->env) - question->since_ns < PATIENCE_NS) {
-            question_put_off(verifier, question);
+            env_now_ns(verifier->env) - inquiry->since_ns < TIMEOUT_NS) {
+            inquiry_retry_later(verifier, inquiry);
         } else {
-            question_answer(verifier, question, gate_told_error(error));
+            inquiry_complete(verifier, inquiry, producer_error(error));
         }
     }
 }
@@ -209,104 +209,104 @@ void transaction_verifier_init(struct transaction_verifier *verifier, struct env
                                                .node_id = node_id,
                                                .way = *way,
                                                .client_id = "leader",
-                                               .timeout_ms = QUESTIONS_TIMEOUT_MS,
-                                               .count_max = QUESTIONS_PER_REQUEST,
+                                               .timeout_ms = REQUEST_TIMEOUT_MS,
+                                               .count_max = INQUIRIES_PER_REQUEST,
                                                .api = API_ADD_PARTITIONS_TO_TXN,
                                                .version_min = 4,
                                                .version_max = 5,
-                                               .write = gate_write,
-                                               .answered = gate_answered,
+                                               .write = request_build,
+                                               .answered = response_arrived,
                                                .context = verifier};
 
     *verifier = (struct transaction_verifier){.env = env, .image = image};
-    verifier->errands = peer_queue_create(&options);
-    map_init(&verifier->questions);
-    list_init(&verifier->again);
-    env_timer_init(&verifier->timer, gate_ask_again, verifier);
+    verifier->queue = peer_queue_create(&options);
+    map_init(&verifier->inquiries);
+    list_init(&verifier->retries);
+    env_timer_init(&verifier->timer, verifier_retry, verifier);
 }
 
 void transaction_verifier_set_image(struct transaction_verifier *verifier)
 {
-    peer_queue_set_image(verifier->errands, *verifier->image);
+    peer_queue_set_image(verifier->queue, *verifier->image);
 }
 
 void transaction_verifier_stop(struct transaction_verifier *verifier)
 {
     verifier->stopping = true;
     env_timer_stop(verifier->env, &verifier->timer);
-    gate_ask_again(verifier);
-    peer_queue_stop(verifier->errands);
+    verifier_retry(verifier);
+    peer_queue_stop(verifier->queue);
 }
 
 bool transaction_verifier_idle(const struct transaction_verifier *verifier)
 {
-    return peer_queue_idle(verifier->errands);
+    return peer_queue_idle(verifier->queue);
 }
 
 void transaction_verifier_deinit(struct transaction_verifier *verifier)
 {
-    ASSERT(verifier->questions.count == 0);
-    map_deinit(&verifier->questions);
-    peer_queue_destroy(verifier->errands);
+    ASSERT(verifier->inquiries.count == 0);
+    map_deinit(&verifier->inquiries);
+    peer_queue_destroy(verifier->queue);
 }
 
 bool transaction_verifier_is_open(const struct transaction_verifier *verifier, const struct partition *partition,
                                   int64_t producer_id, int16_t producer_epoch)
 {
-    return gate_find(verifier, partition, producer_id) == NULL &&
+    return inquiry_find(verifier, partition, producer_id) == NULL &&
            partition_log_in_transaction(partition->log, producer_id, producer_epoch);
 }
 
 void transaction_verifier_enter(struct transaction_verifier *verifier, const struct partition *partition,
-                                struct verification *visitor)
+                                struct verification *write)
 {
-    struct gate_question *question = gate_find(verifier, partition, visitor->producer_id);
+    struct inquiry *inquiry = inquiry_find(verifier, partition, write->producer_id);
 
-    list_init(&visitor->link);
-    visitor->entered = true;
-    visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
-    if (question != NULL) {
-        list_append(&question->visitors, &visitor->link);
+    list_init(&write->link);
+    write->entered = true;
+    write->last_marker = partition_log_last_marker(partition->log, write->producer_id);
+    if (inquiry != NULL) {
+        list_append(&inquiry->writes, &write->link);
         return;
     }
-    question = memory_alloc_zero(1, sizeof(*question));
-    list_init(&question->errand.link);
-    list_init(&question->visitors);
-    list_append(&question->visitors, &visitor->link);
-    question->topic_id = partition->topic->id;
-    question->topic = string_of(memory_copy_text(partition->topic->name, strlen(partition->topic->name)));
-    question->partition = partition->index;
-    question->producer_id = visitor->producer_id;
-    question->since_ns = env_now_ns(verifier->env);
-    map_insert(&verifier->questions, question_hash(question), question);
+    inquiry = memory_alloc_zero(1, sizeof(*inquiry));
+    list_init(&inquiry->item.link);
+    list_init(&inquiry->writes);
+    list_append(&inquiry->writes, &write->link);
+    inquiry->topic_id = partition->topic->id;
+    inquiry->topic = string_of(memory_copy_text(partition->topic->name, strlen(partition->topic->name)));
+    inquiry->partition = partition->index;
+    inquiry->producer_id = write->producer_id;
+    inquiry->since_ns = env_now_ns(verifier->env);
+    map_insert(&verifier->inquiries, inquiry_hash(inquiry), inquiry);
     if (verifier->stopping) {
-        question_put_off(verifier, question); /* `passed` must not be called inside this call */
+        inquiry_retry_later(verifier, inquiry); /* `passed` must not be called inside this call */
     } else {
-        question_ask(verifier, question);
+        inquiry_send(verifier, inquiry);
     }
 }
 
-void transaction_verifier_admit(const struct partition *partition, struct verification *visitor)
+void transaction_verifier_admit(const struct partition *partition, struct verification *write)
 {
     /* Chooses the marker after which any further one invalidates the verification. In version 1 the coordinator may
      * verify the partition and then abort, and that marker can arrive before the response, so the value from
      * transaction_verifier_enter is kept. In version 2 the coordinator adds the partition only after the previous
      * transaction's marker is written; that marker must not count, so the value is read now. */
-    if (!visitor->entered || visitor->joins) {
-        visitor->last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+    if (!write->entered || write->joins) {
+        write->last_marker = partition_log_last_marker(partition->log, write->producer_id);
     }
 }
 
-int16_t transaction_verifier_check(const struct partition *partition, const struct verification *visitor)
+int16_t transaction_verifier_check(const struct partition *partition, const struct verification *write)
 {
-    const int64_t last_marker = partition_log_last_marker(partition->log, visitor->producer_id);
+    const int64_t last_marker = partition_log_last_marker(partition->log, write->producer_id);
 
-    if (last_marker == visitor->last_marker) {
+    if (last_marker == write->last_marker) {
         return ERROR_NONE;
     }
-    if (partition_log_fences_producer(partition->log, visitor->producer_id, visitor->producer_epoch)) {
+    if (partition_log_fences_producer(partition->log, write->producer_id, write->producer_epoch)) {
         return ERROR_INVALID_PRODUCER_EPOCH;
     }
     /* In version 2 a marker with the write's own epoch is a repeated marker of the previous transaction. */
-    return visitor->joins || last_marker < 0 ? ERROR_NOT_ENOUGH_REPLICAS : ERROR_INVALID_TXN_STATE;
+    return write->joins || last_marker < 0 ? ERROR_NOT_ENOUGH_REPLICAS : ERROR_INVALID_TXN_STATE;
 }

@@ -26,9 +26,9 @@ struct peer_queue;
 struct transaction_verifier {
     struct env *env;
     struct image *const *image; /* points to the loop's current image */
-    struct peer_queue *errands;
-    struct map questions; /* of struct gate_question */
-    struct list again;    /* the questions that wait for a retry */
+    struct peer_queue *queue;
+    struct map inquiries; /* of struct inquiry */
+    struct list retries;  /* the inquiries that wait for a retry */
     struct env_timer timer;
     bool stopping;
 };
@@ -42,7 +42,7 @@ struct verification {
     /* Called once, never inside transaction_verifier_enter, in order of arrival. After an error nothing may be written:
      * INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, TRANSACTION_ABORTABLE, or
      * NOT_ENOUGH_REPLICAS for any transient failure, because clients retry that. */
-    void (*passed)(struct verification *visitor, int16_t error);
+    void (*passed)(struct verification *write, int16_t error);
 
     struct list link;    /* private from here on; initially zero */
     int64_t last_marker; /* partition_log_last_marker when the verification began */
@@ -64,13 +64,13 @@ void transaction_verifier_deinit(struct transaction_verifier *verifier);
 bool transaction_verifier_is_open(const struct transaction_verifier *verifier, const struct partition *partition,
                                   int64_t producer_id, int16_t producer_epoch);
 void transaction_verifier_enter(struct transaction_verifier *verifier, const struct partition *partition,
-                                struct verification *visitor);
+                                struct verification *write);
 /* Must be called in the loop iteration in which transaction_verifier_is_open returned true, or `passed` was called
  * without an error. */
-void transaction_verifier_admit(const struct partition *partition, struct verification *visitor);
+void transaction_verifier_admit(const struct partition *partition, struct verification *write);
 /* Whether admitted records may be appended in this loop iteration. Returns 0; INVALID_PRODUCER_EPOCH or
  * INVALID_TXN_STATE if their transaction has ended in the partition; NOT_ENOUGH_REPLICAS if it may have, so that the
  * client retries and is verified again. */
-int16_t transaction_verifier_check(const struct partition *partition, const struct verification *visitor);
+int16_t transaction_verifier_check(const struct partition *partition, const struct verification *write);
 
 #endif
