@@ -449,7 +449,6 @@ void produce_item_start(struct produce_item *item)
     const char *text = NULL;
     enum batch_error error = BATCH_ERROR_NONE;
 
-    traffic_of(&shard->traffic, item->topic_id)->produces++;
     answer->error_code = shard_partition(shard, item->topic_id, answer->index, &partition);
     if (answer->error_code == ERROR_NONE) {
         answer->error_code = produce_judge(item, &partition->topic->config, now_ms, &header, &error, &text);
@@ -488,6 +487,7 @@ static void produce_part_run(struct scatter_part *base)
     struct produce_item *item = base->next;
 
     do {
+        traffic_of(&part->shard->traffic, item->topic_id)->produces++;
         if (!handover_park(item)) {
             produce_item_start(item);
         }

@@ -389,6 +389,18 @@ static void an_idempotent_batch_does_not_fence_the_marker_of_an_open_transaction
     memory_free(batch.data);
 }
 
+static void a_batch_that_waits_for_verification_is_counted_once(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct partition *partition = box_partition(&fixture->box, EVENTS, 0);
+    struct shard *owner = CONTAINER_OF(partition->set, struct shard, replicas);
+    const struct topic_traffic *traffic = traffic_of(&owner->traffic, partition->topic->id);
+    const uint64_t before = traffic->produces;
+
+    assert_int_equal(open_with(fixture, PRODUCE_2, 0, 0), ERROR_NONE);
+    assert_int_equal(traffic->produces, before + 1);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_transactions, teardown_transactions)
@@ -406,6 +418,7 @@ int main(void)
         TEST(a_first_batch_that_came_before_the_election_stays_the_first),
         TEST(a_first_batch_that_came_while_the_log_was_opened_stays_the_first),
         TEST(an_idempotent_batch_does_not_fence_the_marker_of_an_open_transaction),
+        TEST(a_batch_that_waits_for_verification_is_counted_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
