@@ -29,7 +29,9 @@ struct consume_group {
     struct string name;
     char *member_id; /* "" before we have one */
     int32_t generation;
-    int64_t *committed; /* of consume->partitions; -1: nothing of ours */
+    /* For each of consume->partitions; -1: none. NULL until consume_group_resume has read the group's offsets: before
+     * that the partitions' offsets are zero or come from --from, and committing them would overwrite the group's. */
+    int64_t *committed;
     uint64_t heartbeat_ns;
     uint64_t commit_ns;
 };
@@ -173,10 +175,8 @@ static bool take_partitions(struct consume *consume, struct bytes assignment)
         count = 0;
     }
     consume->partitions = memory_alloc_zero((size_t)count + 1, sizeof(*consume->partitions));
-    group->committed = memory_alloc_zero((size_t)count + 1, sizeof(*group->committed));
     for (int32_t i = 0; i < count; i++) {
         if (partitions[i] >= 0 && partitions[i] < consume->routes.partition_count) {
-            group->committed[consume->partition_count] = -1;
             consume->partitions[consume->partition_count++].index = partitions[i];
         }
     }
@@ -245,6 +245,10 @@ bool consume_group_resume(struct consume *consume)
 
     if (!group_positions_fetch(consume->session, consume->group->name, false, &positions)) {
         return false;
+    }
+    consume->group->committed = memory_alloc_zero(consume->partition_count + 1, sizeof(int64_t));
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        consume->group->committed[i] = -1;
     }
     for (size_t i = 0; i < positions.count; i++) {
         const struct group_position *row = &positions.rows[i];

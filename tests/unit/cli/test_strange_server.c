@@ -11,9 +11,12 @@
 #include "tests/unit/cli/tests.h"
 #include "wire/describe_configs.h"
 #include "wire/fetch.h"
+#include "wire/find_coordinator.h"
+#include "wire/join_group.h"
 #include "wire/list_offsets.h"
 #include "wire/metadata.h"
 #include "wire/produce.h"
+#include "wire/sync_group.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -47,6 +50,8 @@ struct strange {
     bool interrupts;   /* the command, once it has sent something */
     int64_t log_start; /* below it Fetch finds nothing, and does not say where the log begins, as Apache Kafka */
     atomic_int starts_told; /* by ListOffsets; the first time it is 0 */
+    atomic_int joins;
+    atomic_int commits;
 };
 
 static void handle_metadata(struct rpc_request *request)
@@ -175,6 +180,46 @@ static void handle_describe_configs(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
+static void handle_find_coordinator(struct rpc_request *request)
+{
+    const struct strange *strange = request->service;
+    struct find_coordinator_response *response = request->response;
+
+    response->host = STRING("127.0.0.1");
+    response->port = listener_port(strange->listener);
+    rpc_request_complete(request);
+}
+
+static void handle_join_group(struct rpc_request *request)
+{
+    struct strange *strange = request->service;
+    struct join_group_response *response = request->response;
+
+    response->member_id = STRING("member");
+    response->leader = STRING("another");
+    response->protocol_name = STRING("range");
+    atomic_fetch_add(&strange->joins, 1);
+    rpc_request_complete(request);
+}
+
+/* Assigns partition 0 of topic "t". */
+static void handle_sync_group(struct rpc_request *request)
+{
+    static const uint8_t assignment[] = {0, 0, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, 1, 0, 0, 0, 0};
+    struct sync_group_response *response = request->response;
+
+    response->assignment = bytes_of(assignment, sizeof(assignment));
+    rpc_request_complete(request);
+}
+
+static void handle_offset_commit(struct rpc_request *request)
+{
+    struct strange *strange = request->service;
+
+    atomic_fetch_add(&strange->commits, 1);
+    rpc_request_complete(request);
+}
+
 static void handle_api_versions(struct rpc_request *request);
 
 static const struct rpc_route all_routes[] = {
@@ -182,6 +227,10 @@ static const struct rpc_route all_routes[] = {
     {API_FETCH, 4, 12, handle_fetch, rpc_for_clients, NULL},
     {API_LIST_OFFSETS, 1, 7, handle_list_offsets, rpc_for_clients, NULL},
     {API_METADATA, 0, 12, handle_metadata, rpc_for_clients, NULL},
+    {API_OFFSET_COMMIT, 2, 7, handle_offset_commit, rpc_for_clients, NULL},
+    {API_FIND_COORDINATOR, 0, 3, handle_find_coordinator, rpc_for_clients, NULL},
+    {API_JOIN_GROUP, 2, 5, handle_join_group, rpc_for_clients, NULL},
+    {API_SYNC_GROUP, 0, 3, handle_sync_group, rpc_for_clients, NULL},
     {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody, NULL},
     {API_DESCRIBE_CONFIGS, 1, 4, handle_describe_configs, rpc_for_clients, NULL},
 };
@@ -463,6 +512,28 @@ static void without_a_leader_the_timeout_holds(void **state)
     assert_int_equal(run(strange, words), EXIT_FAILED);
 }
 
+static void a_member_that_finds_no_leader_commits_nothing(void **state)
+{
+    static const char *const words[] = {"consume", "t", "--group", "g", "--timeout", "2", NULL};
+    struct strange *strange = *state;
+
+    strange->leader_id = -1;
+    assert_int_equal(run(strange, words), EXIT_FAILED);
+    assert_int_equal(strange->joins, 1);
+    assert_int_equal(strange->commits, 0);
+}
+
+/* The server does not offer OffsetFetch. */
+static void a_member_without_the_committed_offsets_commits_nothing(void **state)
+{
+    static const char *const words[] = {"consume", "t", "--group", "g", "--from", "end", NULL};
+    struct strange *strange = *state;
+
+    assert_int_equal(run(strange, words), EXIT_FAILED);
+    assert_int_equal(strange->joins, 1);
+    assert_int_equal(strange->commits, 0);
+}
+
 static void input_that_cannot_be_read_is_a_failure(void **state)
 {
     struct strange *strange = *state;
@@ -590,6 +661,8 @@ int test_strange_server(void)
         cmocka_unit_test_setup_teardown(the_size_of_a_rejected_record_includes_its_overhead, setup, teardown),
         cmocka_unit_test_setup_teardown(consume_follows_a_log_whose_start_has_moved, setup, teardown),
         cmocka_unit_test_setup_teardown(without_a_leader_the_timeout_holds, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_member_that_finds_no_leader_commits_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_member_without_the_committed_offsets_commits_nothing, setup, teardown),
         cmocka_unit_test_setup_teardown(input_that_cannot_be_read_is_a_failure, setup, teardown),
         cmocka_unit_test_setup_teardown(a_slow_reader_is_not_the_servers_fault, setup, teardown),
         cmocka_unit_test_setup_teardown(a_leader_without_produce_is_told, setup_without_records, teardown),
