@@ -454,19 +454,6 @@ int64_t producer_give_up(struct producer *producer, uint64_t patience_ns, uint64
     return producer->failed - before;
 }
 
-int64_t producer_abandon(struct producer *producer)
-{
-    const int64_t before = producer->failed;
-
-    ASSERT(!anything_in_flight(producer));
-    for (int32_t i = 0; i < producer->partition_count; i++) {
-        while (!list_empty(&producer->partitions[i].queued)) {
-            batch_fail(producer, batch_of(producer->partitions[i].queued.next));
-        }
-    }
-    return producer->failed - before;
-}
-
 uint64_t producer_wakeup_ns(const struct producer *producer, uint64_t now_ns)
 {
     uint64_t soonest = UINT64_MAX;

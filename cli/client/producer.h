@@ -124,8 +124,6 @@ void producer_reach(struct producer *producer, int32_t leader_id, uint64_t now_n
 /* Fails what has been queued for `patience_ns` while no leader of its partition could be reached or took any; returns
  * how many records. */
 int64_t producer_give_up(struct producer *producer, uint64_t patience_ns, uint64_t now_ns);
-/* Fails everything queued; returns how many records. Nothing may be in flight. */
-int64_t producer_abandon(struct producer *producer);
 /* When producer_next may have something that it has not now: a time, or UINT64_MAX. */
 uint64_t producer_wakeup_ns(const struct producer *producer, uint64_t now_ns);
 

@@ -156,15 +156,7 @@ static void wait_expired(void *context)
     env_stop(session->env);
 }
 
-/* Callbacks that may end a wait stop the loop after every turn that called one; here it is looked at whether it was the
- * one. */
-static void wait_look(void *context)
-{
-    struct session *session = context;
-
-    env_stop(session->env);
-}
-
+/* A callback that may end a wait stops the loop; it runs on unless that callback has set the flag. */
 bool session_wait(struct session *session, const bool *flag, uint32_t timeout_ms)
 {
     struct env_timer timer;
@@ -200,7 +192,7 @@ static void wait_changed(void *context, struct server *server)
 
     if (server == wait->server) {
         wait->settled = true;
-        wait_look(wait->session);
+        env_stop(wait->session->env);
     }
     if (wait->changed != NULL) {
         wait->changed(wait->context, server);
@@ -258,7 +250,7 @@ static void reply_done(struct rpc_call *call)
 
     reply->done = true;
     trace_call(server, call, reply->sent_ns);
-    wait_look(server->session);
+    env_stop(server->session->env);
 }
 
 enum status server_call(struct server *server, int16_t key, int16_t version_max, const void *request,

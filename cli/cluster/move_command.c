@@ -39,7 +39,7 @@ static void print_plan(struct cli *cli, const struct reassignment_plan *plan)
 }
 
 /* What the options ask for; false after an error line. */
-static bool fill_plan(struct cli *cli, struct reassignment_plan *plan, int64_t from, int64_t replicas)
+static bool fill_plan(struct reassignment_plan *plan, int64_t from, int64_t replicas)
 {
     bool complete = true;
 
@@ -64,7 +64,6 @@ static bool fill_plan(struct cli *cli, struct reassignment_plan *plan, int64_t f
     }
     cli_note("%zu of %zu partitions would change%s", reassignment_plan_changes(plan), plan->row_count,
              reassignment_plan_changes(plan) > 0 ? "; to start the reassignment: millrace move apply FILE" : "");
-    (void)cli;
     return true;
 }
 
@@ -94,7 +93,7 @@ int move_plan_command(struct cli *cli)
 
     if (topics != NULL) {
         reassignments_init_plan(&plan, cluster, topics);
-        if (reassignments_prepare_plan(cli, server, &plan) && fill_plan(cli, &plan, from, replicas)) {
+        if (reassignments_prepare_plan(cli, server, &plan) && fill_plan(&plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;
         }

@@ -21,7 +21,6 @@
 #define WAIT_POLL_MS 200
 
 struct health {
-    bool reached;   /* any server answered */
     struct buffer reasons; /* "; "-separated, empty if healthy */
     int64_t controllers;
     int64_t controllers_up;
@@ -44,12 +43,6 @@ static void reason(struct health *health, const char *format, ...)
     vsnprintf(text, sizeof(text), format, list);
     va_end(list);
     buffer_append_format(&health->reasons, "%s%s", health->reasons.size > 0 ? "; " : "", text);
-}
-
-static bool answers(struct session *session, struct server *server)
-{
-    (void)session;
-    return server_wait(server, PROBE_MS);
 }
 
 /* Asks one server what it finds wrong. `name` is the server's in the output, as in "node 1". */
@@ -89,11 +82,10 @@ static void look_at_controllers(struct session *session, struct health *health)
         struct reply reply;
 
         health->controllers++;
-        if (!answers(session, server)) {
+        if (!server_wait(server, PROBE_MS)) {
             reason(health, "controller %s does not respond (%s)", server->name, status_text(server->why));
             continue;
         }
-        health->reached = true;
         health->controllers_up++;
         snprintf(name, sizeof(name), "controller %s", server->name);
         collect_problems(server, CLUSTER_CONTROLLERS, name, health);
@@ -152,7 +144,7 @@ static void look_at_node(struct session *session, struct health *health,
     health->nodes++;
     if (node->is_fenced) {
         reason(health, "node %d is fenced", node->broker_id);
-    } else if (!answers(session, server)) {
+    } else if (!server_wait(server, PROBE_MS)) {
         reason(health, "node %d at %s does not respond (%s)", node->broker_id, server->name, status_text(server->why));
     } else {
         char name[sizeof("node -2147483648")];
@@ -219,7 +211,6 @@ static void look_at_nodes(struct session *session, struct health *health)
         buffer_deinit(&why);
         return;
     }
-    health->reached = true;
     const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, &reply);
 
     if (body == NULL || body->error_code != ERROR_NONE) {

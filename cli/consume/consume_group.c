@@ -99,7 +99,7 @@ static void send_join(struct consume *consume, struct reply *reply, int16_t *cod
 }
 
 /* As the leader: who reads what. The assignments are for the caller to end. */
-static bool assign(struct consume *consume, const struct join_group_response *joined, struct arena *arena,
+static void assign(struct consume *consume, const struct join_group_response *joined, struct arena *arena,
                    struct assignor_member **members)
 {
     const size_t count = (size_t)joined->members_count;
@@ -123,7 +123,6 @@ static bool assign(struct consume *consume, const struct join_group_response *jo
         routes_deinit(&routes);
     }
     assignor_range(*members, count, topics, topic_count);
-    return true;
 }
 
 static int16_t sync_error(const void *response)
@@ -145,7 +144,8 @@ static void send_sync(struct consume *consume, const struct join_group_response 
     request.group_id = consume->group->name;
     request.generation_id = joined->generation_id;
     request.member_id = string_of(consume->group->member_id);
-    if (leads && assign(consume, joined, &arena, &members)) {
+    if (leads) {
+        assign(consume, joined, &arena, &members);
         request.assignments_count = joined->members_count;
         request.assignments = arena_need(&arena, (size_t)joined->members_count, sizeof(*request.assignments));
         for (int32_t i = 0; i < joined->members_count; i++) {

@@ -155,9 +155,8 @@ static char *sibling(const char *path, const char *suffix)
     return made;
 }
 
-static bool walk_failed(const struct walk *walk, const char *path, enum status status)
+static bool walk_failed(const char *path, enum status status)
 {
-    (void)walk;
     if (status == STATUS_OK) {
         return false;
     }
@@ -179,10 +178,10 @@ static bool verify_indexes(struct walk *walk, int64_t base_offset, const struct 
 
         walk->path = index;
         status = segment_check_index(index, log_path, base_offset, visitor);
-        ok = status == STATUS_NOT_FOUND || !walk_failed(walk, index, status);
+        ok = status == STATUS_NOT_FOUND || !walk_failed(index, status);
         walk->path = time_index;
         status = segment_check_time_index(time_index, base_offset, visitor);
-        ok = (status == STATUS_NOT_FOUND || !walk_failed(walk, time_index, status)) && ok;
+        ok = (status == STATUS_NOT_FOUND || !walk_failed(time_index, status)) && ok;
         walk->path = log_path;
     }
     memory_free(index);
@@ -210,7 +209,7 @@ static bool walk_file(struct walk *walk)
     } else if (walk->dump) {
         buffer_append_format(&walk->cli->text, "%s\n", walk->path);
     }
-    bool ok = !walk_failed(walk, walk->path, segment_walk(walk->path, base_offset, &visitor));
+    bool ok = !walk_failed(walk->path, segment_walk(walk->path, base_offset, &visitor));
 
     ok = ok && (walk->dump || verify_indexes(walk, base_offset, &visitor));
     ok = ok && walk->problems == 0;

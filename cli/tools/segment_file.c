@@ -14,7 +14,6 @@
 #define NAME_DIGITS 20
 #define INDEX_ENTRY_SIZE 8
 #define TIME_ENTRY_SIZE 12
-#define RECORDS_MAX (1u << 30)
 
 int64_t segment_base_offset(const char *path)
 {

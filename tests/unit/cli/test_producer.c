@@ -397,7 +397,7 @@ static void memory_and_request_size_are_bounded(void **state)
     const int64_t pending = fixture->producer.pending;
 
     assert_true(pending > 0);
-    assert_int_equal(producer_abandon(&fixture->producer), pending);
+    assert_int_equal(producer_expire(&fixture->producer, fixture->now_ns + with.delivery_ns), pending);
     assert_int_equal(fixture->producer.failed, pending + 1);
     assert_false(producer_is_full(&fixture->producer));
 }
