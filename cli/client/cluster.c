@@ -31,24 +31,20 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
     if (version >= 2 && endpoint_type == CLUSTER_NODES) {
         request.include_fenced_brokers = true;
     }
-    return server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, reply) == STATUS_OK ? reply_body(reply)
-                                                                                               : NULL;
+    return server_query(server, API_DESCRIBE_CLUSTER, &request, reply);
 }
 
 const struct describe_cluster_response *cluster_nodes_or_complain(struct server *server, const char *what,
                                                                   struct reply *reply)
 {
     const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, reply);
-    char text[128];
 
     if (body == NULL && server_version(server, API_DESCRIBE_CLUSTER) < 0 && server->state == SERVER_OPEN) {
         cli_error("cannot %s: %s does not support DescribeCluster", what, server->name);
         cli_hint("list the APIs it supports: millrace api %s", server->name);
     } else if (body == NULL) {
         server_complain(server, what, reply->call.status);
-    } else if (body->error_code != ERROR_NONE) {
-        snprintf(text, sizeof(text), "cannot %s", what);
-        cli_server_error(text, server->name, body->error_code, body->error_message);
+    } else if (!server_check(server, what, body->error_code, body->error_message)) {
         body = NULL;
     }
     return body;
@@ -58,7 +54,6 @@ const struct metadata_response *cluster_topics(struct server *server, const char
                                                struct reply *reply)
 {
     struct metadata_request request;
-    const struct metadata_response *body = NULL;
     const int16_t version = server_version(server, API_METADATA);
 
     metadata_request_init(&request);
@@ -69,9 +64,8 @@ const struct metadata_response *cluster_topics(struct server *server, const char
         metadata_request_topics_init(&request.topics[i]);
         request.topics[i].name = string_of(names[i]);
     }
-    if (server_call(server, API_METADATA, VERSION_ANY, &request, reply) == STATUS_OK) {
-        body = reply_body(reply);
-    }
+    const struct metadata_response *body = server_query(server, API_METADATA, &request, reply);
+
     memory_free(request.topics);
     return body;
 }

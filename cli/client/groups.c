@@ -7,7 +7,6 @@
 #include "wire/find_coordinator.h"
 #include "wire/offset_commit.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 
 #define POLL_MS 100
@@ -67,7 +66,7 @@ static struct server *coordinator_server(struct session *session, int8_t key_typ
         reply_deinit(&reply);
         session_sleep(session, POLL_MS);
     }
-    if (code == ERROR_NONE) {
+    if (server_check(node, what, code, STRING_NULL)) {
         const struct find_coordinator_response *body = reply_body(&reply);
 
         found = server_at_host(session, body->host, body->port);
@@ -76,11 +75,6 @@ static struct server *coordinator_server(struct session *session, int8_t key_typ
                       key_type == KEY_GROUP ? "group" : "transaction", STRING_ARGS(body->host), body->port);
             found = NULL;
         }
-    } else {
-        char text[320];
-
-        snprintf(text, sizeof(text), "cannot %s", what);
-        cli_server_error(text, node->name, code, STRING_NULL);
     }
     reply_deinit(&reply);
     return found;
@@ -97,7 +91,6 @@ static bool coordinator_call(struct session *session, int8_t key_type, struct st
 {
     const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
     struct server *server;
-    char text[320];
     int16_t code;
 
     memset(reply, 0, sizeof(*reply));
@@ -114,11 +107,7 @@ static bool coordinator_call(struct session *session, int8_t key_type, struct st
         memset(reply, 0, sizeof(*reply));
         session_sleep(session, POLL_MS);
     }
-    if (code != ERROR_NONE) {
-        snprintf(text, sizeof(text), "cannot %s", what);
-        cli_server_error(text, server->name, code, STRING_NULL);
-    }
-    return code == ERROR_NONE;
+    return server_check(server, what, code, STRING_NULL);
 }
 
 bool group_call(struct session *session, struct string group, const char *what, int16_t key, int16_t version_max,

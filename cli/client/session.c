@@ -289,6 +289,11 @@ void reply_deinit(struct reply *reply)
     rpc_call_deinit(&reply->call);
 }
 
+const void *server_query(struct server *server, int16_t key, const void *request, struct reply *reply)
+{
+    return server_call(server, key, VERSION_ANY, request, reply) == STATUS_OK ? reply_body(reply) : NULL;
+}
+
 bool server_is_controller(const struct server *server)
 {
     return server_version(server, API_PRODUCE) < 0 && server_version(server, API_DESCRIBE_QUORUM) >= 0;
@@ -317,7 +322,7 @@ void server_complain(const struct server *server, const char *what, enum status 
     }
 }
 
-enum status server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
+const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                     struct reply *reply)
 {
     const enum status status = server_call(server, key, VERSION_ANY, request, reply);
@@ -327,7 +332,18 @@ enum status server_call_or_complain(struct server *server, const char *what, int
     } else if (status != STATUS_OK) {
         server_complain(server, what, status);
     }
-    return status;
+    return status == STATUS_OK ? reply_body(reply) : NULL;
+}
+
+bool server_check(const struct server *server, const char *what, int16_t code, struct string message)
+{
+    char text[320];
+
+    if (code != ERROR_NONE) {
+        snprintf(text, sizeof(text), "cannot %s", what);
+        cli_server_error(text, server->name, code, message);
+    }
+    return code == ERROR_NONE;
 }
 
 /* The first server of `list` that is open, in its order; waits while none is and some may still open. All are tried at
@@ -492,15 +508,13 @@ static void learn_nodes(struct session *session, struct address_list *nodes)
         return;
     }
     describe_cluster_request_init(&request);
-    if (server_call(controller, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_cluster_response *body = reply_body(&reply);
+    const struct describe_cluster_response *body = server_query(controller, API_DESCRIBE_CLUSTER, &request, &reply);
 
-        for (int32_t i = 0; i < body->brokers_count && nodes->count < ADDRESSES_MAX; i++) {
-            struct address *address = &nodes->items[nodes->count++];
+    for (int32_t i = 0; body != NULL && i < body->brokers_count && nodes->count < ADDRESSES_MAX; i++) {
+        struct address *address = &nodes->items[nodes->count++];
 
-            snprintf(address->host, sizeof(address->host), "%.*s", STRING_ARGS(body->brokers[i].host));
-            address->port = (uint16_t)body->brokers[i].port;
-        }
+        snprintf(address->host, sizeof(address->host), "%.*s", STRING_ARGS(body->brokers[i].host));
+        address->port = (uint16_t)body->brokers[i].port;
     }
     reply_deinit(&reply);
 }

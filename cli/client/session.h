@@ -83,6 +83,8 @@ static inline const void *reply_body(const struct reply *reply)
     return reply->call.response;
 }
 void reply_deinit(struct reply *reply);
+/* server_call at any version. Returns the decoded response, or NULL with the cause in reply->call.status. */
+MUST_USE const void *server_query(struct server *server, int16_t key, const void *request, struct reply *reply);
 
 /* A line of --trace about a call that has ended, if asked for. */
 void trace_call(const struct server *server, const struct rpc_call *call, uint64_t sent_ns);
@@ -106,8 +108,10 @@ struct server *session_metadata(struct session *session);
 void server_complain_missing(const struct server *server, const char *what, int16_t key);
 /* Error line: "cannot WHAT: SERVER: cause", for a call that ended with `status`. */
 void server_complain(const struct server *server, const char *what, enum status status);
-/* server_call that has printed its error line when it is not STATUS_OK: "cannot WHAT: ..." */
-MUST_USE enum status server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
+/* server_query that has printed its error line, "cannot WHAT: ...", when it returns NULL. */
+MUST_USE const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                              struct reply *reply);
+/* Whether `code`, from a response of `server`, is ERROR_NONE. False after an error line "cannot WHAT: ...". */
+bool server_check(const struct server *server, const char *what, int16_t code, struct string message);
 
 #endif

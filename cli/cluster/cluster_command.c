@@ -48,10 +48,10 @@ static const struct describe_configs_response *describe_drained(struct server *s
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
         drained_request_add(&request, &arena, nodes->brokers[i].broker_id);
     }
-    const enum status status = server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, reply);
+    const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, reply);
 
     arena_deinit(&arena);
-    return status == STATUS_OK ? reply_body(reply) : NULL;
+    return body;
 }
 
 static const char *node_state(bool fenced, bool cordoned, int64_t replicas)
@@ -228,6 +228,7 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
 
 int quorum_command(struct cli *cli)
 {
+    const char *what = "describe the quorum";
     struct session *session = cli_session(cli);
     struct server *server = session != NULL ? session_admin(session) : NULL;
     struct reply reply;
@@ -236,19 +237,16 @@ int quorum_command(struct cli *cli)
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    if (server_call_or_complain(server, "describe the quorum", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply) ==
-        STATUS_OK) {
-        const struct describe_quorum_response *body = reply_body(&reply);
+    const struct describe_quorum_response *body =
+        server_call_or_complain(server, what, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
+
+    if (body != NULL && server_check(server, what, body->error_code, body->error_message)) {
         const struct describe_quorum_response_topics_partitions *quorum =
             body->topics_count == 1 && body->topics[0].partitions_count == 1 ? &body->topics[0].partitions[0] : NULL;
 
-        if (body->error_code != ERROR_NONE) {
-            cli_server_error("cannot describe the quorum", server->name, body->error_code, body->error_message);
-        } else if (quorum == NULL || quorum->error_code != ERROR_NONE) {
-            cli_server_error("cannot describe the quorum", server->name,
-                             quorum != NULL ? quorum->error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR,
-                             quorum != NULL ? quorum->error_message : STRING_NULL);
-        } else {
+        if (quorum == NULL) {
+            (void)server_check(server, what, ERROR_UNKNOWN_SERVER_ERROR, STRING_NULL);
+        } else if (server_check(server, what, quorum->error_code, quorum->error_message)) {
             print_quorum(cli, quorum);
             code = EXIT_DONE;
         }
@@ -326,21 +324,16 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
 {
     struct describe_log_dirs_request request;
     struct reply reply;
-    bool ok = false;
 
     describe_log_dirs_request_init(&request);
     request.topics_count = -1;
-    if (server_call_or_complain(server, "list log directories", API_DESCRIBE_LOG_DIRS, &request, &reply) == STATUS_OK) {
-        const struct describe_log_dirs_response *body = reply_body(&reply);
+    const struct describe_log_dirs_response *body =
+        server_call_or_complain(server, "list log directories", API_DESCRIBE_LOG_DIRS, &request, &reply);
+    bool ok = body != NULL && server_check(server, "list log directories", body->error_code, STRING_NULL);
 
-        ok = body->error_code == ERROR_NONE;
-        if (!ok) {
-            cli_server_error("cannot list log directories", server->name, body->error_code, STRING_NULL);
-        }
-        for (int32_t i = 0; i < body->results_count; i++) {
-            disk_row(cli, table, node_id, &body->results[i]);
-            ok = ok && body->results[i].error_code == ERROR_NONE;
-        }
+    for (int32_t i = 0; body != NULL && i < body->results_count; i++) {
+        disk_row(cli, table, node_id, &body->results[i]);
+        ok = ok && body->results[i].error_code == ERROR_NONE;
     }
     reply_deinit(&reply);
     return ok;

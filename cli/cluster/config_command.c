@@ -215,7 +215,7 @@ int config_get_command(struct cli *cli)
     if (asked.configuration_keys_count == 0) {
         asked.configuration_keys_count = -1;
     }
-    if (server_call_or_complain(server, "read settings", API_DESCRIBE_CONFIGS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "read settings", API_DESCRIBE_CONFIGS, &request, &reply) != NULL) {
         const struct describe_configs_response *body = reply_body(&reply);
 
         if (body->results_count == 1 && body->results[0].error_code == ERROR_NONE) {
@@ -260,7 +260,7 @@ static int alter(struct cli *cli, const struct resource *resource,
     altered.configs = configs;
     altered.configs_count = count;
     if (server_call_or_complain(server, "change settings", API_INCREMENTAL_ALTER_CONFIGS, &request,
-                                &reply) == STATUS_OK) {
+                                &reply) != NULL) {
         const struct incremental_alter_configs_response *body = reply_body(&reply);
         const int16_t error =
             body->responses_count == 1 ? body->responses[0].error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR;

@@ -35,8 +35,7 @@ static int tell_outcome(struct cli *cli, const struct server *server, const stru
 {
     struct outcome outcome = {0};
 
-    if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot elect leaders", server->name, body->error_code, STRING_NULL);
+    if (!server_check(server, "elect leaders", body->error_code, STRING_NULL)) {
         return EXIT_FAILED;
     }
     for (int32_t i = 0; i < body->replica_election_results_count; i++) {
@@ -111,7 +110,7 @@ int leader_prefer_command(struct cli *cli)
         request.topic_partitions = name_topics(topics);
         request.topic_partitions_count = topics->topics_count;
     }
-    if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) != NULL) {
         code = tell_outcome(cli, server, reply_body(&reply));
     }
     reply_deinit(&reply);

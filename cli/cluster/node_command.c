@@ -66,7 +66,7 @@ static bool cordon(const struct cli *cli, struct server *server, int32_t id, boo
     request.resources_count = 1;
     request.resources = &resource;
     if (server_call_or_complain(server, cordoned ? "drain the node" : "undrain the node",
-                                API_INCREMENTAL_ALTER_CONFIGS, &request, &reply) == STATUS_OK) {
+                                API_INCREMENTAL_ALTER_CONFIGS, &request, &reply) != NULL) {
         const struct incremental_alter_configs_response *body = reply_body(&reply);
 
         done = body->responses_count == 1 && body->responses[0].error_code == ERROR_NONE;
@@ -290,15 +290,12 @@ int node_remove_command(struct cli *cli)
     }
     unregister_broker_request_init(&request);
     request.broker_id = id;
-    if (server_call_or_complain(server, "remove the node", API_UNREGISTER_BROKER, &request, &reply) == STATUS_OK) {
-        const struct unregister_broker_response *body = reply_body(&reply);
+    const struct unregister_broker_response *body =
+        server_call_or_complain(server, "remove the node", API_UNREGISTER_BROKER, &request, &reply);
 
-        if (body->error_code != ERROR_NONE) {
-            cli_server_error("cannot remove the node", server->name, body->error_code, body->error_message);
-        } else {
-            cli_note("node %d removed", id);
-            code = node_done(cli, id, "removed");
-        }
+    if (body != NULL && server_check(server, "remove the node", body->error_code, body->error_message)) {
+        cli_note("node %d removed", id);
+        code = node_done(cli, id, "removed");
     }
     reply_deinit(&reply);
     return code;

@@ -116,20 +116,19 @@ static bool ask_controllers(struct cli *cli, struct server *server, struct featu
     if (server_is_controller(server)) {
         return ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
     }
-    if (server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply) !=
-        STATUS_OK) {
+    const struct describe_quorum_response *body =
+        server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
+
+    if (body == NULL || !server_check(server, "list the controllers", body->error_code, body->error_message)) {
         reply_deinit(&reply);
         return false;
     }
-    const struct describe_quorum_response *body = reply_body(&reply);
-    bool known = body->error_code == ERROR_NONE && body->nodes_count > 0;
+    bool known = body->nodes_count > 0;
 
     for (int32_t i = 0; i < body->nodes_count; i++) {
         known = known && body->nodes[i].listeners_count > 0;
     }
-    if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot list the controllers", server->name, body->error_code, body->error_message);
-    } else if (!known) {
+    if (!known) {
         cli_error("cannot upgrade: %s did not list the controllers' addresses", server->name);
         cli_hint("specify them with --controllers HOST:PORT");
     }
@@ -200,16 +199,13 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     if (request.feature_updates_count == 0 || arguments_has(&cli->arguments, "dry-run")) {
         return EXIT_DONE;
     }
-    if (server_call_or_complain(server, "upgrade", API_UPDATE_FEATURES, &request, &reply) == STATUS_OK) {
-        const struct update_features_response *body = reply_body(&reply);
+    const struct update_features_response *body =
+        server_call_or_complain(server, "upgrade", API_UPDATE_FEATURES, &request, &reply);
 
-        if (body->error_code != ERROR_NONE) {
-            cli_server_error("cannot upgrade", server->name, body->error_code, body->error_message);
-        } else {
-            code = EXIT_DONE;
-            for (int i = 0; i < features->count; i++) {
-                features->list[i].level = features->list[i].level_max;
-            }
+    if (body != NULL && server_check(server, "upgrade", body->error_code, body->error_message)) {
+        code = EXIT_DONE;
+        for (int i = 0; i < features->count; i++) {
+            features->list[i].level = features->list[i].level_max;
         }
     }
     reply_deinit(&reply);

@@ -41,12 +41,10 @@ static int alter(struct server *server, const char *what,
                  const struct alter_user_scram_credentials_request *request)
 {
     struct reply reply;
-    int code = EXIT_FAILED;
+    const struct alter_user_scram_credentials_response *body =
+        server_call_or_complain(server, what, API_ALTER_USER_SCRAM_CREDENTIALS, request, &reply);
+    const int code = body != NULL && check_results(server, what, body) ? EXIT_DONE : EXIT_FAILED;
 
-    if (server_call_or_complain(server, what, API_ALTER_USER_SCRAM_CREDENTIALS, request,
-                                &reply) == STATUS_OK) {
-        code = check_results(server, what, reply_body(&reply)) ? EXIT_DONE : EXIT_FAILED;
-    }
     reply_deinit(&reply);
     return code;
 }
@@ -131,7 +129,7 @@ static const struct describe_user_scram_credentials_response *describe(struct se
                                                                        int count, struct reply *reply)
 {
     struct describe_user_scram_credentials_request request;
-    const struct describe_user_scram_credentials_response *body = NULL;
+    const struct describe_user_scram_credentials_response *body;
 
     describe_user_scram_credentials_request_init(&request);
     request.users = memory_alloc_zero((size_t)count + 1, sizeof(*request.users));
@@ -139,16 +137,9 @@ static const struct describe_user_scram_credentials_response *describe(struct se
     for (int i = 0; i < count; i++) {
         request.users[i].name = string_of(names[i]);
     }
-    if (server_call_or_complain(server, "list users", API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, reply) ==
-        STATUS_OK) {
-        body = reply_body(reply);
-        if (body->error_code != ERROR_NONE) {
-            cli_server_error("cannot list users", server->name, body->error_code, body->error_message);
-            body = NULL;
-        }
-    }
+    body = server_call_or_complain(server, "list users", API_DESCRIBE_USER_SCRAM_CREDENTIALS, &request, reply);
     memory_free(request.users);
-    return body;
+    return body != NULL && server_check(server, "list users", body->error_code, body->error_message) ? body : NULL;
 }
 
 static const char *mechanism_name(int8_t mechanism)

@@ -36,11 +36,6 @@ struct consume_group {
     uint64_t commit_ns;
 };
 
-static int16_t heartbeat_error(const void *response)
-{
-    return ((const struct heartbeat_response *)response)->error_code;
-}
-
 /* The group has moved on, and takes us back if we ask. */
 static bool meets_again(int16_t code)
 {
@@ -54,29 +49,22 @@ static void forget_member(struct consume_group *group, struct string id)
     group->member_id = memory_copy_text(id.data, id.size);
 }
 
-/* A call to the group's node. *code gets the answer's error, or what keeps it from coming, as one that passes. */
-static void ask(struct consume *consume, int16_t key, int16_t version, const void *request,
-                int16_t (*error_of)(const void *response), struct reply *reply, int16_t *code)
+/* A call to the group's coordinator. Returns the response, or NULL if there is none. */
+static const void *ask(struct consume *consume, int16_t key, int16_t version, const void *request, struct reply *reply)
 {
     struct server *server = group_server(consume->session, consume->group->name, "consume as a member of the group");
 
     memset(reply, 0, sizeof(*reply));
-    *code = ERROR_NETWORK_EXCEPTION;
     if (server == NULL) {
         consume->failed = true;
-    } else if (server_call(server, key, version, request, reply) == STATUS_OK) {
-        *code = error_of(reply_body(reply));
+        return NULL;
     }
+    return server_call(server, key, version, request, reply) == STATUS_OK ? reply_body(reply) : NULL;
 }
 
 /* --- joining --- */
 
-static int16_t join_error(const void *response)
-{
-    return ((const struct join_group_response *)response)->error_code;
-}
-
-static void send_join(struct consume *consume, struct reply *reply, int16_t *code)
+static const struct join_group_response *send_join(struct consume *consume, struct reply *reply)
 {
     struct consume_group *group = consume->group;
     struct join_group_request_protocols protocol = {.name = STRING(ASSIGNOR_NAME)};
@@ -94,8 +82,10 @@ static void send_join(struct consume *consume, struct reply *reply, int16_t *cod
     request.protocol_type = STRING("consumer");
     request.protocols = &protocol;
     request.protocols_count = 1;
-    ask(consume, API_JOIN_GROUP, JOIN_VERSION, &request, join_error, reply, code);
+    const struct join_group_response *body = ask(consume, API_JOIN_GROUP, JOIN_VERSION, &request, reply);
+
     buffer_deinit(&metadata);
+    return body;
 }
 
 /* As the leader: who reads what. The assignments are for the caller to end. */
@@ -125,14 +115,9 @@ static void assign(struct consume *consume, const struct join_group_response *jo
     assignor_range(*members, count, topics, topic_count);
 }
 
-static int16_t sync_error(const void *response)
-{
-    return ((const struct sync_group_response *)response)->error_code;
-}
-
 /* Brings the assignments if we lead, and gets ours. */
-static void send_sync(struct consume *consume, const struct join_group_response *joined, struct reply *reply,
-                      int16_t *code)
+static const struct sync_group_response *send_sync(struct consume *consume, const struct join_group_response *joined,
+                                                   struct reply *reply)
 {
     const bool leads = string_equal(joined->leader, joined->member_id);
     struct assignor_member *members = NULL;
@@ -153,11 +138,13 @@ static void send_sync(struct consume *consume, const struct join_group_response 
             request.assignments[i].assignment = buffer_bytes(&members[i].assignment);
         }
     }
-    ask(consume, API_SYNC_GROUP, SYNC_VERSION, &request, sync_error, reply, code);
+    const struct sync_group_response *body = ask(consume, API_SYNC_GROUP, SYNC_VERSION, &request, reply);
+
     for (int32_t i = 0; i < request.assignments_count; i++) {
         buffer_deinit(&members[i].assignment);
     }
     arena_deinit(&arena);
+    return body;
 }
 
 static bool take_partitions(struct consume *consume, struct bytes assignment)
@@ -191,22 +178,21 @@ static bool join_once(struct consume *consume)
     struct consume_group *group = consume->group;
     struct reply joined;
     struct reply synced;
-    int16_t code;
+    const struct join_group_response *join = send_join(consume, &joined);
+    int16_t code = join != NULL ? join->error_code : (int16_t)ERROR_NETWORK_EXCEPTION;
     bool done = false;
 
-    send_join(consume, &joined, &code);
     if (code == ERROR_NONE || code == ERROR_MEMBER_ID_REQUIRED) {
-        forget_member(group, ((const struct join_group_response *)reply_body(&joined))->member_id);
+        forget_member(group, join->member_id);
     } else if (code == ERROR_UNKNOWN_MEMBER_ID) {
         forget_member(group, STRING(""));
     }
     if (code == ERROR_NONE) {
-        const struct join_group_response *body = reply_body(&joined);
+        const struct sync_group_response *sync = send_sync(consume, join, &synced);
 
-        group->generation = body->generation_id;
-        send_sync(consume, body, &synced, &code);
-        done = code == ERROR_NONE &&
-               take_partitions(consume, ((const struct sync_group_response *)reply_body(&synced))->assignment);
+        group->generation = join->generation_id;
+        code = sync != NULL ? sync->error_code : (int16_t)ERROR_NETWORK_EXCEPTION;
+        done = code == ERROR_NONE && take_partitions(consume, sync->assignment);
         reply_deinit(&synced);
     }
     if (code != ERROR_NONE && !meets_again(code) && !kafka_error_retriable(code) && !consume->failed) {
@@ -294,7 +280,9 @@ static int16_t commit(struct consume *consume)
         }
     }
     if (topic.partitions_count > 0) {
-        ask(consume, API_OFFSET_COMMIT, COMMIT_VERSION, &request, group_commit_error, &reply, &code);
+        const void *body = ask(consume, API_OFFSET_COMMIT, COMMIT_VERSION, &request, &reply);
+
+        code = body != NULL ? group_commit_error(body) : (int16_t)ERROR_NETWORK_EXCEPTION;
         reply_deinit(&reply);
     }
     for (size_t i = 0, next = 0; code == ERROR_NONE && next < (size_t)topic.partitions_count; i++) {
@@ -312,7 +300,6 @@ bool consume_group_tend(struct consume *consume)
     const uint64_t now_ns = env_now_ns(consume->session->env);
     struct heartbeat_request request;
     struct reply reply;
-    int16_t code;
 
     if (now_ns >= group->commit_ns + COMMIT_NS) {
         group->commit_ns = now_ns;
@@ -326,18 +313,15 @@ bool consume_group_tend(struct consume *consume)
     request.group_id = group->name;
     request.generation_id = group->generation;
     request.member_id = string_of(group->member_id);
-    ask(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, heartbeat_error, &reply, &code);
+    const struct heartbeat_response *body = ask(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, &reply);
+    const bool rejoin = body != NULL && meets_again(body->error_code);
+
     reply_deinit(&reply);
-    if (!meets_again(code)) {
+    if (!rejoin) {
         return true;
     }
     (void)commit(consume);
     return false;
-}
-
-static int16_t leave_error(const void *response)
-{
-    return ((const struct leave_group_response *)response)->error_code;
 }
 
 void consume_group_leave(struct consume *consume)
@@ -346,12 +330,11 @@ void consume_group_leave(struct consume *consume)
     struct leave_group_request_members member = {.member_id = string_of(group->member_id)};
     const struct leave_group_request request = {.group_id = group->name, .members = &member, .members_count = 1};
     struct reply reply;
-    int16_t code;
 
     if (group->committed != NULL && commit(consume) != ERROR_NONE) {
         cli_note("the final offset commit failed: the group may read the last records again");
     }
-    ask(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, leave_error, &reply, &code);
+    (void)ask(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, &reply);
     reply_deinit(&reply);
     memory_free(group->member_id);
     memory_free(group->committed);

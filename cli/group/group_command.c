@@ -42,7 +42,7 @@ static bool list_at(struct server *node, struct reply *reply)
     struct list_groups_request request;
 
     list_groups_request_init(&request);
-    while (server_call_or_complain(node, "list groups", API_LIST_GROUPS, &request, reply) == STATUS_OK) {
+    while (server_call_or_complain(node, "list groups", API_LIST_GROUPS, &request, reply) != NULL) {
         const int16_t code = ((const struct list_groups_response *)reply_body(reply))->error_code;
 
         if (code == ERROR_NONE) {

@@ -39,13 +39,12 @@ static void add_row(struct request_rows *all, const struct reassignment_row *row
     partition->replicas = row->count > 0 ? (int32_t *)(uintptr_t)row->replicas : NULL;
 }
 
-/* How many were accepted; -1 if none were judged. */
+/* How many were accepted; -1 if there is no response or it rejects the whole request. */
 static int64_t tell_refused(const struct server *server, const struct alter_partition_reassignments_response *body)
 {
     int64_t accepted = 0;
 
-    if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot reassign partitions", server->name, body->error_code, body->error_message);
+    if (body == NULL || !server_check(server, "reassign partitions", body->error_code, body->error_message)) {
         return -1;
     }
     for (int32_t i = 0; i < body->responses_count; i++) {
@@ -70,16 +69,15 @@ static int64_t send_rows(const struct cli *cli, struct server *server, struct re
 {
     struct alter_partition_reassignments_request request;
     struct reply reply;
-    int64_t accepted = -1;
 
     alter_partition_reassignments_request_init(&request);
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topics_count = all->topic_count;
     request.topics = all->topics;
-    if (server_call_or_complain(server, "reassign partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply) ==
-        STATUS_OK) {
-        accepted = tell_refused(server, reply_body(&reply));
-    }
+    const struct alter_partition_reassignments_response *body =
+        server_call_or_complain(server, "reassign partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply);
+    const int64_t accepted = tell_refused(server, body);
+
     reply_deinit(&reply);
     return accepted;
 }
@@ -114,13 +112,8 @@ const struct list_partition_reassignments_response *reassignments_list(const str
     list_partition_reassignments_request_init(&request);
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topics_count = -1;
-    if (server_call_or_complain(server, "list reassignments", API_LIST_PARTITION_REASSIGNMENTS, &request, reply) !=
-        STATUS_OK) {
-        return NULL;
-    }
-    body = reply_body(reply);
-    if (body->error_code != ERROR_NONE) {
-        cli_server_error("cannot list reassignments", server->name, body->error_code, body->error_message);
+    body = server_call_or_complain(server, "list reassignments", API_LIST_PARTITION_REASSIGNMENTS, &request, reply);
+    if (body == NULL || !server_check(server, "list reassignments", body->error_code, body->error_message)) {
         return NULL;
     }
     return body;
@@ -182,7 +175,7 @@ static bool exclude_drained(struct server *server, struct reassignment_plan *pla
         drained_request_add(&request, &arena, plan->nodes[i].id);
     }
     const bool described =
-        server_call_or_complain(server, "find drained nodes", API_DESCRIBE_CONFIGS, &request, &reply) == STATUS_OK;
+        server_call_or_complain(server, "find drained nodes", API_DESCRIBE_CONFIGS, &request, &reply) != NULL;
 
     for (size_t i = 0; described && i < plan->node_count; i++) {
         plan->nodes[i].usable = plan->nodes[i].usable && !drained_in(reply_body(&reply), plan->nodes[i].id);

@@ -41,11 +41,12 @@ static int16_t error_of_move(const struct alter_replica_log_dirs_response *body,
     return ERROR_UNKNOWN_SERVER_ERROR;
 }
 
-static enum status send_moves(struct server *node, struct log_dir_move *moves, size_t count, struct reply *reply)
+/* False after an error line. */
+static bool send_moves(struct server *node, struct log_dir_move *moves, size_t count, struct reply *reply)
 {
     struct move_request *parts = memory_alloc_zero(1, sizeof(*parts));
     const struct alter_replica_log_dirs_request request = {.dirs = parts->dirs, .dirs_count = (int32_t)count};
-    enum status status;
+    bool responded;
 
     for (size_t i = 0; i < count; i++) {
         parts->dirs[i].path = moves[i].path;
@@ -55,9 +56,9 @@ static enum status send_moves(struct server *node, struct log_dir_move *moves, s
         parts->topics[i].partitions = &moves[i].partition;
         parts->topics[i].partitions_count = 1;
     }
-    status = server_call_or_complain(node, "apply log_dirs", API_ALTER_REPLICA_LOG_DIRS, &request, reply);
+    responded = server_call_or_complain(node, "apply log_dirs", API_ALTER_REPLICA_LOG_DIRS, &request, reply) != NULL;
     memory_free(parts);
-    return status;
+    return responded;
 }
 
 /* Up to MOVES_PER_REQUEST moves of one node. Returns how many it accepted. */
@@ -69,7 +70,7 @@ static size_t apply_at_node(struct server *node, struct log_dir_move *moves, siz
         const bool last_try = env_now_ns(node->session->env) >= deadline_ns;
         size_t pending = 0;
         struct reply reply;
-        const bool responded = send_moves(node, moves, count, &reply) == STATUS_OK;
+        const bool responded = send_moves(node, moves, count, &reply);
 
         for (size_t i = 0; responded && i < count; i++) {
             const int16_t error = error_of_move(reply_body(&reply), &moves[i]);

@@ -155,12 +155,10 @@ static void write_nodes(struct session *session, const struct describe_cluster_r
 static void write_controllers(struct server *server, const struct describe_cluster_response *nodes,
                               const struct output *out)
 {
-    const struct describe_quorum_response *body = NULL;
     struct reply reply;
+    const struct describe_quorum_response *body =
+        server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
 
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
-        body = reply_body(&reply);
-    }
     if (body == NULL || body->nodes_count <= 0) {
         cli_note("%s did not list the controllers; add them manually", server->name);
     }

@@ -120,7 +120,7 @@ int topic_create_command(struct cli *cli)
         request.topics[i].configs = configs;
         request.topics[i].configs_count = config_count;
     }
-    if (server_call_or_complain(server, "create topics", API_CREATE_TOPICS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "create topics", API_CREATE_TOPICS, &request, &reply) != NULL) {
         code = print_created(cli, server, reply_body(&reply));
         if (code == EXIT_DONE && !request.validate_only) {
             cluster_settle(session, cli->arguments.values, request.topics_count, true);
@@ -248,7 +248,7 @@ int topic_delete_command(struct cli *cli)
     if (server_version(server, API_DELETE_TOPICS) < 6) {
         request.topics_count = 0;
     }
-    if (server_call_or_complain(server, "delete topics", API_DELETE_TOPICS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "delete topics", API_DELETE_TOPICS, &request, &reply) != NULL) {
         const struct delete_topics_response *body = reply_body(&reply);
         struct item_lists lists = item_lists_make(body->responses_count);
 
@@ -298,7 +298,7 @@ int topic_grow_command(struct cli *cli)
     request.topics_count = 1;
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.validate_only = arguments_has(&cli->arguments, "dry-run");
-    if (server_call_or_complain(server, "add partitions", API_CREATE_PARTITIONS, &request, &reply) == STATUS_OK) {
+    if (server_call_or_complain(server, "add partitions", API_CREATE_PARTITIONS, &request, &reply) != NULL) {
         const struct create_partitions_response *body = reply_body(&reply);
         struct item_lists lists = item_lists_make(body->results_count);
 

@@ -67,16 +67,14 @@ static void trim_leader(struct trim *trim, int32_t leader_id)
         }
     }
     if (topic.partitions_count > 0) {
-        if (server_call_or_complain(server, "trim partitions", API_DELETE_RECORDS, &request, &reply) == STATUS_OK) {
-            const struct delete_records_response *body = reply_body(&reply);
+        const struct delete_records_response *body =
+            server_call_or_complain(server, "trim partitions", API_DELETE_RECORDS, &request, &reply);
 
-            for (int32_t t = 0; t < body->topics_count; t++) {
-                for (int32_t p = 0; p < body->topics[t].partitions_count; p++) {
-                    print_trimmed(trim, &body->topics[t].partitions[p], server->name);
-                }
+        trim->failed = trim->failed || body == NULL;
+        for (int32_t t = 0; body != NULL && t < body->topics_count; t++) {
+            for (int32_t p = 0; p < body->topics[t].partitions_count; p++) {
+                print_trimmed(trim, &body->topics[t].partitions[p], server->name);
             }
-        } else {
-            trim->failed = true;
         }
         reply_deinit(&reply);
     }

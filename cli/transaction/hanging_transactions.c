@@ -58,9 +58,9 @@ static bool find_some(struct server *leader, const struct describe_producers_req
                       struct open_partitions *found)
 {
     struct reply reply;
-    const bool done =
-        server_call_or_complain(leader, "list producers", API_DESCRIBE_PRODUCERS, request, &reply) == STATUS_OK;
-    const struct describe_producers_response *body = done ? reply_body(&reply) : NULL;
+    const struct describe_producers_response *body =
+        server_call_or_complain(leader, "list producers", API_DESCRIBE_PRODUCERS, request, &reply);
+    const bool done = body != NULL;
 
     for (int32_t i = 0; done && i < body->topics_count; i++) {
         for (int32_t k = 0; k < body->topics[i].partitions_count; k++) {
@@ -163,7 +163,7 @@ static bool abort_in(int64_t producer_id, struct open_partition *partition)
     marker.topics = &topic;
     marker.topics_count = 1;
     done = server_call_or_complain(partition->leader, "abort the transaction", API_WRITE_TXN_MARKERS, &request,
-                                   &reply) == STATUS_OK;
+                                   &reply) != NULL;
     if (done) {
         const int16_t error = marker_error(reply_body(&reply));
 

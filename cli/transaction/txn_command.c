@@ -73,12 +73,11 @@ static void list_one(struct listing *listing, const struct describe_transactions
 static bool list_some(struct listing *listing, struct server *node, int32_t node_id, struct string *ids, int32_t count)
 {
     const struct describe_transactions_request request = {.transactional_ids = ids, .transactional_ids_count = count};
-    const struct describe_transactions_response *body;
     struct reply reply;
-    const bool done = server_call_or_complain(node, "describe transactions", API_DESCRIBE_TRANSACTIONS, &request,
-                                              &reply) == STATUS_OK;
+    const struct describe_transactions_response *body =
+        server_call_or_complain(node, "describe transactions", API_DESCRIBE_TRANSACTIONS, &request, &reply);
+    const bool done = body != NULL;
 
-    body = done ? reply_body(&reply) : NULL;
     for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
         if (body->transaction_states[i].error_code == ERROR_NONE) {
             list_one(listing, &body->transaction_states[i], node_id);
@@ -94,18 +93,13 @@ static bool list_node(struct listing *listing, struct server *node, int32_t node
     struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
     const struct list_transactions_request request = {
         .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
-    const struct list_transactions_response *body;
     struct string ids[DESCRIBED_AT_ONCE];
     int32_t count = 0;
     struct reply reply;
-    bool done =
-        server_call_or_complain(node, "list transactions", API_LIST_TRANSACTIONS, &request, &reply) == STATUS_OK;
+    const struct list_transactions_response *body =
+        server_call_or_complain(node, "list transactions", API_LIST_TRANSACTIONS, &request, &reply);
+    bool done = body != NULL && server_check(node, "list transactions", body->error_code, STRING_NULL);
 
-    body = done ? reply_body(&reply) : NULL;
-    if (done && body->error_code != ERROR_NONE) {
-        cli_server_error("cannot list transactions", node->name, body->error_code, STRING_NULL);
-        done = false;
-    }
     for (int32_t i = 0; done && i < body->transaction_states_count; i++) {
         ids[count++] = body->transaction_states[i].transactional_id;
         if (count == DESCRIBED_AT_ONCE || i + 1 == body->transaction_states_count) {
