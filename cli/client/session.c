@@ -549,6 +549,16 @@ struct server *session_node(struct session *session)
     return server != NULL && right_cluster(session, server) ? server : NULL;
 }
 
+struct server *cli_admin(struct cli *cli)
+{
+    return cli_session(cli) != NULL ? session_admin(cli->session) : NULL;
+}
+
+struct server *cli_node(struct cli *cli)
+{
+    return cli_session(cli) != NULL ? session_node(cli->session) : NULL;
+}
+
 struct server *session_metadata(struct session *session)
 {
     struct server *server = session->cli->nodes.count == 0 ? session_admin(session) : NULL;

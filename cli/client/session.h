@@ -100,6 +100,9 @@ void session_tell_why(struct session *session, const struct address_list *list, 
 struct server *session_admin(struct session *session);
 /* session_find_node; NULL as above. */
 struct server *session_node(struct session *session);
+/* session_admin and session_node of the command's session, which they create if need be. */
+struct server *cli_admin(struct cli *cli);
+struct server *cli_node(struct cli *cli);
 
 /* A server that answers Metadata: the controller if it does, else a node. NULL as above. */
 struct server *session_metadata(struct session *session);

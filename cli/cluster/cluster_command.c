@@ -99,8 +99,7 @@ static void node_rows(struct cli *cli, const struct describe_cluster_response *b
 
 int node_ls_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_node(session) : NULL;
+    struct server *server = cli_node(cli);
     struct reply cluster_reply;
     struct reply topics_reply;
     struct table table;
@@ -229,8 +228,7 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
 int quorum_command(struct cli *cli)
 {
     const char *what = "describe the quorum";
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     struct reply reply;
     int code = EXIT_FAILED;
 
@@ -341,8 +339,7 @@ static bool disk_of_node(struct cli *cli, struct server *server, int32_t node_id
 
 int disk_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_node(session) : NULL;
+    struct server *server = cli_node(cli);
     struct reply reply;
     struct table table;
     bool ok = true;
@@ -360,7 +357,7 @@ int disk_command(struct cli *cli)
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];
 
-        ok = disk_of_node(cli, server_at_host(session, node->host, node->port), node->broker_id, &table) && ok;
+        ok = disk_of_node(cli, server_at_host(cli->session, node->host, node->port), node->broker_id, &table) && ok;
     }
     cli_rows_end(cli, &table, true);
     reply_deinit(&reply);

@@ -238,10 +238,8 @@ int config_get_command(struct cli *cli)
 static int alter(struct cli *cli, const struct resource *resource,
                  struct incremental_alter_configs_request_resources_configs *configs, int32_t count)
 {
-    struct session *session = cli_session(cli);
     /* Only nodes know the limits of a group's settings. */
-    struct server *(*const find)(struct session *) = resource->type == RESOURCE_GROUP ? session_node : session_admin;
-    struct server *server = session != NULL ? find(session) : NULL;
+    struct server *server = resource->type == RESOURCE_GROUP ? cli_node(cli) : cli_admin(cli);
     struct incremental_alter_configs_request request;
     struct incremental_alter_configs_request_resources altered;
     struct reply reply;

@@ -86,9 +86,8 @@ static void free_topics(struct elect_leaders_request_topic_partitions *named, in
 
 int leader_prefer_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
-    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+    struct server *server = cli_admin(cli);
+    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
     struct elect_leaders_request request;
     struct reply topics_reply = {.done = false};
     struct reply reply = {.done = false};

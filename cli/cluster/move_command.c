@@ -262,8 +262,7 @@ int move_apply_command(struct cli *cli)
     if (read_file(name, &text)) {
         rows = read_plan(name, (struct string){(const char *)text.data, text.size}, &arena, &count, &log_dirs);
     }
-    struct session *session = rows != NULL ? cli_session(cli) : NULL;
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = rows != NULL ? cli_admin(cli) : NULL;
     const int code = server != NULL ? apply_plan(cli, server, rows, count, &log_dirs) : EXIT_FAILED;
 
     arena_deinit(&arena);
@@ -368,8 +367,7 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
 
 int move_status_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     struct reply cluster_reply = {.done = false};
     struct reply reply = {.done = false};
 
@@ -412,8 +410,7 @@ static bool named_topics_exist(struct cli *cli)
 
 int move_cancel_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     struct reply reply = {.done = false};
     struct reassignment_row *rows = NULL;
     size_t capacity = 0;

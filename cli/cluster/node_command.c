@@ -166,9 +166,8 @@ static bool wait_until_empty(struct session *session, struct server *teller, int
 int node_drain_command(struct cli *cli)
 {
     const int32_t id = node_id(cli);
-    struct session *session = id >= 0 ? cli_session(cli) : NULL;
-    struct server *server = session != NULL ? session_admin(session) : NULL;
-    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+    struct server *server = id >= 0 ? cli_admin(cli) : NULL;
+    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
 
     if (id < 0) {
         return EXIT_USAGE;
@@ -185,7 +184,7 @@ int node_drain_command(struct cli *cli)
         cli_note("node %d is draining; check the progress: millrace move status", id);
         return node_done(cli, id, "draining");
     }
-    if (!wait_until_empty(session, teller, id)) {
+    if (!wait_until_empty(cli->session, teller, id)) {
         return EXIT_FAILED;
     }
     cli_note("node %d is empty: it can be stopped, and removed with millrace node remove %d", id, id);
@@ -234,8 +233,7 @@ static bool keep_replicas(const struct cli *cli, struct server *server, int32_t 
 int node_undrain_command(struct cli *cli)
 {
     const int32_t id = node_id(cli);
-    struct session *session = id >= 0 ? cli_session(cli) : NULL;
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = id >= 0 ? cli_admin(cli) : NULL;
 
     if (id < 0) {
         return EXIT_USAGE;
@@ -274,9 +272,8 @@ static bool may_be_removed(struct server *teller, int32_t id, bool forced)
 int node_remove_command(struct cli *cli)
 {
     const int32_t id = node_id(cli);
-    struct session *session = id >= 0 ? cli_session(cli) : NULL;
-    struct server *server = session != NULL ? session_admin(session) : NULL;
-    struct server *teller = server != NULL ? session_metadata(session) : NULL;
+    struct server *server = id >= 0 ? cli_admin(cli) : NULL;
+    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
     struct unregister_broker_request request;
     struct reply reply;
     int code = EXIT_FAILED;

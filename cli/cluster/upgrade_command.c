@@ -214,8 +214,7 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
 
 int upgrade_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     struct features features = {.count = 0};
     struct reply reply = {.done = false};
     int code = EXIT_FAILED;

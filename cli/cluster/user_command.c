@@ -108,7 +108,6 @@ int user_create_command(struct cli *cli)
     const char *name = cli->arguments.values[0];
     enum sasl_mechanism mechanisms[CREDENTIALS_MAX + 1];
     char password[PASSWORD_MAX];
-    struct session *session;
     struct server *server;
     int code = EXIT_FAILED;
 
@@ -116,8 +115,7 @@ int user_create_command(struct cli *cli)
         return EXIT_USAGE;
     }
     if (password_read(cli, name, password)) {
-        session = cli_session(cli);
-        server = session != NULL ? session_admin(session) : NULL;
+        server = cli_admin(cli);
         code = server != NULL ? create(cli, server, name, password, mechanisms) : EXIT_FAILED;
     }
     explicit_bzero(password, sizeof(password));
@@ -194,8 +192,7 @@ static void print_table(struct cli *cli, const struct describe_user_scram_creden
 
 int user_ls_command(struct cli *cli)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     const struct describe_user_scram_credentials_response *body;
     struct reply reply;
 
@@ -243,8 +240,7 @@ static bool collect(const struct server *server, const struct describe_user_scra
 int user_delete_command(struct cli *cli)
 {
     const int count = cli->arguments.value_count;
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
     const struct describe_user_scram_credentials_response *body;
     struct alter_user_scram_credentials_request request;
     struct reply reply;

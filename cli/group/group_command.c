@@ -62,8 +62,7 @@ bool groups_each(struct cli *cli,
                  void (*each)(void *context, const struct list_groups_response_groups *group, int32_t node_id),
                  void *context)
 {
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_node(session) : NULL;
+    struct server *server = cli_node(cli);
     struct reply nodes;
     bool done = true;
 
@@ -79,7 +78,7 @@ bool groups_each(struct cli *cli,
         if (cluster->brokers[i].is_fenced) {
             continue; /* its groups have moved */
         }
-        node = server_at_host(session, cluster->brokers[i].host, cluster->brokers[i].port);
+        node = server_at_host(cli->session, cluster->brokers[i].host, cluster->brokers[i].port);
         if (node == NULL || !server_wait(node, cli->timeout_ms)) {
             cli_error("cannot list the groups of node %d: it does not respond", cluster->brokers[i].broker_id);
             done = false;
@@ -128,8 +127,7 @@ static void list_one(void *context, const struct list_groups_response_groups *gr
 int group_ls_command(struct cli *cli)
 {
     struct listing listing = {.cli = cli};
-    struct session *session = cli_session(cli);
-    struct server *node = session != NULL ? session_node(session) : NULL;
+    struct server *node = cli_node(cli);
     bool complete;
     bool done;
 

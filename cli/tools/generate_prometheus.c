@@ -244,7 +244,6 @@ int generate_prometheus_command(struct cli *cli)
     const char *cluster = given != NULL ? given : "millrace";
     const struct describe_cluster_response *nodes;
     struct reply reply = {.done = false};
-    struct session *session;
     struct server *server;
     struct buffer text;
     bool done = false;
@@ -254,8 +253,7 @@ int generate_prometheus_command(struct cli *cli)
         cli_hint("use letters, digits, - and _");
         return EXIT_USAGE;
     }
-    session = cli_session(cli);
-    server = session != NULL ? session_node(session) : NULL;
+    server = cli_node(cli);
     if (server == NULL) {
         return EXIT_FAILED;
     }

@@ -100,8 +100,7 @@ int topic_create_command(struct cli *cli)
         memory_free(configs);
         return EXIT_USAGE;
     }
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
 
     if (server == NULL) {
         memory_free(configs);
@@ -123,7 +122,7 @@ int topic_create_command(struct cli *cli)
     if (server_call_or_complain(server, "create topics", API_CREATE_TOPICS, &request, &reply) != NULL) {
         code = print_created(cli, server, reply_body(&reply));
         if (code == EXIT_DONE && !request.validate_only) {
-            cluster_settle(session, cli->arguments.values, request.topics_count, true);
+            cluster_settle(cli->session, cli->arguments.values, request.topics_count, true);
         }
     }
     reply_deinit(&reply);
@@ -283,8 +282,7 @@ int topic_grow_command(struct cli *cli)
         cli_error("topic grow needs --partitions N, the new total");
         return EXIT_USAGE;
     }
-    struct session *session = cli_session(cli);
-    struct server *server = session != NULL ? session_admin(session) : NULL;
+    struct server *server = cli_admin(cli);
 
     if (server == NULL) {
         return EXIT_FAILED;
