@@ -56,6 +56,9 @@ void cli_note(const char *format, ...) PRINTF_LIKE(1, 2);
 void cli_question(const char *format, ...) PRINTF_LIKE(1, 2);
 /* What a server refused: `what` failed at `where` with Kafka's `code`; `message` is the server's text, may be null. */
 void cli_server_error(const char *what, const char *where, int16_t code, struct string message);
+/* cli_server_error about one partition: "cannot ACTION TOPIC-PARTITION: ...". */
+void cli_partition_error(const char *action, struct string topic, int32_t partition, const char *where, int16_t code,
+                         struct string message);
 
 /* The value of an integer option or `otherwise`. False after an error line if it is no number in [min, max]. */
 MUST_USE bool cli_option_integer(const struct cli *cli, const char *name, int64_t min, int64_t max, int64_t otherwise,

@@ -156,3 +156,12 @@ void cli_server_error(const char *what, const char *where, int16_t code, struct 
               STRING_ARGS(message));
     cli_hint("%s", advice != NULL ? advice->advice : "upgrade this program, which does not know this error code");
 }
+
+void cli_partition_error(const char *action, struct string topic, int32_t partition, const char *where, int16_t code,
+                         struct string message)
+{
+    char what[320];
+
+    snprintf(what, sizeof(what), "cannot %s %.*s-%d", action, STRING_ARGS(topic), partition);
+    cli_server_error(what, where, code, message);
+}

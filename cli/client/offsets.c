@@ -193,12 +193,9 @@ bool offsets_list(struct session *session, struct routes *routes, const int32_t 
         }
         if ((question.code != ERROR_NONE && !kafka_error_retriable(question.code)) ||
             env_now_ns(session->env) > deadline) {
-            char what[320];
-
-            snprintf(what, sizeof(what), "cannot find offsets of %.*s-%d", STRING_ARGS(routes->topic),
-                     question.failed_partition);
-            cli_server_error(what, question.where[0] != '\0' ? question.where : "the metadata", question.code,
-                             STRING_NULL);
+            cli_partition_error("find offsets of", routes->topic, question.failed_partition,
+                                question.where[0] != '\0' ? question.where : "the metadata", question.code,
+                                STRING_NULL);
             return false;
         }
         session_sleep(session, POLL_MS);

@@ -6,7 +6,6 @@
 #include "wire/elect_leaders.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 struct outcome {
     int64_t elected;
@@ -18,15 +17,13 @@ static void tell_partition(const struct server *server, struct string topic,
                            const struct elect_leaders_response_replica_election_results_partition_result *row,
                            struct outcome *outcome)
 {
-    char what[300];
-
     if (row->error_code == ERROR_NONE) {
         outcome->elected++;
     } else if (row->error_code == ERROR_ELECTION_NOT_NEEDED) {
         outcome->unneeded++;
     } else {
-        snprintf(what, sizeof(what), "cannot elect a leader for %.*s-%d", STRING_ARGS(topic), row->partition_id);
-        cli_server_error(what, server->name, row->error_code, row->error_message);
+        cli_partition_error("elect a leader for", topic, row->partition_id, server->name, row->error_code,
+                            row->error_message);
         outcome->failed++;
     }
 }

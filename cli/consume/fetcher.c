@@ -8,7 +8,6 @@
 #include "wire/fetch.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <time.h>
 
 #define RETRY_NS (100 * NS_PER_MS)
@@ -131,7 +130,6 @@ void consume_find_lost(struct consume *consume)
 static void partition_failed(struct fetch_call *fetch, struct consume_partition *partition, int16_t code)
 {
     struct consume *consume = fetch->consume;
-    char what[320];
 
     partition->code = code;
     if (code == ERROR_OFFSET_OUT_OF_RANGE) {
@@ -140,8 +138,7 @@ static void partition_failed(struct fetch_call *fetch, struct consume_partition 
         partition->retry_ns = env_now_ns(consume->session->env) + RETRY_NS;
         consume->stale = true;
     } else {
-        snprintf(what, sizeof(what), "cannot read %.*s-%d", STRING_ARGS(consume->routes.topic), partition->index);
-        cli_server_error(what, fetch->server->name, code, STRING_NULL);
+        cli_partition_error("read", consume->routes.topic, partition->index, fetch->server->name, code, STRING_NULL);
         consume->failed = true;
     }
 }

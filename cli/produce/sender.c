@@ -8,8 +8,6 @@
 #include "wire/init_producer_id.h"
 #include "wire/produce.h"
 
-#include <stdio.h>
-
 #define IDENTITY_POLL_MS 100
 /* Somebody who sees nothing happen for longer wants to know why. */
 #define WAITING_TOLD_NS (3 * NS_PER_SECOND)
@@ -27,11 +25,8 @@ struct produce_call {
 void produce_complain(struct produce *produce, int32_t partition, const char *where, int16_t code,
                       struct string message)
 {
-    char what[320];
-
     if (produce->complaints++ < PRODUCE_COMPLAINTS_MAX) {
-        snprintf(what, sizeof(what), "cannot write to %.*s-%d", STRING_ARGS(produce->routes.topic), partition);
-        cli_server_error(what, where, code, message);
+        cli_partition_error("write to", produce->routes.topic, partition, where, code, message);
     }
 }
 

@@ -8,7 +8,6 @@
 #include "wire/delete_records.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #define TOPIC_PATIENCE_MS 5000
 #define OFFSET_HIGH_WATERMARK (-1)
@@ -26,11 +25,10 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
                           const char *where)
 {
     struct json_writer *json = &trim->cli->writer;
-    char what[320];
 
     if (answer->error_code != ERROR_NONE) {
-        snprintf(what, sizeof(what), "cannot trim %.*s-%d", STRING_ARGS(trim->routes.topic), answer->partition_index);
-        cli_server_error(what, where, answer->error_code, STRING_NULL);
+        cli_partition_error("trim", trim->routes.topic, answer->partition_index, where, answer->error_code,
+                            STRING_NULL);
         trim->failed = true;
     }
     if (trim->cli->json) {

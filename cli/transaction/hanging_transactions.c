@@ -7,11 +7,8 @@
 #include "wire/describe_producers.h"
 #include "wire/write_txn_markers.h"
 
-#include <stdio.h>
-
 /* Partitions in one DescribeProducers request, whose response has a limit on the producers that it names. */
 #define PARTITIONS_PER_REQUEST 64
-#define WHAT_MAX 320
 
 struct open_partition {
     struct server *leader;
@@ -21,20 +18,13 @@ struct open_partition {
     int32_t coordinator_epoch;
 };
 
-static void complain(const char *action, struct string topic, int32_t index, const struct server *leader, int16_t error)
-{
-    char what[WHAT_MAX];
-
-    (void)snprintf(what, sizeof(what), "cannot %s %.*s-%d", action, STRING_ARGS(topic), index);
-    cli_server_error(what, leader->name, error, STRING_NULL);
-}
-
 static void take_partition(struct server *leader, struct string topic,
                            const struct describe_producers_response_topics_partitions *partition,
                            struct open_partitions *found)
 {
     if (partition->error_code != ERROR_NONE) {
-        complain("list the producers of", topic, partition->partition_index, leader, partition->error_code);
+        cli_partition_error("list the producers of", topic, partition->partition_index, leader->name,
+                            partition->error_code, STRING_NULL);
         found->incomplete = true;
     }
     for (int32_t i = 0; i < partition->active_producers_count; i++) {
@@ -171,7 +161,8 @@ static bool abort_in(int64_t producer_id, struct open_partition *partition)
         done = error == ERROR_NONE || error == ERROR_INVALID_PRODUCER_EPOCH ||
                error == ERROR_TRANSACTION_COORDINATOR_FENCED;
         if (!done) {
-            complain("abort the transaction in", topic.name, partition->index, partition->leader, error);
+            cli_partition_error("abort the transaction in", topic.name, partition->index, partition->leader->name,
+                                error, STRING_NULL);
         }
     }
     reply_deinit(&reply);
