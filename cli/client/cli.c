@@ -91,13 +91,26 @@ void cli_table_end(struct cli *cli, struct table *table)
     table_deinit(table);
 }
 
-void cli_rows_begin(struct cli *cli, const char *name, const char *columns, struct table *table)
+void cli_list_begin(struct cli *cli, const char *name)
 {
-    table_init(table, columns);
     if (cli->json) {
         json_name(cli_json_begin(cli), name);
         json_begin_array(&cli->writer);
     }
+}
+
+void cli_list_end(struct cli *cli)
+{
+    if (cli->json) {
+        json_end_array(&cli->writer);
+        cli_json_end(cli);
+    }
+}
+
+void cli_rows_begin(struct cli *cli, const char *name, const char *columns, struct table *table)
+{
+    table_init(table, columns);
+    cli_list_begin(cli, name);
 }
 
 void cli_rows_end(struct cli *cli, struct table *table, bool whole)
@@ -107,8 +120,7 @@ void cli_rows_end(struct cli *cli, struct table *table, bool whole)
         return;
     }
     if (whole) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
+        cli_list_end(cli);
     }
     table_deinit(table);
 }

@@ -67,6 +67,9 @@ MUST_USE bool cli_option_integer(const struct cli *cli, const char *name, int64_
 /* JSON results: begin writes {"_command": ..., "_version": 1 and leaves the object open for members. */
 struct json_writer *cli_json_begin(struct cli *cli);
 void cli_json_end(struct cli *cli);
+/* A JSON result that is one array, which the caller fills. Both do nothing unless JSON is wanted. */
+void cli_list_begin(struct cli *cli, const char *name);
+void cli_list_end(struct cli *cli);
 /* Prints a table and frees it. */
 void cli_table_end(struct cli *cli, struct table *table);
 /* A result of many rows: a table with these columns or, in JSON, an array of that name, which the caller fills. */

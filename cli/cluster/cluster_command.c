@@ -211,14 +211,12 @@ static void print_quorum(struct cli *cli, const struct describe_quorum_response_
         json_member_number(json, "high_watermark", quorum->high_watermark);
         json_name(json, "members");
         json_begin_array(json);
-        quorum_rows(cli, quorum, &table);
-        json_end_array(json);
-        cli_json_end(cli);
-        table_deinit(&table);
-        return;
     }
     quorum_rows(cli, quorum, &table);
-    cli_table_end(cli, &table);
+    cli_rows_end(cli, &table, true);
+    if (cli->json) {
+        return;
+    }
     buffer_append_format(&cli->text, "\nLeader %d since epoch %d, committed up to offset %" PRId64 "\n",
                          quorum->leader_id,
                          quorum->leader_epoch, quorum->high_watermark);
@@ -429,12 +427,6 @@ int api_command(struct cli *cli)
         table_cell(&table, "%d", body->api_keys[i].max_version);
         table_cell(&table, used >= 0 ? "%d" : "-", used);
     }
-    if (cli->json) {
-        json_end_array(json);
-        cli_json_end(cli);
-        table_deinit(&table);
-    } else {
-        cli_table_end(cli, &table);
-    }
+    cli_rows_end(cli, &table, true);
     return EXIT_DONE;
 }

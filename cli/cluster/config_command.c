@@ -146,11 +146,7 @@ static void print_configs(struct cli *cli, const struct describe_configs_respons
     struct json_writer *json = &cli->writer;
     struct table table;
 
-    table_init(&table, "KEY SOURCE VALUE");
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "configs");
-        json_begin_array(json);
-    }
+    cli_rows_begin(cli, "configs", "KEY SOURCE VALUE", &table);
     for (int32_t i = 0; i < result->configs_count; i++) {
         const struct describe_configs_response_results_configs *config = &result->configs[i];
 
@@ -170,18 +166,10 @@ static void print_configs(struct cli *cli, const struct describe_configs_respons
         table_cell(&table, "%s", source_name(config->config_source));
         table_string(&table, config->value.data != NULL ? config->value : STRING("(hidden)"));
     }
-    if (cli->json) {
-        json_end_array(json);
-        cli_json_end(cli);
-        table_deinit(&table);
-    } else if (table_rows(&table) == 0 && named) {
-        table_deinit(&table);
-    } else if (table_rows(&table) == 0) {
+    if (!cli->json && !named && table_rows(&table) == 0) {
         cli_note("all settings have their default values; list them with --all");
-        table_deinit(&table);
-    } else {
-        cli_table_end(cli, &table);
     }
+    cli_rows_end(cli, &table, cli->json || table_rows(&table) > 0);
 }
 
 int config_get_command(struct cli *cli)

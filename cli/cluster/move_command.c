@@ -345,21 +345,12 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
     struct reassignment_progress *progress = reassignments_measure(cli, cluster, body, &count);
     struct table table;
 
-    table_init(&table, "TOPIC PARTITION> REPLICAS JOINING LEAVING COPIED>");
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "moves");
-        json_begin_array(&cli->writer);
-    }
+    cli_rows_begin(cli, "moves", "TOPIC PARTITION> REPLICAS JOINING LEAVING COPIED>", &table);
     status_rows(cli, &table, body, progress);
-    if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-        table_deinit(&table);
-    } else if (count == 0) {
+    cli_rows_end(cli, &table, cli->json || count > 0);
+    if (!cli->json && count == 0) {
         cli_note("no reassignment is in progress");
-        table_deinit(&table);
-    } else {
-        cli_table_end(cli, &table);
+    } else if (!cli->json) {
         tell_time_left(cli, cluster, body, sum_up(progress, count));
     }
     memory_free(progress);

@@ -147,27 +147,20 @@ static void print_features(struct cli *cli, const struct features *features)
 {
     struct table table;
 
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "features");
-        json_begin_array(&cli->writer);
-        for (int i = 0; i < features->count; i++) {
+    cli_rows_begin(cli, "features", "FEATURE LEVEL> POSSIBLE>", &table);
+    for (int i = 0; i < features->count; i++) {
+        if (cli->json) {
             json_begin_object(&cli->writer);
             json_member_string(&cli->writer, "name", features->list[i].name);
             json_member_number(&cli->writer, "level", features->list[i].level);
             json_member_number(&cli->writer, "possible", features->list[i].level_max);
             json_end_object(&cli->writer);
         }
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-        return;
-    }
-    table_init(&table, "FEATURE LEVEL> POSSIBLE>");
-    for (int i = 0; i < features->count; i++) {
         table_string(&table, features->list[i].name);
         table_cell(&table, "%d", features->list[i].level);
         table_cell(&table, "%d", features->list[i].level_max);
     }
-    cli_table_end(cli, &table);
+    cli_rows_end(cli, &table, true);
 }
 
 /* How many levels there are to raise; `updates` has room for all features. */

@@ -149,10 +149,9 @@ static const char *mechanism_name(int8_t mechanism)
 
 static void print_json(struct cli *cli, const struct describe_user_scram_credentials_response *body)
 {
-    struct json_writer *json = cli_json_begin(cli);
+    struct json_writer *json = &cli->writer;
 
-    json_name(json, "users");
-    json_begin_array(json);
+    cli_list_begin(cli, "users");
     for (int32_t i = 0; i < body->results_count; i++) {
         json_begin_object(json);
         json_member_string(json, "name", body->results[i].user);
@@ -167,8 +166,7 @@ static void print_json(struct cli *cli, const struct describe_user_scram_credent
         json_end_array(json);
         json_end_object(json);
     }
-    json_end_array(json);
-    cli_json_end(cli);
+    cli_list_end(cli);
 }
 
 static void print_table(struct cli *cli, const struct describe_user_scram_credentials_response *body)

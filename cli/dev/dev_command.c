@@ -255,13 +255,7 @@ int dev_status_command(struct cli *cli)
         table_cell(&table, DEV_HOST ":%u", member->port);
         table_cell(&table, "%s", log);
     }
-    if (json != NULL) {
-        json_end_array(json);
-        cli_json_end(cli);
-        table_deinit(&table);
-    } else {
-        cli_table_end(cli, &table);
-    }
+    cli_rows_end(cli, &table, true);
     return all ? EXIT_DONE : EXIT_FAILED;
 }
 
@@ -396,10 +390,9 @@ static void write_tail_json(struct json_writer *json, const char *path, int64_t 
 static void print_logs_json(struct cli *cli, const struct dev_cluster *cluster, const struct dev_member *only,
                             int64_t lines)
 {
-    struct json_writer *json = cli_json_begin(cli);
+    struct json_writer *json = &cli->writer;
 
-    json_name(json, "members");
-    json_begin_array(json);
+    cli_list_begin(cli, "members");
     for (size_t i = 0; i < cluster->member_count; i++) {
         const struct dev_member *member = &cluster->members[i];
         char log[DEV_PATH_MAX];
@@ -418,8 +411,7 @@ static void print_logs_json(struct cli *cli, const struct dev_cluster *cluster, 
         json_end_array(json);
         json_end_object(json);
     }
-    json_end_array(json);
-    cli_json_end(cli);
+    cli_list_end(cli);
 }
 
 int dev_logs_command(struct cli *cli)

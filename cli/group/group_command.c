@@ -173,10 +173,7 @@ int group_delete_command(struct cli *cli)
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "groups");
-        json_begin_array(&cli->writer);
-    }
+    cli_list_begin(cli, "groups");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         struct string name = string_of(cli->arguments.values[i]);
         const struct delete_groups_request request = {.groups_names = &name, .groups_names_count = 1};
@@ -192,9 +189,6 @@ int group_delete_command(struct cli *cli)
         code = deleted ? code : EXIT_FAILED;
         reply_deinit(&reply);
     }
-    if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-    }
+    cli_list_end(cli);
     return code;
 }

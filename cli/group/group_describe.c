@@ -284,16 +284,10 @@ int group_describe_command(struct cli *cli)
 {
     int code = EXIT_DONE;
 
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "groups");
-        json_begin_array(&cli->writer);
-    }
+    cli_list_begin(cli, "groups");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         code = describe_one(cli, string_of(cli->arguments.values[i])) ? code : EXIT_FAILED;
     }
-    if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-    }
+    cli_list_end(cli);
     return code;
 }

@@ -35,35 +35,26 @@ static void describe_json(struct json_writer *json, int16_t code)
     json_member_text(json, "advice", advice->advice);
 }
 
-static void explain_all_json(struct cli *cli)
-{
-    struct json_writer *json = cli_json_begin(cli);
-
-    json_name(json, "errors");
-    json_begin_array(json);
-#define X(name, code, retriable)                                                                                       \
-    json_begin_object(json);                                                                                           \
-    describe_json(json, code);                                                                                         \
-    json_end_object(json);
-    KAFKA_ERROR_LIST(X)
-#undef X
-    json_end_array(json);
-    cli_json_end(cli);
-}
-
 static void explain_all(struct cli *cli)
 {
+#define X(name, code, retriable) code,
+    static const int16_t codes[] = {KAFKA_ERROR_LIST(X)};
+#undef X
     struct table table;
 
-    table_init(&table, "CODE> NAME RETRIABLE MEANING");
-#define X(name, code, retriable)                                                                                       \
-    table_cell(&table, "%d", code);                                                                                    \
-    table_cell(&table, "%s", #name);                                                                                   \
-    table_cell(&table, "%s", (retriable) ? "yes" : "no");                                                              \
-    table_cell(&table, "%s", advice_find(code)->meaning);
-    KAFKA_ERROR_LIST(X)
-#undef X
-    cli_table_end(cli, &table);
+    cli_rows_begin(cli, "errors", "CODE> NAME RETRIABLE MEANING", &table);
+    for (size_t i = 0; i < ARRAY_COUNT(codes); i++) {
+        if (cli->json) {
+            json_begin_object(&cli->writer);
+            describe_json(&cli->writer, codes[i]);
+            json_end_object(&cli->writer);
+        }
+        table_cell(&table, "%d", codes[i]);
+        table_cell(&table, "%s", kafka_error_name(codes[i]));
+        table_cell(&table, "%s", kafka_error_retriable(codes[i]) ? "yes" : "no");
+        table_cell(&table, "%s", advice_find(codes[i])->meaning);
+    }
+    cli_rows_end(cli, &table, true);
 }
 
 int explain_command(struct cli *cli)
@@ -71,7 +62,7 @@ int explain_command(struct cli *cli)
     int16_t code;
 
     if (cli->arguments.value_count == 0) {
-        (cli->json ? explain_all_json : explain_all)(cli);
+        explain_all(cli);
         return EXIT_DONE;
     }
     if (!error_parse(cli->arguments.values[0], &code)) {

@@ -237,17 +237,13 @@ static int walk_files(struct cli *cli, bool dump)
 
     walk.records = dump && arguments_has(&cli->arguments, "records");
     buffer_init(&walk.scratch);
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "files");
-        json_begin_array(&cli->writer);
-    }
+    cli_list_begin(cli, "files");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         walk.path = cli->arguments.values[i];
         ok = walk_file(&walk) && ok;
     }
     if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
+        cli_list_end(cli);
     } else {
         (void)cli_print(buffer_bytes(&cli->text));
     }

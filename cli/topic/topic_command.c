@@ -41,13 +41,10 @@ static int print_created(struct cli *cli, const struct server *server, const str
 {
     const bool keep = arguments_has(&cli->arguments, "if-not-exists");
     const bool dry = arguments_has(&cli->arguments, "dry-run");
-    struct json_writer *json = cli->json ? cli_json_begin(cli) : NULL;
+    struct json_writer *json = &cli->writer;
     int code = EXIT_DONE;
 
-    if (json != NULL) {
-        json_name(json, "topics");
-        json_begin_array(json);
-    }
+    cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct create_topics_response_topics *topic = &body->topics[i];
         const bool exists = topic->error_code == ERROR_TOPIC_ALREADY_EXISTS && keep;
@@ -59,7 +56,7 @@ static int print_created(struct cli *cli, const struct server *server, const str
             cli_server_error(what, server->name, topic->error_code, topic->error_message);
             code = EXIT_FAILED;
         }
-        if (json != NULL) {
+        if (cli->json) {
             json_begin_object(json);
             json_member_string(json, "name", topic->name);
             json_member_text(json, "error", topic->error_code != 0 ? kafka_error_name(topic->error_code) : NULL);
@@ -77,10 +74,7 @@ static int print_created(struct cli *cli, const struct server *server, const str
                      topic->replication_factor == 1 ? "" : "s");
         }
     }
-    if (json != NULL) {
-        json_end_array(json);
-        cli_json_end(cli);
-    }
+    cli_list_end(cli);
     return code;
 }
 

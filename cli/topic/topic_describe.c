@@ -276,10 +276,7 @@ int topic_describe_command(struct cli *cli)
         reply_deinit(&reply);
         return EXIT_FAILED;
     }
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "topics");
-        json_begin_array(&cli->writer);
-    }
+    cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct metadata_response_topics *topic = &body->topics[i];
         char what[300];
@@ -292,10 +289,7 @@ int topic_describe_command(struct cli *cli)
         }
         describe_topic(cli, topic);
     }
-    if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-    }
+    cli_list_end(cli);
     reply_deinit(&reply);
     return code;
 }

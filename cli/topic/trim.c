@@ -81,10 +81,7 @@ static void trim_leader(struct trim *trim, int32_t leader_id)
 
 static void trim_all(struct trim *trim)
 {
-    if (trim->cli->json) {
-        json_name(cli_json_begin(trim->cli), "partitions");
-        json_begin_array(&trim->cli->writer);
-    }
+    cli_list_begin(trim->cli, "partitions");
     for (size_t i = 0; i < trim->routes.node_count; i++) {
         trim_leader(trim, trim->routes.nodes[i].id);
     }
@@ -96,10 +93,7 @@ static void trim_all(struct trim *trim)
             print_trimmed(trim, &missing, "the metadata");
         }
     }
-    if (trim->cli->json) {
-        json_end_array(&trim->cli->writer);
-        cli_json_end(trim->cli);
-    }
+    cli_list_end(trim->cli);
 }
 
 int topic_trim_command(struct cli *cli)

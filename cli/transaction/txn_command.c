@@ -244,10 +244,7 @@ int txn_abort_command(struct cli *cli)
                                     cli->arguments.value_count == 1 ? "" : "s")) {
         return EXIT_FAILED;
     }
-    if (cli->json) {
-        json_name(cli_json_begin(cli), "transactions");
-        json_begin_array(&cli->writer);
-    }
+    cli_list_begin(cli, "transactions");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         const struct string id = string_of(cli->arguments.values[i]);
         const bool aborted = abort_if_open(session, id);
@@ -262,9 +259,6 @@ int txn_abort_command(struct cli *cli)
         }
         code = aborted ? code : EXIT_FAILED;
     }
-    if (cli->json) {
-        json_end_array(&cli->writer);
-        cli_json_end(cli);
-    }
+    cli_list_end(cli);
     return code;
 }
