@@ -125,73 +125,42 @@ int topic_create_command(struct cli *cli)
     return code;
 }
 
-/* One line of result per item of a change that has nothing more to tell. */
-static void print_items(struct cli *cli, const char *list, const char *done, const struct string *names,
-                        const int16_t *codes,
-                        const struct string *messages, int32_t count)
-{
-    if (!cli->json) {
-        for (int32_t i = 0; i < count; i++) {
-            if (codes[i] == ERROR_NONE) {
-                cli_note("%.*s %s", STRING_ARGS(names[i]), done);
-            }
-        }
-        return;
-    }
-    struct json_writer *json = cli_json_begin(cli);
-
-    json_name(json, list);
-    json_begin_array(json);
-    for (int32_t i = 0; i < count; i++) {
-        json_begin_object(json);
-        json_member_string(json, "name", names[i]);
-        json_member_text(json, "error", codes[i] != ERROR_NONE ? kafka_error_name(codes[i]) : NULL);
-        json_member_string(json, "message", messages[i]);
-        json_end_object(json);
-    }
-    json_end_array(json);
-    cli_json_end(cli);
-}
-
-struct item_lists {
-    struct string *names;
-    int16_t *codes;
-    struct string *messages;
+/* The outcome for one topic of a change that has nothing else to report. */
+struct topic_result {
+    struct string name;
+    int16_t code;
+    struct string message;
 };
 
-static struct item_lists item_lists_make(int32_t count)
+/* Prints error lines, then the results; EXIT_FAILED if any topic failed. */
+static int print_results(struct cli *cli, const struct server *server, const char *verb, const char *done,
+                         const struct topic_result *results, int32_t count)
 {
-    return (struct item_lists){
-        .names = memory_alloc_zero((size_t)count + 1, sizeof(struct string)),
-        .codes = memory_alloc_zero((size_t)count + 1, sizeof(int16_t)),
-        .messages = memory_alloc_zero((size_t)count + 1, sizeof(struct string)),
-    };
-}
-
-static void item_lists_free(struct item_lists *lists)
-{
-    memory_free(lists->names);
-    memory_free(lists->codes);
-    memory_free(lists->messages);
-}
-
-/* Prints error lines, then the results; EXIT_FAILED if any item failed. */
-static int finish_items(struct cli *cli, const struct server *server, const char *verb, const char *done,
-                        struct item_lists *lists, int32_t count)
-{
+    struct json_writer *json = &cli->writer;
     int code = EXIT_DONE;
 
     for (int32_t i = 0; i < count; i++) {
-        if (lists->codes[i] != ERROR_NONE) {
+        if (results[i].code != ERROR_NONE) {
             char what[300];
 
-            snprintf(what, sizeof(what), "cannot %s topic %.*s", verb, STRING_ARGS(lists->names[i]));
-            cli_server_error(what, server->name, lists->codes[i], lists->messages[i]);
+            snprintf(what, sizeof(what), "cannot %s topic %.*s", verb, STRING_ARGS(results[i].name));
+            cli_server_error(what, server->name, results[i].code, results[i].message);
             code = EXIT_FAILED;
         }
     }
-    print_items(cli, "topics", done, lists->names, lists->codes, lists->messages, count);
-    item_lists_free(lists);
+    cli_list_begin(cli, "topics");
+    for (int32_t i = 0; i < count; i++) {
+        if (cli->json) {
+            json_begin_object(json);
+            json_member_string(json, "name", results[i].name);
+            json_member_text(json, "error", results[i].code != ERROR_NONE ? kafka_error_name(results[i].code) : NULL);
+            json_member_string(json, "message", results[i].message);
+            json_end_object(json);
+        } else if (results[i].code == ERROR_NONE) {
+            cli_note("%.*s %s", STRING_ARGS(results[i].name), done);
+        }
+    }
+    cli_list_end(cli);
     return code;
 }
 
@@ -243,14 +212,14 @@ int topic_delete_command(struct cli *cli)
     }
     if (server_call_or_complain(server, "delete topics", API_DELETE_TOPICS, &request, &reply) != NULL) {
         const struct delete_topics_response *body = reply_body(&reply);
-        struct item_lists lists = item_lists_make(body->responses_count);
+        struct topic_result *results = memory_alloc_zero((size_t)body->responses_count + 1, sizeof(*results));
 
         for (int32_t i = 0; i < body->responses_count; i++) {
-            lists.names[i] = body->responses[i].name;
-            lists.codes[i] = body->responses[i].error_code;
-            lists.messages[i] = body->responses[i].error_message;
+            results[i] = (struct topic_result){body->responses[i].name, body->responses[i].error_code,
+                                               body->responses[i].error_message};
         }
-        code = finish_items(cli, server, "delete", "deleted", &lists, body->responses_count);
+        code = print_results(cli, server, "delete", "deleted", results, body->responses_count);
+        memory_free(results);
         if (code == EXIT_DONE) {
             cluster_settle(session, cli->arguments.values, count, false);
         }
@@ -292,15 +261,15 @@ int topic_grow_command(struct cli *cli)
     request.validate_only = arguments_has(&cli->arguments, "dry-run");
     if (server_call_or_complain(server, "add partitions", API_CREATE_PARTITIONS, &request, &reply) != NULL) {
         const struct create_partitions_response *body = reply_body(&reply);
-        struct item_lists lists = item_lists_make(body->results_count);
+        struct topic_result *results = memory_alloc_zero((size_t)body->results_count + 1, sizeof(*results));
 
         for (int32_t i = 0; i < body->results_count; i++) {
-            lists.names[i] = body->results[i].name;
-            lists.codes[i] = body->results[i].error_code;
-            lists.messages[i] = body->results[i].error_message;
+            results[i] = (struct topic_result){body->results[i].name, body->results[i].error_code,
+                                               body->results[i].error_message};
         }
-        code = finish_items(cli, server, "add partitions to", request.validate_only ? "can be expanded" : "expanded",
-                            &lists, body->results_count);
+        code = print_results(cli, server, "add partitions to", request.validate_only ? "can be expanded" : "expanded",
+                             results, body->results_count);
+        memory_free(results);
     }
     reply_deinit(&reply);
     return code;
