@@ -322,17 +322,24 @@ void server_complain(const struct server *server, const char *what, enum status 
     }
 }
 
+void server_complain_call(const struct server *server, const char *what, int16_t key, const struct reply *reply)
+{
+    if (reply->call.status == STATUS_UNSUPPORTED) {
+        server_complain_missing(server, what, key);
+    } else {
+        server_complain(server, what, reply->call.status);
+    }
+}
+
 const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                     struct reply *reply)
 {
-    const enum status status = server_call(server, key, VERSION_ANY, request, reply);
+    const void *body = server_query(server, key, request, reply);
 
-    if (status == STATUS_UNSUPPORTED) {
-        server_complain_missing(server, what, key);
-    } else if (status != STATUS_OK) {
-        server_complain(server, what, status);
+    if (body == NULL) {
+        server_complain_call(server, what, key, reply);
     }
-    return status == STATUS_OK ? reply_body(reply) : NULL;
+    return body;
 }
 
 bool server_check(const struct server *server, const char *what, int16_t code, struct string message)

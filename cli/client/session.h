@@ -111,6 +111,8 @@ struct server *session_metadata(struct session *session);
 void server_complain_missing(const struct server *server, const char *what, int16_t key);
 /* Error line: "cannot WHAT: SERVER: cause", for a call that ended with `status`. */
 void server_complain(const struct server *server, const char *what, enum status status);
+/* Whichever of the two fits a call of API `key` that has failed. */
+void server_complain_call(const struct server *server, const char *what, int16_t key, const struct reply *reply);
 /* server_query that has printed its error line, "cannot WHAT: ...", when it returns NULL. */
 MUST_USE const void *server_call_or_complain(struct server *server, const char *what, int16_t key, const void *request,
                                              struct reply *reply);

@@ -1,6 +1,6 @@
 /* millrace node ls, quorum, disk, api: tables of what servers say of themselves. */
 #include "cli/client/cluster.h"
-#include "cli/client/drained.h"
+#include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
@@ -10,7 +10,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <time.h>
-
 
 /* How many partitions a node leads and holds. */
 struct node_load {
@@ -35,25 +34,6 @@ static struct node_load node_load(const struct metadata_response *topics, int32_
     return load;
 }
 
-/* The response for drained_in, or NULL if the server gives none: the list of nodes is useful without it. */
-static const struct describe_configs_response *describe_drained(struct server *server,
-                                                                const struct describe_cluster_response *nodes,
-                                                                struct reply *reply)
-{
-    struct describe_configs_request request;
-    struct arena arena;
-
-    arena_init(&arena, SIZE_MAX);
-    drained_request_init(&request, &arena, nodes->brokers_count > 0 ? (size_t)nodes->brokers_count : 0);
-    for (int32_t i = 0; i < nodes->brokers_count; i++) {
-        drained_request_add(&request, &arena, nodes->brokers[i].broker_id);
-    }
-    const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, reply);
-
-    arena_deinit(&arena);
-    return body;
-}
-
 static const char *node_state(bool fenced, bool cordoned, int64_t replicas)
 {
     if (fenced) {
@@ -74,7 +54,7 @@ static void node_rows(struct cli *cli, const struct describe_cluster_response *b
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];
         const struct node_load load = node_load(topics, node->broker_id);
-        const bool cordoned = configs != NULL && drained_in(configs, node->broker_id);
+        const bool cordoned = configs != NULL && configs_drained(configs, node->broker_id);
 
         if (cli->json) {
             json_begin_object(json);
@@ -112,8 +92,9 @@ int node_ls_command(struct cli *cli)
     const struct metadata_response *topics = cluster_topics(server, NULL, 0, &topics_reply);
 
     if (body != NULL) {
-        struct reply configs_reply = {.done = false};
-        const struct describe_configs_response *configs = describe_drained(server, body, &configs_reply);
+        struct reply configs_reply;
+        /* The list of nodes is useful without it. */
+        const struct describe_configs_response *configs = configs_describe_cordons(server, body, &configs_reply);
 
         code = EXIT_DONE;
         cli_rows_begin(cli, "nodes", "ID> ADDRESS STATE LEADS> HOLDS> RACK", &table);

@@ -3,20 +3,14 @@
  *
  *     topic NAME   group NAME   node ID   cluster */
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/text/text.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "wire/describe_configs.h"
-#include "wire/incremental_alter_configs.h"
 
 #include <stdio.h>
 
-#define RESOURCE_TOPIC 2
-#define RESOURCE_NODE 4
-#define RESOURCE_GROUP 32
-#define OPERATION_SET 0
-#define OPERATION_UNSET 1
 #define SOURCE_DEFAULT 5
 
 struct resource {
@@ -174,8 +168,6 @@ static void print_configs(struct cli *cli, const struct describe_configs_respons
 
 int config_get_command(struct cli *cli)
 {
-    struct describe_configs_request request;
-    struct describe_configs_request_resources asked;
     struct resource resource;
     struct reply reply;
     int code = EXIT_FAILED;
@@ -189,36 +181,25 @@ int config_get_command(struct cli *cli)
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    describe_configs_request_init(&request);
-    describe_configs_request_resources_init(&asked);
-    request.resources = &asked;
-    request.resources_count = 1;
-    asked.resource_type = resource.type;
-    asked.resource_name = string_of(resource.name);
-    asked.configuration_keys_count = cli->arguments.value_count - resource.used;
-    asked.configuration_keys = memory_alloc_zero((size_t)cli->arguments.value_count, sizeof(struct string));
-    for (int i = resource.used; i < cli->arguments.value_count; i++) {
-        asked.configuration_keys[i - resource.used] = string_of(cli->arguments.values[i]);
-    }
-    if (asked.configuration_keys_count == 0) {
-        asked.configuration_keys_count = -1;
-    }
-    if (server_call_or_complain(server, "read settings", API_DESCRIBE_CONFIGS, &request, &reply) != NULL) {
-        const struct describe_configs_response *body = reply_body(&reply);
+    const int count = cli->arguments.value_count - resource.used;
+    struct string *keys = memory_alloc_zero((size_t)count + 1, sizeof(*keys));
 
-        if (body->results_count == 1 && body->results[0].error_code == ERROR_NONE) {
-            print_configs(cli, &body->results[0], cli->arguments.value_count > resource.used);
-            code = check_keys(cli, resource.used, &body->results[0]) ? EXIT_DONE : EXIT_FAILED;
-        } else {
-            const bool told = body->results_count == 1;
+    for (int i = 0; i < count; i++) {
+        keys[i] = string_of(cli->arguments.values[resource.used + i]);
+    }
+    const struct describe_configs_response_results *result =
+        configs_describe(server, resource.type, string_of(resource.name), keys, count > 0 ? count : -1, &reply);
 
-            cli_server_error("cannot read settings", server->name,
-                             told ? body->results[0].error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR,
-                             told ? body->results[0].error_message : STRING_NULL);
-        }
+    if (reply.call.status != STATUS_OK) {
+        server_complain_call(server, "read settings", API_DESCRIBE_CONFIGS, &reply);
+    } else if (result == NULL) {
+        (void)server_check(server, "read settings", ERROR_UNKNOWN_SERVER_ERROR, STRING_NULL);
+    } else if (server_check(server, "read settings", result->error_code, result->error_message)) {
+        print_configs(cli, result, count > 0);
+        code = check_keys(cli, resource.used, result) ? EXIT_DONE : EXIT_FAILED;
     }
     reply_deinit(&reply);
-    memory_free(asked.configuration_keys);
+    memory_free(keys);
     return code;
 }
 
@@ -228,43 +209,22 @@ static int alter(struct cli *cli, const struct resource *resource,
 {
     /* Only nodes know the limits of a group's settings. */
     struct server *server = resource->type == RESOURCE_GROUP ? cli_node(cli) : cli_admin(cli);
-    struct incremental_alter_configs_request request;
-    struct incremental_alter_configs_request_resources altered;
-    struct reply reply;
-    int code = EXIT_FAILED;
+    struct incremental_alter_configs_request_resources altered = {.resource_type = resource->type,
+                                                                  .resource_name = string_of(resource->name),
+                                                                  .configs = configs,
+                                                                  .configs_count = count};
+    const bool dry_run = arguments_has(&cli->arguments, "dry-run");
 
-    if (server == NULL) {
+    if (server == NULL || !configs_alter(server, "change settings", &altered, dry_run)) {
         return EXIT_FAILED;
     }
-    incremental_alter_configs_request_init(&request);
-    incremental_alter_configs_request_resources_init(&altered);
-    request.resources = &altered;
-    request.resources_count = 1;
-    request.validate_only = arguments_has(&cli->arguments, "dry-run");
-    altered.resource_type = resource->type;
-    altered.resource_name = string_of(resource->name);
-    altered.configs = configs;
-    altered.configs_count = count;
-    if (server_call_or_complain(server, "change settings", API_INCREMENTAL_ALTER_CONFIGS, &request,
-                                &reply) != NULL) {
-        const struct incremental_alter_configs_response *body = reply_body(&reply);
-        const int16_t error =
-            body->responses_count == 1 ? body->responses[0].error_code : (int16_t)ERROR_UNKNOWN_SERVER_ERROR;
-
-        code = error == ERROR_NONE ? EXIT_DONE : EXIT_FAILED;
-        if (error != ERROR_NONE) {
-            cli_server_error("cannot change settings", server->name, error,
-                             body->responses_count == 1 ? body->responses[0].error_message : STRING_NULL);
-        } else if (cli->json) {
-            json_member_number(cli_json_begin(cli), "changed", count);
-            cli_json_end(cli);
-        } else {
-            cli_note("%d setting%s %s", count, count == 1 ? "" : "s",
-                     request.validate_only ? "can be changed" : "changed");
-        }
+    if (cli->json) {
+        json_member_number(cli_json_begin(cli), "changed", count);
+        cli_json_end(cli);
+    } else {
+        cli_note("%d setting%s %s", count, count == 1 ? "" : "s", dry_run ? "can be changed" : "changed");
     }
-    reply_deinit(&reply);
-    return code;
+    return EXIT_DONE;
 }
 
 /* The arguments from `first` on as KEY=VALUE or, to unset, KEY. */

@@ -93,7 +93,7 @@ int move_plan_command(struct cli *cli)
 
     if (topics != NULL) {
         reassignments_init_plan(&plan, cluster, topics);
-        if (reassignments_prepare_plan(cli, server, &plan) && fill_plan(&plan, from, replicas)) {
+        if (reassignments_prepare_plan(cli, server, cluster, &plan) && fill_plan(&plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;
         }

@@ -1,12 +1,12 @@
 /* millrace node drain, undrain, remove: a node is emptied, filled again, forgotten. A drained node runs on and may be
  * stopped for good; it gets nothing new (cordoned.log.dirs, KIP-1066) until it is undrained. */
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/client/confirm.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/reassignment/apply.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "wire/incremental_alter_configs.h"
 #include "wire/unregister_broker.h"
 
 #include <inttypes.h>
@@ -43,41 +43,19 @@ static int node_done(struct cli *cli, int32_t id, const char *state)
 }
 
 /* Whether the node gets new replicas. False after an error line. */
-static bool cordon(const struct cli *cli, struct server *server, int32_t id, bool cordoned)
+static bool cordon(struct server *server, int32_t id, bool cordoned)
 {
-    struct incremental_alter_configs_request request;
-    struct incremental_alter_configs_request_resources resource;
-    struct incremental_alter_configs_request_resources_configs config;
-    struct reply reply;
+    struct incremental_alter_configs_request_resources_configs config = {
+        .name = STRING(CORDON_KEY),
+        .config_operation = cordoned ? OPERATION_SET : OPERATION_UNSET,
+        .value = cordoned ? STRING("*") : STRING_NULL};
+    struct incremental_alter_configs_request_resources resource = {
+        .resource_type = RESOURCE_NODE, .configs = &config, .configs_count = 1};
     char name[16];
-    bool done = false;
 
     snprintf(name, sizeof(name), "%d", id);
-    incremental_alter_configs_request_init(&request);
-    incremental_alter_configs_request_resources_init(&resource);
-    incremental_alter_configs_request_resources_configs_init(&config);
-    config.name = STRING("cordoned.log.dirs");
-    config.config_operation = cordoned ? 0 : 1;
-    config.value = cordoned ? STRING("*") : STRING_NULL;
-    resource.resource_type = 4;
     resource.resource_name = string_of(name);
-    resource.configs_count = 1;
-    resource.configs = &config;
-    request.resources_count = 1;
-    request.resources = &resource;
-    if (server_call_or_complain(server, cordoned ? "drain the node" : "undrain the node",
-                                API_INCREMENTAL_ALTER_CONFIGS, &request, &reply) != NULL) {
-        const struct incremental_alter_configs_response *body = reply_body(&reply);
-
-        done = body->responses_count == 1 && body->responses[0].error_code == ERROR_NONE;
-        if (!done && body->responses_count == 1) {
-            cli_server_error(cordoned ? "cannot drain the node" : "cannot undrain the node", server->name,
-                             body->responses[0].error_code, body->responses[0].error_message);
-        }
-    }
-    (void)cli;
-    reply_deinit(&reply);
-    return done;
+    return configs_alter(server, cordoned ? "drain the node" : "undrain the node", &resource, false);
 }
 
 /* Replicas on the node, moves included; -1: nobody tells. */
@@ -130,7 +108,8 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
             cli_error("the cluster has no node %d", id);
             cli_hint("list the nodes: millrace node ls");
         } else {
-            begun = reassignments_prepare_plan(cli, server, &plan) && move_replicas_off(cli, server, &plan, id);
+            begun = reassignments_prepare_plan(cli, server, cluster, &plan) &&
+                    move_replicas_off(cli, server, &plan, id);
         }
         reassignment_plan_deinit(&plan);
     }
@@ -172,12 +151,12 @@ int node_drain_command(struct cli *cli)
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (teller == NULL || !cordon(cli, server, id, true)) {
+    if (teller == NULL || !cordon(server, id, true)) {
         return EXIT_FAILED;
     }
     if (!empty_node(cli, server, teller, id)) {
         /* What has begun goes on; but new replicas are as welcome as before. */
-        (void)cordon(cli, server, id, false);
+        (void)cordon(server, id, false);
         return EXIT_FAILED;
     }
     if (arguments_has(&cli->arguments, "no-wait")) {
@@ -238,7 +217,7 @@ int node_undrain_command(struct cli *cli)
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (server == NULL || !cordon(cli, server, id, false) || !keep_replicas(cli, server, id)) {
+    if (server == NULL || !cordon(server, id, false) || !keep_replicas(cli, server, id)) {
         return EXIT_FAILED;
     }
     cli_note("node %d accepts new replicas again; to rebalance the existing ones: millrace move plan", id);

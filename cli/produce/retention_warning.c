@@ -1,16 +1,15 @@
 /* Records that are older than their topic keeps any: see produce.h. They are written like others, and gone a moment
  * later. */
+#include "cli/client/configs.h"
 #include "cli/produce/produce.h"
 
 #include "cli/text/text.h"
 #include "cli/text/times.h"
 #include "common/wire/error.h"
-#include "wire/describe_configs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define RESOURCE_TOPIC 2
 /* Nothing is asked for records that are younger. */
 #define YOUNG_MS 60000
 
@@ -41,10 +40,7 @@ static int64_t retention_of(const struct describe_configs_response_results *resu
 static int64_t ask_retention(struct produce *produce)
 {
     struct string names[ARRAY_COUNT(asked_names)];
-    struct describe_configs_request request;
-    struct describe_configs_request_resources asked;
     struct server *server = session_find_node(produce->session);
-    int64_t retention_ms = -1;
     struct reply reply;
 
     if (server == NULL || server_version(server, API_DESCRIBE_CONFIGS) < 0) {
@@ -53,21 +49,10 @@ static int64_t ask_retention(struct produce *produce)
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         names[i] = string_of(asked_names[i]);
     }
-    describe_configs_request_init(&request);
-    describe_configs_request_resources_init(&asked);
-    request.resources = &asked;
-    request.resources_count = 1;
-    asked.resource_type = RESOURCE_TOPIC;
-    asked.resource_name = produce->routes.topic;
-    asked.configuration_keys = names;
-    asked.configuration_keys_count = ARRAY_COUNT(names);
-    if (server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_configs_response *body = reply_body(&reply);
+    const struct describe_configs_response_results *result =
+        configs_describe(server, RESOURCE_TOPIC, produce->routes.topic, names, ARRAY_COUNT(names), &reply);
+    const int64_t retention_ms = result != NULL && result->error_code == ERROR_NONE ? retention_of(result) : -1;
 
-        if (body->results_count == 1 && body->results[0].error_code == ERROR_NONE) {
-            retention_ms = retention_of(&body->results[0]);
-        }
-    }
     reply_deinit(&reply);
     return retention_ms;
 }

@@ -1,7 +1,7 @@
 /* Moves, as requests. */
 #include "cli/reassignment/apply.h"
 
-#include "cli/client/drained.h"
+#include "cli/client/configs.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/alter_partition_reassignments.h"
@@ -163,29 +163,24 @@ static void assume_finished(struct reassignment_plan *plan, const struct list_pa
 }
 
 /* False after an error line. */
-static bool exclude_drained(struct server *server, struct reassignment_plan *plan)
+static bool exclude_drained(struct server *server, const struct describe_cluster_response *cluster,
+                            struct reassignment_plan *plan)
 {
-    struct describe_configs_request request;
-    struct arena arena;
     struct reply reply;
+    const struct describe_configs_response *cordons = configs_describe_cordons(server, cluster, &reply);
 
-    arena_init(&arena, SIZE_MAX);
-    drained_request_init(&request, &arena, plan->node_count);
-    for (size_t i = 0; i < plan->node_count; i++) {
-        drained_request_add(&request, &arena, plan->nodes[i].id);
+    if (cordons == NULL) {
+        server_complain_call(server, "find drained nodes", API_DESCRIBE_CONFIGS, &reply);
     }
-    const bool described =
-        server_call_or_complain(server, "find drained nodes", API_DESCRIBE_CONFIGS, &request, &reply) != NULL;
-
-    for (size_t i = 0; described && i < plan->node_count; i++) {
-        plan->nodes[i].usable = plan->nodes[i].usable && !drained_in(reply_body(&reply), plan->nodes[i].id);
+    for (size_t i = 0; cordons != NULL && i < plan->node_count; i++) {
+        plan->nodes[i].usable = plan->nodes[i].usable && !configs_drained(cordons, plan->nodes[i].id);
     }
     reply_deinit(&reply);
-    arena_deinit(&arena);
-    return described;
+    return cordons != NULL;
 }
 
-bool reassignments_prepare_plan(const struct cli *cli, struct server *server, struct reassignment_plan *plan)
+bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
+                                const struct describe_cluster_response *cluster, struct reassignment_plan *plan)
 {
     struct reply reply = {.done = false};
     const struct list_partition_reassignments_response *moves = reassignments_list(cli, server, &reply);
@@ -197,5 +192,5 @@ bool reassignments_prepare_plan(const struct cli *cli, struct server *server, st
     /* Only nodes describe the settings of nodes. */
     struct server *node = moves != NULL ? session_node(server->session) : NULL;
 
-    return node != NULL && exclude_drained(node, plan);
+    return node != NULL && exclude_drained(node, cluster, plan);
 }

@@ -20,6 +20,7 @@ void reassignments_init_plan(struct reassignment_plan *plan, const struct descri
                              const struct metadata_response *topics);
 /* Tells a new plan what Metadata does not show: nodes that are drained get no replicas, and partitions that are being
  * moved count with their target replicas. False after an error line. */
-bool reassignments_prepare_plan(const struct cli *cli, struct server *server, struct reassignment_plan *plan);
+bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
+                                const struct describe_cluster_response *cluster, struct reassignment_plan *plan);
 
 #endif

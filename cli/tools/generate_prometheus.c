@@ -1,15 +1,14 @@
 /* millrace generate prometheus: where Prometheus finds the metrics of this cluster's members. Their labels are also
  * those that Strimzi's dashboards choose by. */
 #include "cli/client/cluster.h"
+#include "cli/client/configs.h"
 #include "cli/text/text.h"
 #include "cli/tools/tools_commands.h"
 #include "common/wire/error.h"
-#include "wire/describe_configs.h"
 
 #include <stdio.h>
 
 #define HTTP_PORT 9644
-#define RESOURCE_NODE 4
 /* From a member's port to its HTTP port, where several are on one machine: as `dev up` has it. */
 #define HTTP_PORT_ABOVE (HTTP_PORT - 9092)
 
@@ -51,34 +50,23 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
 {
     struct server *server = server_at_host(session, node->host, node->port);
     struct string key = STRING("http.port");
-    struct describe_configs_request request;
-    struct describe_configs_request_resources asked;
+    const struct describe_configs_response_results *result = NULL;
     struct reply reply = {.done = false};
     int64_t port = HTTP_PORT;
     char name[16];
 
     snprintf(name, sizeof(name), "%d", node->broker_id);
-    describe_configs_request_init(&request);
-    describe_configs_request_resources_init(&asked);
-    request.resources = &asked;
-    request.resources_count = 1;
-    asked.resource_type = RESOURCE_NODE;
-    asked.resource_name = string_of(name);
-    asked.configuration_keys = &key;
-    asked.configuration_keys_count = 1;
-    if (server_wait(server, session->cli->timeout_ms) &&
-        server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_configs_response *body = reply_body(&reply);
-
-        if (body->results_count == 1 && body->results[0].configs_count == 1) {
-            snprintf(name, sizeof(name), "%.*s", STRING_ARGS(body->results[0].configs[0].value));
-            (void)integer_parse(name, &port);
-        }
-        reply_deinit(&reply);
-    } else {
+    if (server_wait(server, session->cli->timeout_ms)) {
+        result = configs_describe(server, RESOURCE_NODE, string_of(name), &key, 1, &reply);
+    }
+    if (!reply.done || reply.call.status != STATUS_OK) {
         port = assumed_http_port(nodes, node);
         cli_note("node %d did not report its http.port; assuming %d", node->broker_id, (int)port);
+    } else if (result != NULL && result->configs_count == 1) {
+        snprintf(name, sizeof(name), "%.*s", STRING_ARGS(result->configs[0].value));
+        (void)integer_parse(name, &port);
     }
+    reply_deinit(&reply);
     return port;
 }
 

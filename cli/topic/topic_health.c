@@ -1,42 +1,26 @@
 /* More about a topic's replicas. */
 #include "cli/topic/topic_health.h"
 
+#include "cli/client/configs.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
-#include "wire/describe_configs.h"
 #include "wire/describe_topic_partitions.h"
 
 #include <stdlib.h>
 
-/* Of the protocol: a topic's configs. */
-#define RESOURCE_TOPIC 2
-
 static void ask_minimum(struct server *server, struct string name, struct topic_health *health)
 {
     struct string key = STRING("min.insync.replicas");
-    struct describe_configs_request_resources resource;
-    struct describe_configs_request request;
     struct reply reply;
+    const struct describe_configs_response_results *result =
+        configs_describe(server, RESOURCE_TOPIC, name, &key, 1, &reply);
 
-    describe_configs_request_init(&request);
-    describe_configs_request_resources_init(&resource);
-    resource.resource_type = RESOURCE_TOPIC;
-    resource.resource_name = name;
-    resource.configuration_keys_count = 1;
-    resource.configuration_keys = &key;
-    request.resources_count = 1;
-    request.resources = &resource;
-    if (server_call(server, API_DESCRIBE_CONFIGS, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_configs_response *body = reply_body(&reply);
+    if (result != NULL && result->configs_count == 1 && result->configs[0].value.data != NULL) {
+        char text[16] = {0};
+        const struct string value = result->configs[0].value;
 
-        if (body->results_count == 1 && body->results[0].configs_count == 1 &&
-            body->results[0].configs[0].value.data != NULL) {
-            char text[16] = {0};
-            const struct string value = body->results[0].configs[0].value;
-
-            memcpy(text, value.data, value.size < sizeof(text) ? value.size : sizeof(text) - 1);
-            health->minimum = (int32_t)strtol(text, NULL, 10);
-        }
+        memcpy(text, value.data, value.size < sizeof(text) ? value.size : sizeof(text) - 1);
+        health->minimum = (int32_t)strtol(text, NULL, 10);
     }
     reply_deinit(&reply);
 }

@@ -1,0 +1,84 @@
+/* See configs.h. */
+#include "cli/client/configs.h"
+
+#include "common/wire/error.h"
+
+#include <stdio.h>
+
+const struct describe_configs_response_results *configs_describe(struct server *server, int8_t type, struct string name,
+                                                                 struct string *keys, int32_t count,
+                                                                 struct reply *reply)
+{
+    struct describe_configs_request_resources resource = {
+        .resource_type = type, .resource_name = name, .configuration_keys = keys, .configuration_keys_count = count};
+    const struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
+    const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, reply);
+
+    return body != NULL && body->results_count == 1 ? &body->results[0] : NULL;
+}
+
+bool configs_alter(struct server *server, const char *what,
+                   struct incremental_alter_configs_request_resources *resource, bool validate_only)
+{
+    const struct incremental_alter_configs_request request = {
+        .resources = resource, .resources_count = 1, .validate_only = validate_only};
+    struct reply reply;
+    const struct incremental_alter_configs_response *body =
+        server_call_or_complain(server, what, API_INCREMENTAL_ALTER_CONFIGS, &request, &reply);
+    bool done = false;
+
+    if (body != NULL && body->responses_count == 1) {
+        done = server_check(server, what, body->responses[0].error_code, body->responses[0].error_message);
+    } else if (body != NULL) {
+        (void)server_check(server, what, ERROR_UNKNOWN_SERVER_ERROR, STRING_NULL);
+    }
+    reply_deinit(&reply);
+    return done;
+}
+
+const struct describe_configs_response *configs_describe_cordons(struct server *server,
+                                                                 const struct describe_cluster_response *nodes,
+                                                                 struct reply *reply)
+{
+    struct string key = STRING(CORDON_KEY);
+    struct describe_configs_request request = {.resources_count = nodes->brokers_count};
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX);
+    request.resources = arena_need(&arena, (size_t)nodes->brokers_count + 1, sizeof(*request.resources));
+    for (int32_t i = 0; i < nodes->brokers_count; i++) {
+        request.resources[i] = (struct describe_configs_request_resources){
+            .resource_type = RESOURCE_NODE,
+            .resource_name = arena_format(&arena, "%d", nodes->brokers[i].broker_id),
+            .configuration_keys = &key,
+            .configuration_keys_count = 1,
+        };
+    }
+    const struct describe_configs_response *body = server_query(server, API_DESCRIBE_CONFIGS, &request, reply);
+
+    arena_deinit(&arena);
+    return body;
+}
+
+static bool is_drained(const struct describe_configs_response_results *result)
+{
+    for (int32_t i = 0; result->error_code == ERROR_NONE && i < result->configs_count; i++) {
+        if (string_is(result->configs[i].name, CORDON_KEY) && string_is(result->configs[i].value, "*")) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool configs_drained(const struct describe_configs_response *response, int32_t node_id)
+{
+    char name[16];
+
+    snprintf(name, sizeof(name), "%d", node_id);
+    for (int32_t i = 0; i < response->results_count; i++) {
+        if (string_is(response->results[i].resource_name, name)) {
+            return is_drained(&response->results[i]);
+        }
+    }
+    return false;
+}
