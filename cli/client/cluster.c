@@ -50,6 +50,39 @@ const struct describe_cluster_response *cluster_nodes_or_complain(struct server 
     return body;
 }
 
+bool cluster_each_node(struct cli *cli, const char *things,
+                       bool (*visit)(void *context, struct server *node, int32_t node_id), void *context)
+{
+    struct server *server = cli_node(cli);
+    struct reply reply;
+    char what[64];
+
+    if (server == NULL) {
+        return false;
+    }
+    snprintf(what, sizeof(what), "list %s", things);
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, what, &reply);
+    bool done = cluster != NULL;
+
+    for (int32_t i = 0; done && i < cluster->brokers_count; i++) {
+        const struct describe_cluster_response_brokers *broker = &cluster->brokers[i];
+
+        if (broker->is_fenced) {
+            continue; /* what it coordinated has moved */
+        }
+        struct server *node = server_at_host(cli->session, broker->host, broker->port);
+
+        if (server_wait(node, cli->timeout_ms)) {
+            done = visit(context, node, broker->broker_id);
+        } else {
+            cli_error("cannot list the %s of node %d: it does not respond", things, broker->broker_id);
+            done = false;
+        }
+    }
+    reply_deinit(&reply);
+    return done;
+}
+
 const struct metadata_response *cluster_topics(struct server *server, const char *const *names, int count,
                                                struct reply *reply)
 {
@@ -154,11 +187,45 @@ void partition_totals_add(struct partition_totals *totals, const struct metadata
     }
 }
 
+struct node_load cluster_node_load(const struct metadata_response *topics, int32_t node_id)
+{
+    struct node_load load = {0};
+
+    for (int32_t t = 0; topics != NULL && t < topics->topics_count; t++) {
+        for (int32_t p = 0; p < topics->topics[t].partitions_count; p++) {
+            const struct metadata_response_topics_partitions *partition = &topics->topics[t].partitions[p];
+
+            load.leads += partition->leader_id == node_id;
+            for (int32_t r = 0; r < partition->replica_nodes_count; r++) {
+                load.holds += partition->replica_nodes[r] == node_id;
+            }
+        }
+    }
+    return load;
+}
+
+bool id_list_has(const int32_t *ids, int32_t count, int32_t id)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (ids[i] == id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void id_list_format(const int32_t *ids, int32_t count, struct buffer *out)
 {
     for (int32_t i = 0; i < count; i++) {
         buffer_append_format(out, "%s%d", i > 0 ? "," : "", ids[i]);
     }
+}
+
+void partition_list_append(struct buffer *out, const char *prefix, struct string topic, const int32_t *partitions,
+                           int32_t count)
+{
+    buffer_append_format(out, "%s%s%.*s/", out->size > 0 ? " " : "", prefix, STRING_ARGS(topic));
+    id_list_format(partitions, count, out);
 }
 
 void id_list_json(struct json_writer *json, const char *name, const int32_t *ids, int32_t count)

@@ -21,6 +21,11 @@ const struct describe_cluster_response *cluster_describe(struct server *server, 
 const struct describe_cluster_response *cluster_nodes_or_complain(struct server *server, const char *what,
                                                                   struct reply *reply);
 
+/* Calls `visit` with a connection to each node that is not fenced, until one fails. `things` is what the nodes
+ * coordinate and are asked for, as in "groups". False after an error line, which `visit` prints if it returns false. */
+bool cluster_each_node(struct cli *cli, const char *things,
+                       bool (*visit)(void *context, struct server *node, int32_t node_id), void *context);
+
 /* Asks for topics: `names` (count of them) or, if NULL, all. As above. */
 const struct metadata_response *cluster_topics(struct server *server, const char *const *names, int count,
                                                struct reply *reply);
@@ -45,6 +50,17 @@ struct partition_totals {
 };
 void partition_totals_add(struct partition_totals *totals, const struct metadata_response_topics *topic);
 
+/* How many partitions of `topics`, which may be NULL, a node leads and holds. */
+struct node_load {
+    int64_t leads;
+    int64_t holds;
+};
+struct node_load cluster_node_load(const struct metadata_response *topics, int32_t node_id);
+
+bool id_list_has(const int32_t *ids, int32_t count, int32_t id);
+/* Appends "TOPIC/0,1,2" to a list of such entries that are separated by blanks; `prefix` goes before the topic. */
+void partition_list_append(struct buffer *out, const char *prefix, struct string topic, const int32_t *partitions,
+                           int32_t count);
 /* Ids of nodes as a member of an object, and as a cell: "1,2,3", or "-" if there are none. */
 void id_list_json(struct json_writer *json, const char *name, const int32_t *ids, int32_t count);
 void id_list_cell(struct table *table, const int32_t *ids, int32_t count);

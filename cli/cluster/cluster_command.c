@@ -11,29 +11,6 @@
 #include <stdio.h>
 #include <time.h>
 
-/* How many partitions a node leads and holds. */
-struct node_load {
-    int64_t leads;
-    int64_t holds;
-};
-
-static struct node_load node_load(const struct metadata_response *topics, int32_t node_id)
-{
-    struct node_load load = {0};
-
-    for (int32_t t = 0; topics != NULL && t < topics->topics_count; t++) {
-        for (int32_t p = 0; p < topics->topics[t].partitions_count; p++) {
-            const struct metadata_response_topics_partitions *partition = &topics->topics[t].partitions[p];
-
-            load.leads += partition->leader_id == node_id;
-            for (int32_t r = 0; r < partition->replica_nodes_count; r++) {
-                load.holds += partition->replica_nodes[r] == node_id;
-            }
-        }
-    }
-    return load;
-}
-
 static const char *node_state(bool fenced, bool cordoned, int64_t replicas)
 {
     if (fenced) {
@@ -53,7 +30,7 @@ static void node_rows(struct cli *cli, const struct describe_cluster_response *b
 
     for (int32_t i = 0; i < body->brokers_count; i++) {
         const struct describe_cluster_response_brokers *node = &body->brokers[i];
-        const struct node_load load = node_load(topics, node->broker_id);
+        const struct node_load load = cluster_node_load(topics, node->broker_id);
         const bool cordoned = configs != NULL && configs_drained(configs, node->broker_id);
 
         if (cli->json) {

@@ -378,8 +378,12 @@ int move_status_command(struct cli *cli)
     return body != NULL ? EXIT_DONE : EXIT_FAILED;
 }
 
-static bool is_named(const struct cli *cli, struct string topic)
+static bool is_named(const void *context, struct string topic,
+                     const struct list_partition_reassignments_response_topics_partitions *row)
 {
+    const struct cli *cli = context;
+
+    (void)row;
     for (int i = 0; i < cli->arguments.value_count; i++) {
         if (string_is(topic, cli->arguments.values[i])) {
             return true;
@@ -402,31 +406,13 @@ static bool named_topics_exist(struct cli *cli)
 int move_cancel_command(struct cli *cli)
 {
     struct server *server = cli_admin(cli);
-    struct reply reply = {.done = false};
-    struct reassignment_row *rows = NULL;
-    size_t capacity = 0;
-    size_t count = 0;
-    int64_t accepted = -1;
+    size_t count;
 
     if (server == NULL || (cli->arguments.value_count > 0 && !named_topics_exist(cli))) {
         return EXIT_FAILED;
     }
-    const struct list_partition_reassignments_response *body = reassignments_list(cli, server, &reply);
+    const int64_t accepted = reassignments_cancel(cli, server, is_named, cli, &count);
 
-    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        capacity += (size_t)body->topics[i].partitions_count;
-    }
-    rows = memory_alloc_zero(capacity + 1, sizeof(*rows));
-    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        for (int32_t j = 0; is_named(cli, body->topics[i].name) && j < body->topics[i].partitions_count; j++) {
-            rows[count++] = (struct reassignment_row){.topic = body->topics[i].name,
-                                                      .partition = body->topics[i].partitions[j].partition_index,
-                                                      .changed = true};
-        }
-    }
-    if (body != NULL) {
-        accepted = reassignments_apply(cli, server, rows, count);
-    }
     if (accepted >= 0 && cli->json) {
         json_member_number(cli_json_begin(cli), "cancelled", accepted);
         json_member_number(&cli->writer, "refused", (int64_t)count - accepted);
@@ -434,7 +420,5 @@ int move_cancel_command(struct cli *cli)
     } else if (accepted >= 0) {
         cli_note("%" PRId64 " reassignment%s cancelled", accepted, accepted == 1 ? "" : "s");
     }
-    memory_free(rows);
-    reply_deinit(&reply);
     return accepted == (int64_t)count ? EXIT_DONE : EXIT_FAILED;
 }

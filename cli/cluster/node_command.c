@@ -5,7 +5,6 @@
 #include "cli/client/confirm.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/reassignment/apply.h"
-#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/unregister_broker.h"
 
@@ -63,17 +62,8 @@ static int64_t count_replicas(struct server *server, int32_t id)
 {
     struct reply reply = {.done = false};
     const struct metadata_response *topics = cluster_topics(server, NULL, 0, &reply);
-    int64_t count = topics != NULL ? 0 : -1;
+    const int64_t count = topics != NULL ? cluster_node_load(topics, id).holds : -1;
 
-    for (int32_t i = 0; topics != NULL && i < topics->topics_count; i++) {
-        for (int32_t j = 0; j < topics->topics[i].partitions_count; j++) {
-            const struct metadata_response_topics_partitions *partition = &topics->topics[i].partitions[j];
-
-            for (int32_t k = 0; k < partition->replica_nodes_count; k++) {
-                count += partition->replica_nodes[k] == id;
-            }
-        }
-    }
     reply_deinit(&reply);
     return count;
 }
@@ -170,43 +160,20 @@ int node_drain_command(struct cli *cli)
     return node_done(cli, id, "drained");
 }
 
-static bool leaves(const struct list_partition_reassignments_response_topics_partitions *row, int32_t id)
+static bool leaves(const void *context, struct string topic,
+                   const struct list_partition_reassignments_response_topics_partitions *row)
 {
-    for (int32_t i = 0; i < row->removing_replicas_count; i++) {
-        if (row->removing_replicas[i] == id) {
-            return true;
-        }
-    }
-    return false;
+    (void)topic;
+    return id_list_has(row->removing_replicas, row->removing_replicas_count, *(const int32_t *)context);
 }
 
 /* Takes back the moves that would take replicas from the node; false after an error line. */
 static bool keep_replicas(const struct cli *cli, struct server *server, int32_t id)
 {
-    struct reply reply = {.done = false};
-    const struct list_partition_reassignments_response *body = reassignments_list(cli, server, &reply);
-    struct reassignment_row *rows;
-    size_t count = 0;
-    bool kept;
+    size_t count;
+    const int64_t cancelled = reassignments_cancel(cli, server, leaves, &id, &count);
 
-    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        count += (size_t)body->topics[i].partitions_count;
-    }
-    rows = memory_alloc_zero(count + 1, sizeof(*rows));
-    count = 0;
-    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
-            if (leaves(&body->topics[i].partitions[j], id)) {
-                rows[count++] = (struct reassignment_row){.topic = body->topics[i].name,
-                                                          .partition = body->topics[i].partitions[j].partition_index,
-                                                          .changed = true};
-            }
-        }
-    }
-    kept = body != NULL && reassignments_apply(cli, server, rows, count) == (int64_t)count;
-    memory_free(rows);
-    reply_deinit(&reply);
-    return kept;
+    return cancelled == (int64_t)count;
 }
 
 int node_undrain_command(struct cli *cli)

@@ -58,45 +58,30 @@ static bool list_at(struct server *node, struct reply *reply)
     return false;
 }
 
+struct group_visitor {
+    void (*each)(void *context, const struct list_groups_response_groups *group, int32_t node_id);
+    void *context;
+};
+
+static bool visit_groups(void *context, struct server *node, int32_t node_id)
+{
+    const struct group_visitor *visitor = context;
+    struct reply reply;
+    const bool done = list_at(node, &reply);
+    const struct list_groups_response *body = reply_body(&reply);
+
+    for (int32_t i = 0; done && i < body->groups_count; i++) {
+        visitor->each(visitor->context, &body->groups[i], node_id);
+    }
+    reply_deinit(&reply);
+    return done;
+}
+
 bool groups_each(struct cli *cli,
                  void (*each)(void *context, const struct list_groups_response_groups *group, int32_t node_id),
                  void *context)
 {
-    struct server *server = cli_node(cli);
-    struct reply nodes;
-    bool done = true;
-
-    if (server == NULL) {
-        return false;
-    }
-    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(server, "list groups", &nodes);
-
-    for (int32_t i = 0; cluster != NULL && i < cluster->brokers_count && done; i++) {
-        struct server *node;
-        struct reply reply;
-
-        if (cluster->brokers[i].is_fenced) {
-            continue; /* its groups have moved */
-        }
-        node = server_at_host(cli->session, cluster->brokers[i].host, cluster->brokers[i].port);
-        if (node == NULL || !server_wait(node, cli->timeout_ms)) {
-            cli_error("cannot list the groups of node %d: it does not respond", cluster->brokers[i].broker_id);
-            done = false;
-            continue;
-        }
-        done = list_at(node, &reply);
-        if (done) {
-            const struct list_groups_response *body = reply_body(&reply);
-
-            for (int32_t k = 0; k < body->groups_count; k++) {
-                each(context, &body->groups[k], cluster->brokers[i].broker_id);
-            }
-        }
-        reply_deinit(&reply);
-    }
-    done = done && cluster != NULL;
-    reply_deinit(&nodes);
-    return done;
+    return cluster_each_node(cli, "groups", visit_groups, &(struct group_visitor){each, context});
 }
 
 struct listing {

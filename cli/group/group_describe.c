@@ -1,4 +1,5 @@
 /* millrace group describe. */
+#include "cli/client/cluster.h"
 #include "cli/client/groups.h"
 #include "cli/group/group_commands.h"
 #include "cli/text/text.h"
@@ -136,10 +137,7 @@ static void show_consumer(struct cli *cli, struct string name,
             const struct consumer_group_describe_response_groups_members_assignment_topic_partitions *topic =
                 &row->assignment.topic_partitions[k];
 
-            buffer_append_format(&partitions, "%s%.*s/", k > 0 ? " " : "", STRING_ARGS(topic->topic_name));
-            for (int32_t p = 0; p < topic->partitions_count; p++) {
-                buffer_append_format(&partitions, "%s%d", p > 0 ? "," : "", topic->partitions[p]);
-            }
+            partition_list_append(&partitions, "", topic->topic_name, topic->partitions, topic->partitions_count);
         }
         show_member(cli, &table,
                     &(struct shown_member){row->member_id, row->instance_id, row->client_id, row->client_host,
@@ -153,10 +151,7 @@ static void show_tasks(const struct streams_group_describe_response_groups_membe
                        int32_t count, const char *role, struct buffer *text)
 {
     for (int32_t i = 0; i < count; i++) {
-        buffer_append_format(text, "%s%s%.*s/", text->size > 0 ? " " : "", role, STRING_ARGS(tasks[i].subtopology_id));
-        for (int32_t k = 0; k < tasks[i].partitions_count; k++) {
-            buffer_append_format(text, "%s%d", k > 0 ? "," : "", tasks[i].partitions[k]);
-        }
+        partition_list_append(text, role, tasks[i].subtopology_id, tasks[i].partitions, tasks[i].partitions_count);
     }
 }
 

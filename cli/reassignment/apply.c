@@ -119,6 +119,36 @@ const struct list_partition_reassignments_response *reassignments_list(const str
     return body;
 }
 
+int64_t reassignments_cancel(const struct cli *cli, struct server *server,
+                             bool (*selects)(const void *context, struct string topic,
+                                             const struct list_partition_reassignments_response_topics_partitions *row),
+                             const void *context, size_t *count)
+{
+    struct reply reply;
+    const struct list_partition_reassignments_response *body = reassignments_list(cli, server, &reply);
+    struct buffer rows;
+
+    buffer_init(&rows);
+    for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
+        const struct list_partition_reassignments_response_topics *topic = &body->topics[i];
+
+        for (int32_t j = 0; j < topic->partitions_count; j++) {
+            const struct reassignment_row row = {
+                .topic = topic->name, .partition = topic->partitions[j].partition_index, .changed = true};
+
+            if (selects(context, topic->name, &topic->partitions[j])) {
+                buffer_append(&rows, &row, sizeof(row));
+            }
+        }
+    }
+    *count = rows.size / sizeof(struct reassignment_row);
+    const int64_t accepted = body != NULL ? reassignments_apply(cli, server, (const void *)rows.data, *count) : -1;
+
+    buffer_deinit(&rows);
+    reply_deinit(&reply);
+    return accepted;
+}
+
 void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
                              const struct metadata_response *topics)
 {

@@ -15,6 +15,11 @@ int64_t reassignments_apply(const struct cli *cli, struct server *server, const 
 /* The moves under way, or NULL after an error line. The reply is for reply_deinit in any case. */
 const struct list_partition_reassignments_response *reassignments_list(const struct cli *cli, struct server *server,
                                                                        struct reply *reply);
+/* Cancels the moves that `selects` is true for, and sets *count to their number. Returns as reassignments_apply. */
+int64_t reassignments_cancel(const struct cli *cli, struct server *server,
+                             bool (*selects)(const void *context, struct string topic,
+                                             const struct list_partition_reassignments_response_topics_partitions *row),
+                             const void *context, size_t *count);
 /* Starts a plan from the cluster's assignment; fenced nodes get no replicas. The plan borrows from both responses. */
 void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
                              const struct metadata_response *topics);

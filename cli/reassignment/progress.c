@@ -1,6 +1,7 @@
 /* How far moves are. */
 #include "cli/reassignment/progress.h"
 
+#include "cli/client/cluster.h"
 #include "common/base/memory.h"
 #include "wire/describe_log_dirs.h"
 
@@ -10,16 +11,6 @@ struct sizes {
     int64_t joined; /* by the joining replicas together */
 };
 
-static bool joins(const struct list_partition_reassignments_response_topics_partitions *row, int32_t node)
-{
-    for (int32_t i = 0; i < row->adding_replicas_count; i++) {
-        if (row->adding_replicas[i] == node) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The sizes that a node tells of one moving topic; `sizes` begins with the topic's first partition. */
 static void take_topic(const struct describe_log_dirs_response_results_topics *told, int32_t node,
                        const struct list_partition_reassignments_response_topics *topic, struct sizes *sizes)
@@ -28,9 +19,11 @@ static void take_topic(const struct describe_log_dirs_response_results_topics *t
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             if (topic->partitions[j].partition_index == told->partitions[i].partition_index) {
                 const int64_t size = told->partitions[i].partition_size;
+                const bool joins =
+                    id_list_has(topic->partitions[j].adding_replicas, topic->partitions[j].adding_replicas_count, node);
 
                 sizes[j].largest = size > sizes[j].largest ? size : sizes[j].largest;
-                sizes[j].joined += joins(&topic->partitions[j], node) ? size : 0;
+                sizes[j].joined += joins ? size : 0;
             }
         }
     }

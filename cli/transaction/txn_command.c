@@ -23,16 +23,6 @@ struct listing {
     int64_t now_ms;
 };
 
-static void show_partitions(const struct describe_transactions_response_transaction_states *row, struct buffer *out)
-{
-    for (int32_t i = 0; i < row->topics_count; i++) {
-        buffer_append_format(out, "%s%.*s/", i > 0 ? " " : "", STRING_ARGS(row->topics[i].topic));
-        for (int32_t k = 0; k < row->topics[i].partitions_count; k++) {
-            buffer_append_format(out, "%s%d", k > 0 ? "," : "", row->topics[i].partitions[k]);
-        }
-    }
-}
-
 static void list_one(struct listing *listing, const struct describe_transactions_response_transaction_states *row,
                      int32_t node_id)
 {
@@ -42,7 +32,10 @@ static void list_one(struct listing *listing, const struct describe_transactions
     struct buffer partitions;
 
     buffer_init(&partitions);
-    show_partitions(row, &partitions);
+    for (int32_t i = 0; i < row->topics_count; i++) {
+        partition_list_append(&partitions, "", row->topics[i].topic, row->topics[i].partitions,
+                              row->topics[i].partitions_count);
+    }
     const struct string shown = {partitions.size > 0 ? (const char *)partitions.data : "-",
                                  partitions.size > 0 ? partitions.size : 1};
 
@@ -88,8 +81,9 @@ static bool list_some(struct listing *listing, struct server *node, int32_t node
 }
 
 /* What one node coordinates. */
-static bool list_node(struct listing *listing, struct server *node, int32_t node_id)
+static bool list_node(void *context, struct server *node, int32_t node_id)
 {
+    struct listing *listing = context;
     struct string states[] = {STRING("Ongoing"), STRING("PrepareCommit"), STRING("PrepareAbort")};
     const struct list_transactions_request request = {
         .state_filters = states, .state_filters_count = (int32_t)ARRAY_COUNT(states), .duration_filter = -1};
@@ -111,37 +105,6 @@ static bool list_node(struct listing *listing, struct server *node, int32_t node
     return done;
 }
 
-static bool list_all(struct listing *listing, struct session *session)
-{
-    struct server *server = session_node(session);
-    const struct describe_cluster_response *cluster;
-    struct reply nodes;
-    bool done = true;
-
-    if (server == NULL) {
-        return false;
-    }
-    cluster = cluster_nodes_or_complain(server, "list transactions", &nodes);
-    for (int32_t i = 0; cluster != NULL && i < cluster->brokers_count && done; i++) {
-        const struct describe_cluster_response_brokers *broker = &cluster->brokers[i];
-        struct server *node;
-
-        if (broker->is_fenced) {
-            continue; /* its transactions have moved */
-        }
-        node = server_at_host(session, broker->host, broker->port);
-        if (node == NULL || !server_wait(node, listing->cli->timeout_ms)) {
-            cli_error("cannot list the transactions of node %d: it does not respond", broker->broker_id);
-            done = false;
-        } else {
-            done = list_node(listing, node, broker->broker_id);
-        }
-    }
-    done = done && cluster != NULL;
-    reply_deinit(&nodes);
-    return done;
-}
-
 int txn_ls_command(struct cli *cli)
 {
     struct session *session = cli_session(cli);
@@ -153,7 +116,7 @@ int txn_ls_command(struct cli *cli)
     }
     listing.now_ms = env_wall_ms(session->env);
     cli_rows_begin(cli, "transactions", "ID STATE AGE> PRODUCER> NODE> CLIENT PARTITIONS", &listing.table);
-    done = list_all(&listing, session);
+    done = cluster_each_node(cli, "transactions", list_node, &listing);
     cli_rows_end(cli, &listing.table, done);
     return done ? EXIT_DONE : EXIT_FAILED;
 }
