@@ -1,7 +1,6 @@
 /* millrace leader prefer: partitions go back to their preferred leaders, the first of their replicas. */
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
-#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/elect_leaders.h"
 
@@ -55,30 +54,22 @@ static int tell_outcome(struct cli *cli, const struct server *server, const stru
     return outcome.failed == 0 ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* The partitions of the named topics; the lists are for free_topics. */
-static struct elect_leaders_request_topic_partitions *name_topics(const struct metadata_response *topics)
+/* The partitions of the named topics, in `arena`. */
+static struct elect_leaders_request_topic_partitions *name_topics(const struct metadata_response *topics,
+                                                                  struct arena *arena)
 {
     struct elect_leaders_request_topic_partitions *named =
-        memory_alloc_zero((size_t)topics->topics_count + 1, sizeof(*named));
+        arena_need(arena, (size_t)topics->topics_count + 1, sizeof(*named));
 
     for (int32_t i = 0; i < topics->topics_count; i++) {
         named[i].topic = topics->topics[i].name;
         named[i].partitions_count = topics->topics[i].partitions_count;
-        named[i].partitions =
-            memory_alloc_zero((size_t)named[i].partitions_count + 1, sizeof(*named[i].partitions));
+        named[i].partitions = arena_need(arena, (size_t)named[i].partitions_count + 1, sizeof(*named[i].partitions));
         for (int32_t j = 0; j < named[i].partitions_count; j++) {
             named[i].partitions[j] = topics->topics[i].partitions[j].partition_index;
         }
     }
     return named;
-}
-
-static void free_topics(struct elect_leaders_request_topic_partitions *named, int32_t count)
-{
-    for (int32_t i = 0; i < count; i++) {
-        memory_free(named[i].partitions);
-    }
-    memory_free(named);
 }
 
 int leader_prefer_command(struct cli *cli)
@@ -88,11 +79,13 @@ int leader_prefer_command(struct cli *cli)
     struct elect_leaders_request request;
     struct reply topics_reply = {.done = false};
     struct reply reply = {.done = false};
+    struct arena arena;
     int code = EXIT_FAILED;
 
     if (teller == NULL) {
         return EXIT_FAILED;
     }
+    arena_init(&arena, SIZE_MAX / 2);
     elect_leaders_request_init(&request);
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topic_partitions_count = -1;
@@ -103,14 +96,14 @@ int leader_prefer_command(struct cli *cli)
             reply_deinit(&topics_reply);
             return EXIT_FAILED;
         }
-        request.topic_partitions = name_topics(topics);
+        request.topic_partitions = name_topics(topics, &arena);
         request.topic_partitions_count = topics->topics_count;
     }
     if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) != NULL) {
         code = tell_outcome(cli, server, reply_body(&reply));
     }
     reply_deinit(&reply);
-    free_topics(request.topic_partitions, request.topic_partitions_count);
+    arena_deinit(&arena);
     reply_deinit(&topics_reply);
     return code;
 }

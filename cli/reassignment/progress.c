@@ -44,32 +44,24 @@ static void take_answer(const struct describe_log_dirs_response *body, int32_t n
     }
 }
 
-/* The moving partitions, as a question; the lists are for free_question. */
-static struct describe_log_dirs_request_topics *make_question(const struct list_partition_reassignments_response *moves)
+/* The moving partitions, as the topics of a request, in `arena`. */
+static struct describe_log_dirs_request_topics *make_question(const struct list_partition_reassignments_response *moves,
+                                                              struct arena *arena)
 {
     struct describe_log_dirs_request_topics *topics =
-        memory_alloc_zero((size_t)moves->topics_count + 1, sizeof(*topics));
+        arena_need(arena, (size_t)moves->topics_count + 1, sizeof(*topics));
 
     for (int32_t i = 0; i < moves->topics_count; i++) {
         const struct list_partition_reassignments_response_topics *topic = &moves->topics[i];
 
         topics[i].topic = topic->name;
         topics[i].partitions_count = topic->partitions_count;
-        topics[i].partitions =
-            memory_alloc_zero((size_t)topic->partitions_count + 1, sizeof(*topics[i].partitions));
+        topics[i].partitions = arena_need(arena, (size_t)topic->partitions_count + 1, sizeof(*topics[i].partitions));
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             topics[i].partitions[j] = topic->partitions[j].partition_index;
         }
     }
     return topics;
-}
-
-static void free_question(struct describe_log_dirs_request_topics *topics, int32_t count)
-{
-    for (int32_t i = 0; i < count; i++) {
-        memory_free(topics[i].partitions);
-    }
-    memory_free(topics);
 }
 
 static void ask_node(struct cli *cli, const struct describe_cluster_response_brokers *node,
@@ -93,17 +85,19 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
     struct describe_log_dirs_request request;
     struct reassignment_progress *rows;
     struct sizes *sizes;
+    struct arena arena;
     size_t at = 0;
 
+    arena_init(&arena, SIZE_MAX / 2);
     *count = 0;
     for (int32_t i = 0; i < moves->topics_count; i++) {
         *count += (size_t)moves->topics[i].partitions_count;
     }
     rows = memory_alloc_zero(*count + 1, sizeof(*rows));
-    sizes = memory_alloc_zero(*count + 1, sizeof(*sizes));
+    sizes = arena_need(&arena, *count + 1, sizeof(*sizes));
     describe_log_dirs_request_init(&request);
     request.topics_count = moves->topics_count;
-    request.topics = make_question(moves);
+    request.topics = make_question(moves, &arena);
     for (int32_t i = 0; i < cluster->brokers_count; i++) {
         ask_node(cli, &cluster->brokers[i], &request, moves, sizes);
     }
@@ -113,7 +107,6 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
             rows[at].copied = sizes[at].joined < rows[at].total ? sizes[at].joined : rows[at].total;
         }
     }
-    free_question(request.topics, request.topics_count);
-    memory_free(sizes);
+    arena_deinit(&arena);
     return rows;
 }
