@@ -1,6 +1,7 @@
 /* See format.h. */
 #include "cli/text/format.h"
 
+#include "cli/text/text.h"
 #include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/base/memory.h"
@@ -9,35 +10,6 @@
 #include <inttypes.h>
 
 #define VERBS "sSRkKhtpoT"
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
-/* The character behind a backslash at `at`; returns how many characters of the input it took, 0 if it is none. */
-static size_t read_escape(const char *at, char *c)
-{
-    static const char names[] = "ntr0\\";
-    static const char values[] = "\n\t\r\0\\";
-    const char *name = *at != '\0' ? strchr(names, *at) : NULL;
-
-    if (name != NULL) {
-        *c = values[name - names];
-        return 1;
-    }
-    if (*at == 'x' && hex_digit(at[1]) >= 0 && hex_digit(at[2]) >= 0) {
-        *c = (char)(hex_digit(at[1]) * 16 + hex_digit(at[2]));
-        return 3;
-    }
-    return 0;
-}
 
 /* Adds a character of plain text, to the last step if that is text too. */
 static void add_text(struct format *format, char *to, char c)
@@ -73,7 +45,7 @@ enum status format_compile(struct format *format, const char *text, size_t *erro
             format_deinit(format);
             return STATUS_INVALID;
         } else if (*at == '\\') {
-            const size_t used = read_escape(at + 1, &c);
+            const size_t used = text_read_escape(at + 1, &c);
 
             if (used == 0) {
                 *error_at = (size_t)(at - text);

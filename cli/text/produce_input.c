@@ -2,6 +2,7 @@
 #include "cli/text/produce_input.h"
 
 #include "cli/text/produce_json.h"
+#include "cli/text/text.h"
 #include "common/base/assert.h"
 
 #define ARENA_LIMIT (4u * PRODUCE_PIECE_MAX)
@@ -177,21 +178,8 @@ bool produce_input_unfinished(const struct produce_input *input)
     return input->text.size > input->at;
 }
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 enum status delimiter_parse(const char *text, struct arena *arena, struct string *delimiter)
 {
-    static const char names[] = "ntr0\\";
-    static const char values[] = "\n\t\r\0\\";
     char *out = arena_need(arena, strlen(text) + 1, 1);
     size_t size = 0;
 
@@ -200,17 +188,12 @@ enum status delimiter_parse(const char *text, struct arena *arena, struct string
             out[size++] = *text;
             continue;
         }
-        text++;
-        const char *name = *text != '\0' ? strchr(names, *text) : NULL;
+        const size_t used = text_read_escape(text + 1, &out[size++]);
 
-        if (name != NULL) {
-            out[size++] = values[name - names];
-        } else if (*text == 'x' && hex_digit(text[1]) >= 0 && hex_digit(text[2]) >= 0) {
-            out[size++] = (char)(hex_digit(text[1]) * 16 + hex_digit(text[2]));
-            text += 2;
-        } else {
+        if (used == 0) {
             return STATUS_INVALID;
         }
+        text += used;
     }
     *delimiter = (struct string){out, size};
     return size > 0 ? STATUS_OK : STATUS_INVALID;

@@ -32,6 +32,34 @@ bool integer_parse(const char *text, int64_t *value)
     return errno == 0 && *end == '\0' && end != text;
 }
 
+static int hex_digit(char c)
+{
+    if (c >= '0' && c <= '9') {
+        return c - '0';
+    }
+    if (c >= 'a' && c <= 'f') {
+        return c - 'a' + 10;
+    }
+    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
+}
+
+size_t text_read_escape(const char *at, char *c)
+{
+    static const char names[] = "ntr0\\";
+    static const char values[] = "\n\t\r\0\\";
+    const char *name = *at != '\0' ? strchr(names, *at) : NULL;
+
+    if (name != NULL) {
+        *c = values[name - names];
+        return 1;
+    }
+    if (*at == 'x' && hex_digit(at[1]) >= 0 && hex_digit(at[2]) >= 0) {
+        *c = (char)(hex_digit(at[1]) * 16 + hex_digit(at[2]));
+        return 3;
+    }
+    return 0;
+}
+
 void text_append_word(struct buffer *out, struct string text)
 {
     static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=./:,@%";

@@ -11,6 +11,9 @@ void text_append_shown(struct buffer *out, struct string text);
 
 /* Whole text to integer; false if it is not one. */
 bool integer_parse(const char *text, int64_t *value);
+/* Resolves the escape whose backslash stands before `at`: \n \t \r \0 \\ or \xNN. Returns how many characters it took
+ * from `at`, 0 if it is none of them. */
+size_t text_read_escape(const char *at, char *c);
 /* Appends `text` as one word of a shell's command line, in quotes if need be. */
 void text_append_word(struct buffer *out, struct string text);
 
