@@ -233,7 +233,6 @@ int generate_prometheus_command(struct cli *cli)
     const struct describe_cluster_response *nodes;
     struct reply reply = {.done = false};
     struct server *server;
-    struct buffer text;
     bool done = false;
 
     if (!name_fits(cluster)) {
@@ -246,14 +245,12 @@ int generate_prometheus_command(struct cli *cli)
         return EXIT_FAILED;
     }
     nodes = cluster_nodes_or_complain(server, "find the cluster's nodes", &reply);
-    buffer_init(&text);
     if (nodes != NULL) {
-        const struct output out = {&text, cli->json ? &cli->writer : NULL, cluster};
+        const struct output out = {&cli->text, cli->json ? &cli->writer : NULL, cluster};
 
         (cli->json ? write_json : write_yaml)(server, nodes, arguments_has(&cli->arguments, "partitions"), &out);
+        done = cli_print(buffer_bytes(&cli->text));
     }
-    done = nodes != NULL && cli_print(buffer_bytes(&text));
-    buffer_deinit(&text);
     reply_deinit(&reply);
     return done ? EXIT_DONE : EXIT_FAILED;
 }
