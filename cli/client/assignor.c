@@ -53,43 +53,36 @@ static void each_topic(struct bytes metadata, void (*each)(void *context, struct
     arena_deinit(&arena);
 }
 
-struct topic_list {
-    struct assignor_topic *topics;
-    size_t count;
-    size_t capacity;
-};
-
+/* `context` is a buffer of struct assignor_topic. */
 static void add_topic(void *context, struct string topic)
 {
-    struct topic_list *list = context;
+    struct buffer *list = context;
+    const struct assignor_topic *topics = (const void *)list->data;
 
-    for (size_t i = 0; i < list->count; i++) {
-        if (string_equal(list->topics[i].name, topic)) {
+    for (size_t i = 0; i < list->size / sizeof(*topics); i++) {
+        if (string_equal(topics[i].name, topic)) {
             return;
         }
     }
-    if (list->count == list->capacity) {
-        list->capacity = list->capacity > 0 ? 2 * list->capacity : 8;
-        list->topics = memory_resize(list->topics, list->capacity, sizeof(*list->topics));
-    }
-    list->topics[list->count++] = (struct assignor_topic){.name = topic};
+    buffer_append(list, &(struct assignor_topic){.name = topic}, sizeof(*topics));
 }
 
 struct assignor_topic *assignor_topics(const struct assignor_member *members, size_t count, struct arena *arena,
                                        size_t *topic_count)
 {
-    struct topic_list list = {0};
     struct assignor_topic *topics;
+    struct buffer list;
 
+    buffer_init(&list);
     for (size_t i = 0; i < count; i++) {
         each_topic(members[i].metadata, add_topic, &list);
     }
-    topics = arena_need(arena, list.count + 1, sizeof(*topics));
-    if (list.count > 0) {
-        memcpy(topics, list.topics, list.count * sizeof(*topics));
+    *topic_count = list.size / sizeof(*topics);
+    topics = arena_need(arena, *topic_count + 1, sizeof(*topics));
+    if (list.size > 0) {
+        memcpy(topics, list.data, list.size);
     }
-    memory_free(list.topics);
-    *topic_count = list.count;
+    buffer_deinit(&list);
     return topics;
 }
 
