@@ -3,6 +3,7 @@
 
 #include "cli/client/cluster.h"
 #include "cli/dev/dev_secure.h"
+#include "common/base/backoff.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/create_topics.h"
@@ -206,22 +207,18 @@ static bool all_alive(const struct dev_cluster *cluster, const bool *expected)
 /* How many nodes `member`, a node, lists as alive; -1 if it does not answer yet. */
 static int nodes_seen(struct session *session, const struct dev_member *member)
 {
-    const struct address address = {.host = DEV_HOST, .port = member->port};
-    struct server *server = server_at(session, &address);
+    struct server *server = server_at_host(session, STRING(DEV_HOST), member->port);
     struct describe_cluster_request request;
     struct reply reply;
-    int seen = -1;
 
     if (!server_wait(server, 1000)) {
         return -1;
     }
     describe_cluster_request_init(&request);
-    if (server_call(server, API_DESCRIBE_CLUSTER, VERSION_ANY, &request, &reply) == STATUS_OK) {
-        const struct describe_cluster_response *body = reply_body(&reply);
+    const struct describe_cluster_response *body = server_query(server, API_DESCRIBE_CLUSTER, &request, &reply);
+    /* Without include_fenced_brokers only nodes that serve are listed. */
+    const int seen = body != NULL && body->error_code == ERROR_NONE ? body->brokers_count : -1;
 
-        /* Without include_fenced_brokers only nodes that serve are listed. */
-        seen = body->error_code == ERROR_NONE ? body->brokers_count : -1;
-    }
     reply_deinit(&reply);
     return seen;
 }
@@ -229,20 +226,17 @@ static int nodes_seen(struct session *session, const struct dev_member *member)
 /* True if `member`, a controller, answers, and knows who is active where a majority runs. */
 static bool controller_ready(struct session *session, const struct dev_member *member, bool majority)
 {
-    const struct address address = {.host = DEV_HOST, .port = member->port};
-    struct server *server = server_at(session, &address);
+    struct server *server = server_at_host(session, STRING(DEV_HOST), member->port);
     struct reply reply;
-    bool ready = false;
 
     if (!server_wait(server, 1000) || !majority) {
         return server_wait(server, 1000);
     }
-    if (server_call(server, API_DESCRIBE_QUORUM, VERSION_ANY, &cluster_quorum_request, &reply) == STATUS_OK) {
-        const struct describe_quorum_response *body = reply_body(&reply);
+    const struct describe_quorum_response *body =
+        server_query(server, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
+    const bool ready = body != NULL && body->error_code == ERROR_NONE && body->topics_count == 1 &&
+                       body->topics[0].partitions_count == 1 && body->topics[0].partitions[0].error_code == ERROR_NONE;
 
-        ready = body->error_code == ERROR_NONE && body->topics_count == 1 && body->topics[0].partitions_count == 1 &&
-                body->topics[0].partitions[0].error_code == ERROR_NONE;
-    }
     reply_deinit(&reply);
     return ready;
 }
@@ -250,8 +244,7 @@ static bool controller_ready(struct session *session, const struct dev_member *m
 /* True if the controllers take changes, as far as one that changes nothing can tell. */
 static bool changes_taken(struct session *session, const struct dev_member *controller)
 {
-    const struct address address = {.host = DEV_HOST, .port = controller->port};
-    struct server *server = server_at(session, &address);
+    struct server *server = server_at_host(session, STRING(DEV_HOST), controller->port);
     struct create_topics_request request;
     struct create_topics_request_topics topic;
     struct reply reply;
@@ -361,7 +354,7 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
             return false;
         }
         session_sleep(session, pause_ms);
-        pause_ms = pause_ms < READY_POLL_MS_MAX ? pause_ms * 2 : pause_ms;
+        pause_ms = (uint32_t)backoff_next(pause_ms, READY_POLL_MS_MIN, READY_POLL_MS_MAX);
     }
 }
 
