@@ -2,15 +2,11 @@
 #include "cli/client/cli.h"
 
 #include "cli/client/session.h"
-#include "cli/text/advice.h"
 #include "cli/text/text.h"
 #include "cli/text/times.h"
-#include "common/base/assert.h"
-#include "common/base/memory.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>

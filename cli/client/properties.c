@@ -5,9 +5,7 @@
 #include "cli/text/times.h"
 #include "common/env/security.h"
 
-#include <inttypes.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <strings.h>
 
 #define MS UINT64_C(1000000)

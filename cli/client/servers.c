@@ -4,7 +4,6 @@
 #include "cli/client/cli.h"
 #include "cli/client/identity.h"
 #include "common/base/encoding.h"
-#include "common/base/memory.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,6 @@
 
 #include "cli/client/credentials.h"
 #include "cli/client/identity.h"
-#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
 #include "common/tls/tls.h"

@@ -2,13 +2,11 @@
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/cluster/cluster_commands.h"
-#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 #include "wire/describe_log_dirs.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <time.h>
 
 static const char *node_state(bool fenced, bool cordoned, int64_t replicas)

@@ -9,8 +9,6 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 
-#include <stdio.h>
-
 #define SOURCE_DEFAULT 5
 
 struct resource {

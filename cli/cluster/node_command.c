@@ -5,7 +5,6 @@
 #include "cli/client/confirm.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/reassignment/apply.h"
-#include "common/wire/error.h"
 #include "wire/unregister_broker.h"
 
 #include <inttypes.h>

@@ -5,7 +5,6 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/cluster/status_problems.h"
 #include "cli/text/text.h"
-#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/describe_log_dirs.h"
 

@@ -8,8 +8,6 @@
 #include "wire/api_versions.h"
 #include "wire/update_features.h"
 
-#include <stdio.h>
-
 #define FEATURES_MAX 16
 
 /* One feature: where it is, and how far it can go. */

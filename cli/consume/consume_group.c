@@ -11,8 +11,6 @@
 #include "wire/offset_commit.h"
 #include "wire/sync_group.h"
 
-#include <stdio.h>
-
 #define SESSION_MS 30000
 /* Others wait so long for us; less than a command waits for an answer. */
 #define REBALANCE_MS 20000

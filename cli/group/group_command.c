@@ -4,11 +4,8 @@
 #include "cli/client/groups.h"
 #include "cli/group/group_commands.h"
 #include "cli/group/group_list.h"
-#include "cli/text/text.h"
 #include "common/wire/error.h"
 #include "wire/delete_groups.h"
-
-#include <stdio.h>
 
 #define POLL_MS 100
 

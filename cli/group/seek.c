@@ -5,11 +5,9 @@
 #include "cli/group/group_commands.h"
 #include "cli/text/position.h"
 #include "common/base/memory.h"
-#include "common/wire/error.h"
 #include "wire/offset_commit.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 /* With names of topics. */
 #define COMMIT_VERSION 9

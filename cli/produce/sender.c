@@ -2,7 +2,6 @@
  * leader. */
 #include "cli/produce/produce.h"
 
-#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "wire/init_producer_id.h"

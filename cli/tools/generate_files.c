@@ -2,8 +2,6 @@
  * that /metrics has; docs/monitoring.md describes them. */
 #include "cli/tools/tools_commands.h"
 
-#include <stdio.h>
-
 #define PANEL_WIDTH 8
 #define PANEL_HEIGHT 7
 #define PANELS_IN_ROW 3

@@ -4,7 +4,6 @@
 #include "cli/client/configs.h"
 #include "cli/text/text.h"
 #include "cli/tools/tools_commands.h"
-#include "common/wire/error.h"
 
 #include <stdio.h>
 

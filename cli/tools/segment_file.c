@@ -3,7 +3,6 @@
 
 #include "common/base/buffer.h"
 #include "common/base/endian.h"
-#include "common/base/memory.h"
 
 #include <errno.h>
 #include <inttypes.h>

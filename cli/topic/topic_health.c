@@ -3,7 +3,6 @@
 
 #include "cli/client/configs.h"
 #include "common/base/memory.h"
-#include "common/wire/error.h"
 #include "wire/describe_topic_partitions.h"
 
 #include <stdlib.h>

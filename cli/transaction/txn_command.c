@@ -2,15 +2,12 @@
 #include "cli/client/cluster.h"
 #include "cli/client/confirm.h"
 #include "cli/client/groups.h"
-#include "cli/text/text.h"
 #include "cli/transaction/hanging_transactions.h"
 #include "cli/transaction/transaction_commands.h"
 #include "common/wire/error.h"
 #include "wire/describe_transactions.h"
 #include "wire/init_producer_id.h"
 #include "wire/list_transactions.h"
-
-#include <stdio.h>
 
 #define AGAIN_MS 50
 #define DESCRIBED_AT_ONCE 1000
