@@ -100,7 +100,7 @@ static void find_topic(void *context, struct string topic)
     wanted->found = wanted->found || string_equal(wanted->topic, topic);
 }
 
-static bool reads(const struct assignor_member *member, struct string topic)
+static bool subscribes(const struct assignor_member *member, struct string topic)
 {
     struct wanted wanted = {.topic = topic};
 
@@ -136,21 +136,21 @@ void assignor_range(struct assignor_member *members, size_t member_count, const 
     for (size_t t = 0; t < topic_count; t++) {
         int32_t readers = 0;
         int32_t first = 0;
-        int32_t place = 0;
+        int32_t rank = 0;
 
         for (size_t i = 0; i < member_count; i++) {
-            readers += reads(&members[i], topics[t].name) ? 1 : 0;
+            readers += subscribes(&members[i], topics[t].name) ? 1 : 0;
         }
         for (size_t i = 0; i < member_count && first < topics[t].partition_count; i++) {
-            if (reads(&members[i], topics[t].name)) {
+            if (subscribes(&members[i], topics[t].name)) {
                 ASSERT(readers > 0);
                 const int32_t share =
-                    topics[t].partition_count / readers + (place < topics[t].partition_count % readers ? 1 : 0);
+                    topics[t].partition_count / readers + (rank < topics[t].partition_count % readers ? 1 : 0);
 
                 write_part(&parts[i], topics[t].name, first, share);
                 part_counts[i]++;
                 first += share;
-                place++;
+                rank++;
             }
         }
     }

@@ -30,7 +30,7 @@ struct target {
     struct string topic; /* borrowed from a row, and zero-terminated */
     int32_t partition;
     struct server *leader; /* NULL: none */
-    bool skipped;          /* by ask_leaders */
+    bool skipped;          /* by query_leaders */
     int64_t start;         /* -1: not known, as the next */
     int64_t end;
     struct group_position **rows; /* by committed offset */
@@ -48,7 +48,7 @@ struct measure {
     size_t count;
 };
 
-enum question { QUESTION_START, QUESTION_END, QUESTION_TIMES };
+enum query { QUERY_START, QUERY_END, QUERY_TIMES };
 
 static int compare_targets(const void *a, const void *b)
 {
@@ -190,7 +190,7 @@ static size_t next_times(const struct target *target)
     return left < TIMES_PER_PARTITION ? left : TIMES_PER_PARTITION;
 }
 
-static void take_offsets(const struct measure *measure, enum question question,
+static void take_offsets(const struct measure *measure, enum query query,
                          const struct list_offsets_response_topics *topic)
 {
     for (int32_t i = 0; i < topic->partitions_count; i++) {
@@ -200,8 +200,8 @@ static void take_offsets(const struct measure *measure, enum question question,
         if (target == NULL || row->error_code != ERROR_NONE) {
             continue;
         }
-        if (question != QUESTION_TIMES) {
-            *(question == QUESTION_START ? &target->start : &target->end) = row->offset;
+        if (query != QUERY_TIMES) {
+            *(query == QUERY_START ? &target->start : &target->end) = row->offset;
             continue;
         }
         for (size_t k = 0; k < next_times(target) && (int32_t)k < row->read_times_count; k++) {
@@ -211,12 +211,12 @@ static void take_offsets(const struct measure *measure, enum question question,
 }
 
 static void request_add(struct list_offsets_request *request, struct list_offsets_request_topics_partitions *row,
-                        enum question question, const struct target *target)
+                        enum query query, const struct target *target)
 {
     list_offsets_request_topics_partitions_init(row);
     row->partition_index = target->partition;
-    row->timestamp = question == QUESTION_START ? OFFSETS_BEGINNING : OFFSETS_END;
-    if (question == QUESTION_TIMES) {
+    row->timestamp = query == QUERY_START ? OFFSETS_BEGINNING : OFFSETS_END;
+    if (query == QUERY_TIMES) {
         row->read_from = target->unread + target->asked;
         row->read_from_count = (int32_t)next_times(target);
     }
@@ -232,7 +232,7 @@ static void request_add(struct list_offsets_request *request, struct list_offset
 
 /* Asks one leader about its partitions from target `at` on, and marks them as skipped. A leader that fails is not asked
  * about the rest. */
-static void ask_leader(const struct measure *measure, enum question question, size_t at)
+static void query_leader(const struct measure *measure, enum query query, size_t at)
 {
     struct list_offsets_request_topics_partitions *rows = memory_alloc_zero(PARTITIONS_PER_REQUEST, sizeof(*rows));
     struct server *leader = measure->targets[at].leader;
@@ -253,7 +253,7 @@ static void ask_leader(const struct measure *measure, enum question question, si
 
             if (!target->skipped && target->leader == leader) {
                 target->skipped = true;
-                request_add(&request, &rows[count++], question, target);
+                request_add(&request, &rows[count++], query, target);
             }
         }
         if (count == 0 || !responds) {
@@ -263,7 +263,7 @@ static void ask_leader(const struct measure *measure, enum question question, si
         const struct list_offsets_response *body = responds ? reply_body(&reply) : NULL;
 
         for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-            take_offsets(measure, question, &body->topics[i]);
+            take_offsets(measure, query, &body->topics[i]);
         }
         reply_deinit(&reply);
     }
@@ -271,29 +271,29 @@ static void ask_leader(const struct measure *measure, enum question question, si
     memory_free(rows);
 }
 
-static bool target_wants(const struct target *target, enum question question)
+static bool target_wants(const struct target *target, enum query query)
 {
     if (target->leader == NULL) {
         return false;
     }
-    if (question == QUESTION_TIMES) {
+    if (query == QUERY_TIMES) {
         return next_times(target) > 0 && target->leader->state == SERVER_OPEN &&
                server_version(target->leader, API_LIST_OFFSETS) >= TIMES_VERSION;
     }
-    return question == QUESTION_START ? target->start < 0 : target->start >= 0 && target->end < 0;
+    return query == QUERY_START ? target->start < 0 : target->start >= 0 && target->end < 0;
 }
 
 /* False: there was nothing to ask. */
-static bool ask_leaders(const struct measure *measure, enum question question)
+static bool query_leaders(const struct measure *measure, enum query query)
 {
     bool asked = false;
 
     for (size_t i = 0; i < measure->count; i++) {
-        measure->targets[i].skipped = !target_wants(&measure->targets[i], question);
+        measure->targets[i].skipped = !target_wants(&measure->targets[i], query);
     }
     for (size_t i = 0; i < measure->count; i++) {
         if (!measure->targets[i].skipped) {
-            ask_leader(measure, question, i);
+            query_leader(measure, query, i);
             asked = true;
         }
     }
@@ -308,8 +308,8 @@ static bool find_ranges(const struct measure *measure)
     while (find_leaders(measure)) {
         bool missing = false;
 
-        (void)ask_leaders(measure, QUESTION_START);
-        (void)ask_leaders(measure, QUESTION_END);
+        (void)query_leaders(measure, QUERY_START);
+        (void)query_leaders(measure, QUERY_END);
         for (size_t i = 0; i < measure->count; i++) {
             missing = missing || (measure->targets[i].leader != NULL && !target_is_known(&measure->targets[i]));
         }
@@ -436,7 +436,7 @@ bool group_positions_measure(struct session *session, struct group_positions *gr
             unread += measure.targets[i].unread_count;
         }
     }
-    while (times && unread > EXACT_TIMES_MAX && ask_leaders(&measure, QUESTION_TIMES)) {
+    while (times && unread > EXACT_TIMES_MAX && query_leaders(&measure, QUERY_TIMES)) {
         for (size_t i = 0; i < measure.count; i++) {
             measure.targets[i].asked += next_times(&measure.targets[i]);
         }

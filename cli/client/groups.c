@@ -31,7 +31,7 @@ static bool is_moving(int16_t code)
 }
 
 /* Asks one server once. STATUS_OK: the answer has no error, or one that does not pass, which *code says. */
-static bool ask_once(struct server *server, int16_t key, int16_t version_max, const void *request,
+static bool try_call(struct server *server, int16_t key, int16_t version_max, const void *request,
                      int16_t (*error_of)(const void *response), struct reply *reply, int16_t *code)
 {
     const enum status status = server_call(server, key, version_max, request, reply);
@@ -61,7 +61,7 @@ static struct server *coordinator_server(struct session *session, int8_t key_typ
     find_coordinator_request_init(&request);
     request.key = key;
     request.key_type = key_type;
-    while (!ask_once(node, API_FIND_COORDINATOR, FIND_VERSION, &request, found_error, &reply, &code) &&
+    while (!try_call(node, API_FIND_COORDINATOR, FIND_VERSION, &request, found_error, &reply, &code) &&
            is_moving(code) && env_now_ns(session->env) < deadline) {
         reply_deinit(&reply);
         session_sleep(session, POLL_MS);
@@ -99,7 +99,7 @@ static bool coordinator_call(struct session *session, int8_t key_type, struct st
         if (server == NULL) {
             return false;
         }
-        if (ask_once(server, key, version_max, request, error_of, reply, &code) ||
+        if (try_call(server, key, version_max, request, error_of, reply, &code) ||
             code == ERROR_UNSUPPORTED_VERSION || env_now_ns(session->env) >= deadline) {
             break;
         }
@@ -189,7 +189,7 @@ static void take_group_positions(const struct offset_fetch_response_groups *grou
 }
 
 /* Follows the group's coordinator until the command's timeout. False after an error line. */
-static bool ask_committed(struct session *session, struct string group, struct group_positions *positions)
+static bool fetch_committed(struct session *session, struct string group, struct group_positions *positions)
 {
     struct offset_fetch_request request;
     struct reply reply;
@@ -253,7 +253,7 @@ static void batch_find_coordinators(struct server *node, struct group_batch *bat
     reply_deinit(&reply);
 }
 
-static void batch_ask_coordinator(struct server *coordinator, struct group_batch *batch)
+static void batch_fetch_from(struct server *coordinator, struct group_batch *batch)
 {
     struct offset_fetch_request_groups groups[GROUPS_PER_REQUEST];
     struct offset_fetch_request request;
@@ -289,7 +289,7 @@ static void batch_ask_coordinator(struct server *coordinator, struct group_batch
 
 /* A group that gets an error here, because its coordinator moves or loads, is then asked for alone, with retries and an
  * error line. So are the groups of servers that know no batches. */
-static bool batch_ask(struct session *session, struct group_batch *batch)
+static bool batch_fetch(struct session *session, struct group_batch *batch)
 {
     struct server *node = session_node(session);
     bool done = node != NULL;
@@ -301,9 +301,9 @@ static bool batch_ask(struct session *session, struct group_batch *batch)
         struct group_positions *positions = &batch->positions[i];
 
         if (batch->coordinators[i] != NULL) {
-            batch_ask_coordinator(batch->coordinators[i], batch);
+            batch_fetch_from(batch->coordinators[i], batch);
         }
-        done = positions->rows != NULL || ask_committed(session, batch->names[i], positions);
+        done = positions->rows != NULL || fetch_committed(session, batch->names[i], positions);
         if (done) {
             qsort(positions->rows, positions->count, sizeof(*positions->rows), compare_positions);
         }
@@ -323,7 +323,7 @@ bool group_positions_fetch_many(struct session *session, const struct string *gr
             .positions = &positions[at],
             .count = (int32_t)(count - at < GROUPS_PER_REQUEST ? count - at : GROUPS_PER_REQUEST)};
 
-        done = batch_ask(session, &batch);
+        done = batch_fetch(session, &batch);
     }
     done = done && group_positions_measure(session, positions, count, times);
     for (size_t i = 0; i < count && !done; i++) {

@@ -55,7 +55,7 @@ static enum status read_profile(const char *path, const char *shown, struct buff
 }
 
 /* Without the quotes that some write around it. */
-static struct string told(struct string value)
+static struct string unquote(struct string value)
 {
     if (value.size >= 2 && (value.data[0] == '"' || value.data[0] == '\'') &&
         value.data[value.size - 1] == value.data[0]) {
@@ -76,8 +76,8 @@ static enum status names_of_profile(const char *path, const char *shown, struct 
     const struct string lines = {(const char *)text->data, text->size};
 
     identity_check_file(path, lines);
-    names->nodes = told(properties_find(lines, "bootstrap"));
-    names->controllers = told(properties_find(lines, "controllers"));
+    names->nodes = unquote(properties_find(lines, "bootstrap"));
+    names->controllers = unquote(properties_find(lines, "controllers"));
     if (names->nodes.data == NULL && names->controllers.data == NULL) {
         cli_error("the profile %s names no servers", shown);
         cli_hint("add a line like bootstrap=localhost:9092 or controllers=localhost:9093, or remove the profile");

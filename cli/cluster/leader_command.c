@@ -12,9 +12,9 @@ struct outcome {
     int64_t failed;
 };
 
-static void tell_partition(const struct server *server, struct string topic,
-                           const struct elect_leaders_response_replica_election_results_partition_result *row,
-                           struct outcome *outcome)
+static void count_result(const struct server *server, struct string topic,
+                         const struct elect_leaders_response_replica_election_results_partition_result *row,
+                         struct outcome *outcome)
 {
     if (row->error_code == ERROR_NONE) {
         outcome->elected++;
@@ -27,7 +27,7 @@ static void tell_partition(const struct server *server, struct string topic,
     }
 }
 
-static int tell_outcome(struct cli *cli, const struct server *server, const struct elect_leaders_response *body)
+static int print_outcome(struct cli *cli, const struct server *server, const struct elect_leaders_response *body)
 {
     struct outcome outcome = {0};
 
@@ -36,8 +36,8 @@ static int tell_outcome(struct cli *cli, const struct server *server, const stru
     }
     for (int32_t i = 0; i < body->replica_election_results_count; i++) {
         for (int32_t j = 0; j < body->replica_election_results[i].partition_result_count; j++) {
-            tell_partition(server, body->replica_election_results[i].topic,
-                           &body->replica_election_results[i].partition_result[j], &outcome);
+            count_result(server, body->replica_election_results[i].topic,
+                         &body->replica_election_results[i].partition_result[j], &outcome);
         }
     }
     if (cli->json) {
@@ -75,14 +75,14 @@ static struct elect_leaders_request_topic_partitions *name_topics(const struct m
 int leader_prefer_command(struct cli *cli)
 {
     struct server *server = cli_admin(cli);
-    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
+    struct server *metadata = server != NULL ? session_metadata(cli->session) : NULL;
     struct elect_leaders_request request;
     struct reply topics_reply = {.done = false};
     struct reply reply = {.done = false};
     struct arena arena;
     int code = EXIT_FAILED;
 
-    if (teller == NULL) {
+    if (metadata == NULL) {
         return EXIT_FAILED;
     }
     arena_init(&arena, SIZE_MAX / 2);
@@ -90,7 +90,7 @@ int leader_prefer_command(struct cli *cli)
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topic_partitions_count = -1;
     if (cli->arguments.value_count > 0) {
-        const struct metadata_response *topics = cluster_argument_topics(cli, teller, "elect leaders", &topics_reply);
+        const struct metadata_response *topics = cluster_argument_topics(cli, metadata, "elect leaders", &topics_reply);
 
         if (topics == NULL) {
             reply_deinit(&topics_reply);
@@ -100,7 +100,7 @@ int leader_prefer_command(struct cli *cli)
         request.topic_partitions_count = topics->topics_count;
     }
     if (server_call_or_complain(server, "elect leaders", API_ELECT_LEADERS, &request, &reply) != NULL) {
-        code = tell_outcome(cli, server, reply_body(&reply));
+        code = print_outcome(cli, server, reply_body(&reply));
     }
     reply_deinit(&reply);
     arena_deinit(&arena);

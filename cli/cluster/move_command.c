@@ -315,9 +315,9 @@ static struct reassignment_progress sum_up(const struct reassignment_progress *r
 /* Time between the two looks by which the time left is judged. */
 #define RATE_MS 1000
 
-static void tell_time_left(struct cli *cli, const struct describe_cluster_response *cluster,
-                           const struct list_partition_reassignments_response *body,
-                           struct reassignment_progress before)
+static void print_time_left(struct cli *cli, const struct describe_cluster_response *cluster,
+                            const struct list_partition_reassignments_response *body,
+                            struct reassignment_progress before)
 {
     struct reassignment_progress *rows;
     struct reassignment_progress now;
@@ -351,7 +351,7 @@ static void print_moves(struct cli *cli, const struct describe_cluster_response 
     if (!cli->json && count == 0) {
         cli_note("no reassignment is in progress");
     } else if (!cli->json) {
-        tell_time_left(cli, cluster, body, sum_up(progress, count));
+        print_time_left(cli, cluster, body, sum_up(progress, count));
     }
     memory_free(progress);
 }

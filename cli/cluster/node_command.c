@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 /* Between two looks at how far the moves are. */
-#define LOOK_MS 500
+#define POLL_MS 500
 
 /* The node's id from the command line; -1 after an error line. */
 static int32_t node_id(const struct cli *cli)
@@ -81,13 +81,13 @@ static bool move_replicas_off(struct cli *cli, struct server *server, struct rea
 }
 
 /* Begins the moves; false after an error line. */
-static bool empty_node(struct cli *cli, struct server *server, struct server *teller, int32_t id)
+static bool empty_node(struct cli *cli, struct server *server, struct server *metadata, int32_t id)
 {
     struct reply cluster_reply = {.done = false};
     struct reply topics_reply = {.done = false};
     const struct describe_cluster_response *cluster =
-        cluster_nodes_or_complain(teller, "drain the node", &cluster_reply);
-    const struct metadata_response *topics = cluster != NULL ? cluster_topics(teller, NULL, 0, &topics_reply) : NULL;
+        cluster_nodes_or_complain(metadata, "drain the node", &cluster_reply);
+    const struct metadata_response *topics = cluster != NULL ? cluster_topics(metadata, NULL, 0, &topics_reply) : NULL;
     struct reassignment_plan plan;
     bool begun = false;
 
@@ -108,26 +108,26 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *te
 }
 
 /* Until nothing is left on the node. */
-static bool wait_until_empty(struct session *session, struct server *teller, int32_t id)
+static bool wait_until_empty(struct session *session, struct server *metadata, int32_t id)
 {
-    int64_t told = -1;
+    int64_t reported = -1;
 
     for (;;) {
-        const int64_t left = count_replicas(teller, id);
+        const int64_t left = count_replicas(metadata, id);
 
         if (left == 0) {
             return true;
         }
         if (left < 0) {
             cli_error("%s no longer returns topic metadata; the reassignments continue in the background",
-                      teller->name);
+                      metadata->name);
             return false;
         }
-        if (left != told) {
+        if (left != reported) {
             cli_note("%" PRId64 " replica%s left on node %d", left, left == 1 ? "" : "s", id);
-            told = left;
+            reported = left;
         }
-        session_sleep(session, LOOK_MS);
+        session_sleep(session, POLL_MS);
     }
 }
 
@@ -135,15 +135,15 @@ int node_drain_command(struct cli *cli)
 {
     const int32_t id = node_id(cli);
     struct server *server = id >= 0 ? cli_admin(cli) : NULL;
-    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
+    struct server *metadata = server != NULL ? session_metadata(cli->session) : NULL;
 
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (teller == NULL || !cordon(server, id, true)) {
+    if (metadata == NULL || !cordon(server, id, true)) {
         return EXIT_FAILED;
     }
-    if (!empty_node(cli, server, teller, id)) {
+    if (!empty_node(cli, server, metadata, id)) {
         /* What has begun goes on; but new replicas are as welcome as before. */
         (void)cordon(server, id, false);
         return EXIT_FAILED;
@@ -152,7 +152,7 @@ int node_drain_command(struct cli *cli)
         cli_note("node %d is draining; check the progress: millrace move status", id);
         return node_done(cli, id, "draining");
     }
-    if (!wait_until_empty(cli->session, teller, id)) {
+    if (!wait_until_empty(cli->session, metadata, id)) {
         return EXIT_FAILED;
     }
     cli_note("node %d is empty: it can be stopped, and removed with millrace node remove %d", id, id);
@@ -167,7 +167,7 @@ static bool leaves(const void *context, struct string topic,
 }
 
 /* Takes back the moves that would take replicas from the node; false after an error line. */
-static bool keep_replicas(const struct cli *cli, struct server *server, int32_t id)
+static bool cancel_removals(const struct cli *cli, struct server *server, int32_t id)
 {
     size_t count;
     const int64_t cancelled = reassignments_cancel(cli, server, leaves, &id, &count);
@@ -183,7 +183,7 @@ int node_undrain_command(struct cli *cli)
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (server == NULL || !cordon(server, id, false) || !keep_replicas(cli, server, id)) {
+    if (server == NULL || !cordon(server, id, false) || !cancel_removals(cli, server, id)) {
         return EXIT_FAILED;
     }
     cli_note("node %d accepts new replicas again; to rebalance the existing ones: millrace move plan", id);
@@ -191,11 +191,11 @@ int node_undrain_command(struct cli *cli)
 }
 
 /* False after an error line: a node that runs would register again, and what it holds would lose a replica for good. */
-static bool may_be_removed(struct server *teller, int32_t id, bool forced)
+static bool may_be_removed(struct server *metadata, int32_t id, bool forced)
 {
     struct reply reply = {.done = false};
-    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(teller, "remove the node", &reply);
-    const int64_t replicas = count_replicas(teller, id);
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(metadata, "remove the node", &reply);
+    const int64_t replicas = count_replicas(metadata, id);
     bool may = cluster != NULL;
 
     for (int32_t i = 0; may && i < cluster->brokers_count; i++) {
@@ -218,7 +218,7 @@ int node_remove_command(struct cli *cli)
 {
     const int32_t id = node_id(cli);
     struct server *server = id >= 0 ? cli_admin(cli) : NULL;
-    struct server *teller = server != NULL ? session_metadata(cli->session) : NULL;
+    struct server *metadata = server != NULL ? session_metadata(cli->session) : NULL;
     struct unregister_broker_request request;
     struct reply reply;
     int code = EXIT_FAILED;
@@ -226,7 +226,7 @@ int node_remove_command(struct cli *cli)
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (teller == NULL || !may_be_removed(teller, id, arguments_has(&cli->arguments, "force")) ||
+    if (metadata == NULL || !may_be_removed(metadata, id, arguments_has(&cli->arguments, "force")) ||
         !confirm(cli, "remove node %d from the cluster", id)) {
         return EXIT_FAILED;
     }

@@ -49,7 +49,7 @@ static void learn_features(const struct api_versions_response *body, struct feat
 }
 
 /* From version 4 on servers also tell of features that may be absent; what a connection begins with is older. */
-static const struct api_versions_response *ask_versions(struct server *server, struct reply *reply)
+static const struct api_versions_response *get_versions(struct server *server, struct reply *reply)
 {
     struct api_versions_request request;
 
@@ -60,13 +60,13 @@ static const struct api_versions_response *ask_versions(struct server *server, s
 }
 
 /* Asks one server; false after an error line. */
-static bool ask_server(struct cli *cli, const char *role, const struct describe_cluster_response_brokers *broker,
-                       struct features *features)
+static bool query_server(struct cli *cli, const char *role, const struct describe_cluster_response_brokers *broker,
+                         struct features *features)
 {
     struct server *server = server_at_host(cli->session, broker->host, broker->port);
     struct reply reply = {.done = false};
     const struct api_versions_response *body =
-        server_wait(server, cli->timeout_ms) ? ask_versions(server, &reply) : NULL;
+        server_wait(server, cli->timeout_ms) ? get_versions(server, &reply) : NULL;
 
     if (body == NULL) {
         cli_error("%s %d at %s does not respond, so its supported feature levels are unknown", role, broker->broker_id,
@@ -89,7 +89,7 @@ static bool ask_server(struct cli *cli, const char *role, const struct describe_
 }
 
 /* Asks all of one role; false after an error line. */
-static bool ask_all(struct cli *cli, struct server *server, int8_t type, const char *role, struct features *features)
+static bool query_all(struct cli *cli, struct server *server, int8_t type, const char *role, struct features *features)
 {
     struct reply reply = {.done = false};
     const struct describe_cluster_response *body = cluster_describe(server, type, &reply);
@@ -99,7 +99,7 @@ static bool ask_all(struct cli *cli, struct server *server, int8_t type, const c
         cli_error("cannot upgrade: %s did not list the cluster's %ss", server->name, role);
     }
     for (int32_t i = 0; known && i < body->brokers_count; i++) {
-        known = ask_server(cli, role, &body->brokers[i], features);
+        known = query_server(cli, role, &body->brokers[i], features);
     }
     reply_deinit(&reply);
     return known;
@@ -107,12 +107,12 @@ static bool ask_all(struct cli *cli, struct server *server, int8_t type, const c
 
 /* Queries every controller; false after an error line. A storage node does not list the controllers in DescribeCluster,
  * but it forwards DescribeQuorum, whose response has their addresses. */
-static bool ask_controllers(struct cli *cli, struct server *server, struct features *features)
+static bool query_controllers(struct cli *cli, struct server *server, struct features *features)
 {
     struct reply reply;
 
     if (server_is_controller(server)) {
-        return ask_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
+        return query_all(cli, server, CLUSTER_CONTROLLERS, "controller", features);
     }
     const struct describe_quorum_response *body =
         server_call_or_complain(server, "list the controllers", API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
@@ -135,7 +135,7 @@ static bool ask_controllers(struct cli *cli, struct server *server, struct featu
         const struct describe_cluster_response_brokers controller = {
             .broker_id = voter->node_id, .host = voter->listeners[0].host, .port = voter->listeners[0].port};
 
-        known = ask_server(cli, "controller", &controller, features);
+        known = query_server(cli, "controller", &controller, features);
     }
     reply_deinit(&reply);
     return known;
@@ -213,12 +213,12 @@ int upgrade_command(struct cli *cli)
     if (server == NULL) {
         return EXIT_FAILED;
     }
-    const struct api_versions_response *body = ask_versions(server, &reply);
+    const struct api_versions_response *body = get_versions(server, &reply);
 
     if (body != NULL) {
         learn_features(body, &features);
     }
-    if (ask_controllers(cli, server, &features) && ask_all(cli, server, CLUSTER_NODES, "node", &features)) {
+    if (query_controllers(cli, server, &features) && query_all(cli, server, CLUSTER_NODES, "node", &features)) {
         code = raise_levels(cli, server, &features);
         print_features(cli, &features);
     }

@@ -35,20 +35,20 @@ struct consume_group {
 };
 
 /* The group has moved on, and takes us back if we ask. */
-static bool meets_again(int16_t code)
+static bool must_rejoin(int16_t code)
 {
     return code == ERROR_REBALANCE_IN_PROGRESS || code == ERROR_ILLEGAL_GENERATION ||
            code == ERROR_UNKNOWN_MEMBER_ID || code == ERROR_MEMBER_ID_REQUIRED;
 }
 
-static void forget_member(struct consume_group *group, struct string id)
+static void set_member_id(struct consume_group *group, struct string id)
 {
     memory_free(group->member_id);
     group->member_id = memory_copy_text(id.data, id.size);
 }
 
 /* A call to the group's coordinator. Returns the response, or NULL if there is none. */
-static const void *ask(struct consume *consume, int16_t key, int16_t version, const void *request, struct reply *reply)
+static const void *call(struct consume *consume, int16_t key, int16_t version, const void *request, struct reply *reply)
 {
     struct server *server = group_server(consume->session, consume->group->name, "consume as a member of the group");
 
@@ -80,7 +80,7 @@ static const struct join_group_response *send_join(struct consume *consume, stru
     request.protocol_type = STRING("consumer");
     request.protocols = &protocol;
     request.protocols_count = 1;
-    const struct join_group_response *body = ask(consume, API_JOIN_GROUP, JOIN_VERSION, &request, reply);
+    const struct join_group_response *body = call(consume, API_JOIN_GROUP, JOIN_VERSION, &request, reply);
 
     buffer_deinit(&metadata);
     return body;
@@ -136,7 +136,7 @@ static const struct sync_group_response *send_sync(struct consume *consume, cons
             request.assignments[i].assignment = buffer_bytes(&members[i].assignment);
         }
     }
-    const struct sync_group_response *body = ask(consume, API_SYNC_GROUP, SYNC_VERSION, &request, reply);
+    const struct sync_group_response *body = call(consume, API_SYNC_GROUP, SYNC_VERSION, &request, reply);
 
     for (int32_t i = 0; i < request.assignments_count; i++) {
         buffer_deinit(&members[i].assignment);
@@ -181,9 +181,9 @@ static bool join_once(struct consume *consume)
     bool done = false;
 
     if (code == ERROR_NONE || code == ERROR_MEMBER_ID_REQUIRED) {
-        forget_member(group, join->member_id);
+        set_member_id(group, join->member_id);
     } else if (code == ERROR_UNKNOWN_MEMBER_ID) {
-        forget_member(group, STRING(""));
+        set_member_id(group, STRING(""));
     }
     if (code == ERROR_NONE) {
         const struct sync_group_response *sync = send_sync(consume, join, &synced);
@@ -193,7 +193,7 @@ static bool join_once(struct consume *consume)
         done = code == ERROR_NONE && take_partitions(consume, sync->assignment);
         reply_deinit(&synced);
     }
-    if (code != ERROR_NONE && !meets_again(code) && !kafka_error_retriable(code) && !consume->failed) {
+    if (code != ERROR_NONE && !must_rejoin(code) && !kafka_error_retriable(code) && !consume->failed) {
         cli_server_error("cannot join the group", "the group coordinator", code, STRING_NULL);
         consume->failed = true;
     }
@@ -206,7 +206,7 @@ bool consume_group_join(struct consume *consume, const char *name)
     if (consume->group == NULL) {
         consume->group = memory_alloc_zero(1, sizeof(*consume->group));
         consume->group->name = string_of(name);
-        forget_member(consume->group, STRING(""));
+        set_member_id(consume->group, STRING(""));
     }
     /* Answers that are still to come for the old ones are passed over. */
     memory_free(consume->partitions);
@@ -278,7 +278,7 @@ static int16_t commit(struct consume *consume)
         }
     }
     if (topic.partitions_count > 0) {
-        const void *body = ask(consume, API_OFFSET_COMMIT, COMMIT_VERSION, &request, &reply);
+        const void *body = call(consume, API_OFFSET_COMMIT, COMMIT_VERSION, &request, &reply);
 
         code = body != NULL ? group_commit_error(body) : (int16_t)ERROR_NETWORK_EXCEPTION;
         reply_deinit(&reply);
@@ -311,8 +311,8 @@ bool consume_group_tend(struct consume *consume)
     request.group_id = group->name;
     request.generation_id = group->generation;
     request.member_id = string_of(group->member_id);
-    const struct heartbeat_response *body = ask(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, &reply);
-    const bool rejoin = body != NULL && meets_again(body->error_code);
+    const struct heartbeat_response *body = call(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, &reply);
+    const bool rejoin = body != NULL && must_rejoin(body->error_code);
 
     reply_deinit(&reply);
     if (!rejoin) {
@@ -332,7 +332,7 @@ void consume_group_leave(struct consume *consume)
     if (group->committed != NULL && commit(consume) != ERROR_NONE) {
         cli_note("the final offset commit failed: the group may read the last records again");
     }
-    (void)ask(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, &reply);
+    (void)call(consume, API_LEAVE_GROUP, LEAVE_VERSION, &request, &reply);
     reply_deinit(&reply);
     memory_free(group->member_id);
     memory_free(group->committed);

@@ -6,14 +6,14 @@
 /* Of the partitions that are being placed. */
 struct offset_lists {
     size_t count;
-    size_t *places;   /* in consume->partitions */
+    size_t *slots;   /* in consume->partitions */
     int32_t *indexes;
     int64_t *start;
     int64_t *other;
 };
 
-static bool ask_offsets(struct consume *consume, const struct offset_lists *lists, int64_t timestamp_ms,
-                        int64_t *offsets)
+static bool list_offsets(struct consume *consume, const struct offset_lists *lists, int64_t timestamp_ms,
+                         int64_t *offsets)
 {
     return offsets_list(consume->session, &consume->routes, lists->indexes, lists->count, timestamp_ms,
                         consume->properties.read_committed, offsets);
@@ -24,7 +24,7 @@ static bool time_offsets(struct consume *consume, const struct offset_lists *lis
                          int64_t *offsets,
                          int64_t *scratch)
 {
-    if (!ask_offsets(consume, lists, timestamp_ms, offsets) || !ask_offsets(consume, lists, OFFSETS_END, scratch)) {
+    if (!list_offsets(consume, lists, timestamp_ms, offsets) || !list_offsets(consume, lists, OFFSETS_END, scratch)) {
         return false;
     }
     for (size_t i = 0; i < lists->count; i++) {
@@ -37,9 +37,9 @@ static bool start_offsets(struct consume *consume, const struct position *start,
 {
     switch (start->kind) {
     case POSITION_BEGINNING:
-        return ask_offsets(consume, lists, OFFSETS_BEGINNING, lists->start);
+        return list_offsets(consume, lists, OFFSETS_BEGINNING, lists->start);
     case POSITION_END:
-        return ask_offsets(consume, lists, OFFSETS_END, lists->start);
+        return list_offsets(consume, lists, OFFSETS_END, lists->start);
     case POSITION_TIME:
         return time_offsets(consume, lists, start->value, lists->start, lists->other);
     case POSITION_OFFSET:
@@ -48,8 +48,8 @@ static bool start_offsets(struct consume *consume, const struct position *start,
         }
         return true;
     case POSITION_TAIL:
-        if (!ask_offsets(consume, lists, OFFSETS_END, lists->start) ||
-            !ask_offsets(consume, lists, OFFSETS_BEGINNING, lists->other)) {
+        if (!list_offsets(consume, lists, OFFSETS_END, lists->start) ||
+            !list_offsets(consume, lists, OFFSETS_BEGINNING, lists->other)) {
             return false;
         }
         for (size_t i = 0; i < lists->count; i++) {
@@ -63,7 +63,7 @@ static bool start_offsets(struct consume *consume, const struct position *start,
 }
 
 /* Asks for the partitions in `lists` and notes what comes. */
-static bool place_listed(struct consume *consume, const struct offset_lists *lists)
+static bool assign_offsets(struct consume *consume, const struct offset_lists *lists)
 {
     const struct positions *positions = consume->positions;
 
@@ -71,7 +71,7 @@ static bool place_listed(struct consume *consume, const struct offset_lists *lis
         return false;
     }
     for (size_t i = 0; i < lists->count; i++) {
-        struct consume_partition *partition = &consume->partitions[lists->places[i]];
+        struct consume_partition *partition = &consume->partitions[lists->slots[i]];
 
         partition->offset = lists->start[i];
         partition->offset_stop = INT64_MAX;
@@ -82,40 +82,40 @@ static bool place_listed(struct consume *consume, const struct offset_lists *lis
             return false;
         }
         for (size_t i = 0; i < lists->count; i++) {
-            struct consume_partition *partition = &consume->partitions[lists->places[i]];
+            struct consume_partition *partition = &consume->partitions[lists->slots[i]];
 
             partition->offset_stop = lists->start[i];
             partition->done = partition->offset >= lists->start[i];
         }
     }
     for (size_t i = 0; i < lists->count; i++) {
-        consume->partitions[lists->places[i]].placed = true;
+        consume->partitions[lists->slots[i]].placed = true;
     }
     return true;
 }
 
 /* Those that wait are read once they have a leader, and it is asked again who that is. */
-static void tell_unled(struct consume *consume, size_t unled)
+static void report_leaderless(struct consume *consume, size_t leaderless)
 {
-    consume->stale = consume->stale || unled > 0;
-    if (unled > 0 && !consume->told_unled) {
+    consume->stale = consume->stale || leaderless > 0;
+    if (leaderless > 0 && !consume->told_unled) {
         consume->told_unled = true;
         cli_note("%.*s: %zu partition%s no leader and will be read once a leader is elected",
-                 STRING_ARGS(consume->routes.topic), unled, unled == 1 ? " has" : "s have");
+                 STRING_ARGS(consume->routes.topic), leaderless, leaderless == 1 ? " has" : "s have");
     }
 }
 
 /* `waits`: for leaders, too. */
-static void place(struct consume *consume, bool waits)
+static void find_positions(struct consume *consume, bool waits)
 {
     const size_t count = consume->partition_count;
     struct offset_lists lists = {
-        .places = memory_alloc_zero(count + 1, sizeof(size_t)),
+        .slots = memory_alloc_zero(count + 1, sizeof(size_t)),
         .indexes = memory_alloc_zero(count + 1, sizeof(int32_t)),
         .start = memory_alloc_zero(count + 1, sizeof(int64_t)),
         .other = memory_alloc_zero(count + 1, sizeof(int64_t)),
     };
-    size_t unled = 0;
+    size_t leaderless = 0;
 
     for (size_t i = 0; i < count; i++) {
         const struct consume_partition *partition = &consume->partitions[i];
@@ -124,18 +124,18 @@ static void place(struct consume *consume, bool waits)
             continue;
         }
         if (!waits && consume->routes.leaders[partition->index] < 0) {
-            unled++;
+            leaderless++;
             continue;
         }
-        lists.places[lists.count] = i;
+        lists.slots[lists.count] = i;
         lists.indexes[lists.count++] = partition->index;
     }
-    tell_unled(consume, unled);
-    if (lists.count > 0 && !place_listed(consume, &lists)) {
+    report_leaderless(consume, leaderless);
+    if (lists.count > 0 && !assign_offsets(consume, &lists)) {
         consume->failed = true;
     }
-    consume->all_placed = unled == 0;
-    memory_free(lists.places);
+    consume->all_placed = leaderless == 0;
+    memory_free(lists.slots);
     memory_free(lists.indexes);
     memory_free(lists.start);
     memory_free(lists.other);
@@ -144,12 +144,12 @@ static void place(struct consume *consume, bool waits)
 void consume_place(struct consume *consume)
 {
     if (!consume->all_placed) {
-        place(consume, false);
+        find_positions(consume, false);
     }
 }
 
 bool consume_place_all(struct consume *consume)
 {
-    place(consume, true);
+    find_positions(consume, true);
     return !consume->failed;
 }

@@ -61,13 +61,13 @@ static void report_next(struct cli *cli, const struct dev_cluster *cluster, cons
                         const struct buffer *controllers, bool passing)
 {
     struct buffer text;
-    struct buffer way;
+    struct buffer options;
 
     buffer_init(&text);
-    buffer_init(&way);
+    buffer_init(&options);
     buffer_append_format(&text, "Next\n");
     if (!found_from_here(cluster) && cluster->secure) {
-        buffer_append_format(&way, " -X @%s/client.properties", cluster->directory);
+        buffer_append_format(&options, " -X @%s/client.properties", cluster->directory);
     } else if (!found_from_here(cluster)) {
         buffer_append_format(&text, "  export MILLRACE_BOOTSTRAP=%.*s MILLRACE_CONTROLLERS=%.*s\n", (int)nodes->size,
                              (const char *)nodes->data, (int)controllers->size, (const char *)controllers->data);
@@ -76,9 +76,9 @@ static void report_next(struct cli *cli, const struct dev_cluster *cluster, cons
                          "  millrace topic create hello --partitions 3%.*s\n"
                          "  echo 'Hello, stream!' | millrace produce hello%.*s\n"
                          "  millrace consume hello --from beginning --exit%.*s\n",
-                         (int)way.size, (const char *)way.data, (int)way.size, (const char *)way.data, (int)way.size,
-                         (const char *)way.data);
-    buffer_deinit(&way);
+                         (int)options.size, (const char *)options.data, (int)options.size, (const char *)options.data,
+                         (int)options.size, (const char *)options.data);
+    buffer_deinit(&options);
     if (passing) {
         buffer_append_format(&text, "Stop and remove all data\n  Ctrl-C, or close standard input\n");
     } else {

@@ -107,10 +107,10 @@ static bool make_directory(const struct cli *cli, struct dev_cluster *cluster)
     const char *temporary = getenv("TMPDIR");
     char made[PATH_MAX];
     char absolute[PATH_MAX];
-    struct statvfs room;
+    struct statvfs space;
 
     if (given == NULL) {
-        if (statvfs(MEMORY_FOLDER, &room) == 0 && (uint64_t)room.f_bavail * room.f_frsize >= MEMORY_BYTES_MIN &&
+        if (statvfs(MEMORY_FOLDER, &space) == 0 && (uint64_t)space.f_bavail * space.f_frsize >= MEMORY_BYTES_MIN &&
             access(MEMORY_FOLDER, W_OK) == 0) {
             temporary = MEMORY_FOLDER;
         }

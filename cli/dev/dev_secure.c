@@ -34,15 +34,15 @@ static bool write_file(const struct dev_cluster *cluster, const char *name, cons
 
 /* A certificate by the cluster's authority, and its key, in one file. */
 static bool issue(const struct dev_cluster *cluster, const struct authority_pair *authority,
-                  const struct certificate_request *wish, const char *name)
+                  const struct certificate_request *request, const char *name)
 {
     struct authority_pair pair;
     bool ok;
 
     authority_pair_init(&pair);
-    ok = authority_issue(authority, wish, &pair);
+    ok = authority_issue(authority, request, &pair);
     if (!ok) {
-        cli_error("OpenSSL cannot create a certificate for %s", wish->name);
+        cli_error("OpenSSL cannot create a certificate for %s", request->name);
     }
     ok = ok && write_file(cluster, name, &pair.key, &pair.certificate);
     authority_pair_deinit(&pair);
@@ -53,7 +53,7 @@ bool dev_secure_make(const struct dev_cluster *cluster)
 {
     static const char *const hosts[] = {DEV_HOST, "::1", "localhost", NULL};
     const int64_t now_s = (int64_t)time(NULL);
-    struct certificate_request wish = {
+    struct certificate_request request = {
         .name = "Millrace local cluster", .from_s = now_s - 86400, .until_s = now_s + 10 * YEAR_S};
     struct authority_pair authority;
     char path[FILE_PATH_MAX];
@@ -65,12 +65,12 @@ bool dev_secure_make(const struct dev_cluster *cluster)
         return false;
     }
     authority_pair_init(&authority);
-    ok = authority_issue(NULL, &wish, &authority) &&
+    ok = authority_issue(NULL, &request, &authority) &&
          write_file(cluster, "authority.pem", &authority.certificate, NULL) &&
          write_file(cluster, "authority.key", &authority.key, NULL);
-    wish.name = "server";
-    wish.hosts = hosts;
-    ok = ok && issue(cluster, &authority, &wish, "server.pem");
+    request.name = "server";
+    request.hosts = hosts;
+    ok = ok && issue(cluster, &authority, &request, "server.pem");
     authority_pair_deinit(&authority);
     buffer_init(&lines);
     buffer_append_format(&lines, "# Written by millrace dev up.\nbootstrap.servers=");

@@ -13,7 +13,7 @@
 /* Nothing is asked for records that are younger. */
 #define YOUNG_MS 60000
 
-static const char *const asked_names[] = {"retention.ms", "cleanup.policy", "message.timestamp.type"};
+static const char *const config_keys[] = {"retention.ms", "cleanup.policy", "message.timestamp.type"};
 
 /* What the topic's settings say; -1: records of any age stay. */
 static int64_t retention_of(const struct describe_configs_response_results *result)
@@ -26,20 +26,20 @@ static int64_t retention_of(const struct describe_configs_response_results *resu
         char text[32];
 
         snprintf(text, sizeof(text), "%.*s", STRING_ARGS(config->value));
-        if (string_is(config->name, asked_names[0])) {
+        if (string_is(config->name, config_keys[0])) {
             retention_ms = integer_parse(text, &retention_ms) ? retention_ms : -1;
-        } else if (string_is(config->name, asked_names[1])) {
+        } else if (string_is(config->name, config_keys[1])) {
             by_age = by_age && strstr(text, "delete") != NULL;
-        } else if (string_is(config->name, asked_names[2])) {
+        } else if (string_is(config->name, config_keys[2])) {
             by_age = by_age && strcmp(text, "CreateTime") == 0;
         }
     }
     return by_age ? retention_ms : -1;
 }
 
-static int64_t ask_retention(struct produce *produce)
+static int64_t fetch_retention(struct produce *produce)
 {
-    struct string names[ARRAY_COUNT(asked_names)];
+    struct string names[ARRAY_COUNT(config_keys)];
     struct server *server = session_find_node(produce->session);
     struct reply reply;
 
@@ -47,7 +47,7 @@ static int64_t ask_retention(struct produce *produce)
         return -1;
     }
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
-        names[i] = string_of(asked_names[i]);
+        names[i] = string_of(config_keys[i]);
     }
     const struct describe_configs_response_results *result =
         configs_describe(server, RESOURCE_TOPIC, produce->routes.topic, names, ARRAY_COUNT(names), &reply);
@@ -66,7 +66,7 @@ void produce_notice_age(struct produce *produce, int64_t timestamp_ms)
     }
     if (!produce->retention_known) {
         produce->retention_known = true;
-        produce->retention_ms = ask_retention(produce);
+        produce->retention_ms = fetch_retention(produce);
     }
     produce->old += produce->retention_ms >= 0 && age_ms > produce->retention_ms;
 }

@@ -40,7 +40,7 @@ static void add_row(struct request_rows *all, const struct reassignment_row *row
 }
 
 /* How many were accepted; -1 if there is no response or it rejects the whole request. */
-static int64_t tell_refused(const struct server *server, const struct alter_partition_reassignments_response *body)
+static int64_t count_accepted(const struct server *server, const struct alter_partition_reassignments_response *body)
 {
     int64_t accepted = 0;
 
@@ -76,7 +76,7 @@ static int64_t send_rows(const struct cli *cli, struct server *server, struct re
     request.topics = all->topics;
     const struct alter_partition_reassignments_response *body =
         server_call_or_complain(server, "reassign partitions", API_ALTER_PARTITION_REASSIGNMENTS, &request, &reply);
-    const int64_t accepted = tell_refused(server, body);
+    const int64_t accepted = count_accepted(server, body);
 
     reply_deinit(&reply);
     return accepted;

@@ -12,13 +12,13 @@ struct sizes {
 };
 
 /* The sizes that a node tells of one moving topic; `sizes` begins with the topic's first partition. */
-static void take_topic(const struct describe_log_dirs_response_results_topics *told, int32_t node,
+static void take_topic(const struct describe_log_dirs_response_results_topics *reported, int32_t node,
                        const struct list_partition_reassignments_response_topics *topic, struct sizes *sizes)
 {
-    for (int32_t i = 0; i < told->partitions_count; i++) {
+    for (int32_t i = 0; i < reported->partitions_count; i++) {
         for (int32_t j = 0; j < topic->partitions_count; j++) {
-            if (topic->partitions[j].partition_index == told->partitions[i].partition_index) {
-                const int64_t size = told->partitions[i].partition_size;
+            if (topic->partitions[j].partition_index == reported->partitions[i].partition_index) {
+                const int64_t size = reported->partitions[i].partition_size;
                 const bool joins =
                     id_list_has(topic->partitions[j].adding_replicas, topic->partitions[j].adding_replicas_count, node);
 
@@ -29,8 +29,8 @@ static void take_topic(const struct describe_log_dirs_response_results_topics *t
     }
 }
 
-static void take_answer(const struct describe_log_dirs_response *body, int32_t node,
-                        const struct list_partition_reassignments_response *moves, struct sizes *sizes)
+static void take_response(const struct describe_log_dirs_response *body, int32_t node,
+                          const struct list_partition_reassignments_response *moves, struct sizes *sizes)
 {
     for (int32_t i = 0; i < moves->topics_count; i++) {
         for (int32_t j = 0; j < body->results_count; j++) {
@@ -45,8 +45,8 @@ static void take_answer(const struct describe_log_dirs_response *body, int32_t n
 }
 
 /* The moving partitions, as the topics of a request, in `arena`. */
-static struct describe_log_dirs_request_topics *make_question(const struct list_partition_reassignments_response *moves,
-                                                              struct arena *arena)
+static struct describe_log_dirs_request_topics *list_topics(const struct list_partition_reassignments_response *moves,
+                                                            struct arena *arena)
 {
     struct describe_log_dirs_request_topics *topics =
         arena_need(arena, (size_t)moves->topics_count + 1, sizeof(*topics));
@@ -64,16 +64,16 @@ static struct describe_log_dirs_request_topics *make_question(const struct list_
     return topics;
 }
 
-static void ask_node(struct cli *cli, const struct describe_cluster_response_brokers *node,
-                     const struct describe_log_dirs_request *request,
-                     const struct list_partition_reassignments_response *moves, struct sizes *sizes)
+static void query_node(struct cli *cli, const struct describe_cluster_response_brokers *node,
+                       const struct describe_log_dirs_request *request,
+                       const struct list_partition_reassignments_response *moves, struct sizes *sizes)
 {
     struct server *server = server_at_host(cli->session, node->host, node->port);
     struct reply reply = {.done = false};
 
     if (!node->is_fenced && server_wait(server, cli->timeout_ms) &&
         server_call(server, API_DESCRIBE_LOG_DIRS, VERSION_ANY, request, &reply) == STATUS_OK) {
-        take_answer(reply_body(&reply), node->broker_id, moves, sizes);
+        take_response(reply_body(&reply), node->broker_id, moves, sizes);
     }
     reply_deinit(&reply);
 }
@@ -97,9 +97,9 @@ struct reassignment_progress *reassignments_measure(struct cli *cli, const struc
     sizes = arena_need(&arena, *count + 1, sizeof(*sizes));
     describe_log_dirs_request_init(&request);
     request.topics_count = moves->topics_count;
-    request.topics = make_question(moves, &arena);
+    request.topics = list_topics(moves, &arena);
     for (int32_t i = 0; i < cluster->brokers_count; i++) {
-        ask_node(cli, &cluster->brokers[i], &request, moves, sizes);
+        query_node(cli, &cluster->brokers[i], &request, moves, sizes);
     }
     for (int32_t i = 0; i < moves->topics_count; i++) {
         for (int32_t j = 0; j < moves->topics[i].partitions_count; j++, at++) {

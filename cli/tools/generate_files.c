@@ -44,16 +44,16 @@ static const struct panel panels[] = {
     {"Memory", "process_resident_memory_bytes{job=\"millrace\"}", "{{instance}}", "bytes"},
 };
 
-static void write_panel(struct json_writer *json, const struct panel *panel, int64_t place)
+static void write_panel(struct json_writer *json, const struct panel *panel, int64_t index)
 {
     json_begin_object(json);
-    json_member_number(json, "id", place + 1);
+    json_member_number(json, "id", index + 1);
     json_member_text(json, "type", "timeseries");
     json_member_text(json, "title", panel->title);
     json_name(json, "gridPos");
     json_begin_object(json);
-    json_member_number(json, "x", place % PANELS_IN_ROW * PANEL_WIDTH);
-    json_member_number(json, "y", place / PANELS_IN_ROW * PANEL_HEIGHT);
+    json_member_number(json, "x", index % PANELS_IN_ROW * PANEL_WIDTH);
+    json_member_number(json, "y", index / PANELS_IN_ROW * PANEL_HEIGHT);
     json_member_number(json, "w", PANEL_WIDTH);
     json_member_number(json, "h", PANEL_HEIGHT);
     json_end_object(json);
@@ -129,7 +129,7 @@ int generate_grafana_command(struct cli *cli)
 struct rule {
     const char *name;
     const char *expression;
-    const char *patience; /* for so long it has to be true */
+    const char *duration; /* for so long it has to be true */
     const char *severity;
     const char *summary;
     const char *remedy;
@@ -171,7 +171,7 @@ static void write_rule_json(struct json_writer *json, const struct rule *rule)
     json_begin_object(json);
     json_member_text(json, "alert", rule->name);
     json_member_text(json, "expr", rule->expression);
-    json_member_text(json, "for", rule->patience);
+    json_member_text(json, "for", rule->duration);
     json_name(json, "labels");
     json_begin_object(json);
     json_member_text(json, "severity", rule->severity);
@@ -219,7 +219,7 @@ int generate_alerts_command(struct cli *cli)
                              "      - alert: %s\n        expr: '%s'\n        for: %s\n"
                              "        labels:\n          severity: %s\n"
                              "        annotations:\n          summary: '%s'\n          description: '%s'\n",
-                             rules[i].name, rules[i].expression, rules[i].patience, rules[i].severity,
+                             rules[i].name, rules[i].expression, rules[i].duration, rules[i].severity,
                              rules[i].summary, rules[i].remedy);
     }
     return cli_print(buffer_bytes(&cli->text)) ? EXIT_DONE : EXIT_FAILED;

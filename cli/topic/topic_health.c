@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-static void ask_minimum(struct server *server, struct string name, struct topic_health *health)
+static void fetch_min_isr(struct server *server, struct string name, struct topic_health *health)
 {
     struct string key = STRING("min.insync.replicas");
     struct reply reply;
@@ -40,7 +40,7 @@ static void take_partition(const struct describe_topic_partitions_response_topic
 }
 
 /* One page from partition `first` on; where the next begins, -1: that was the last. */
-static int32_t ask_page(struct server *server, struct string name, int32_t first, struct topic_health *health)
+static int32_t fetch_page(struct server *server, struct string name, int32_t first, struct topic_health *health)
 {
     struct describe_topic_partitions_request_cursor cursor = {.topic_name = name, .partition_index = first};
     struct describe_topic_partitions_request_topics topic = {.name = name};
@@ -76,9 +76,9 @@ void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *
     if (server == NULL) {
         return;
     }
-    ask_minimum(server, topic->name, health);
+    fetch_min_isr(server, topic->name, health);
     while (first >= 0 && server_version(server, API_DESCRIBE_TOPIC_PARTITIONS) >= 0) {
-        first = ask_page(server, topic->name, first, health);
+        first = fetch_page(server, topic->name, first, health);
     }
 }
 
