@@ -7,6 +7,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/image.h"
+#include "common/metadata/topic_partition.h"
 #include "common/rpc/client/channel.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -45,11 +46,6 @@ struct directory_assignments {
     bool stopping;
 };
 
-static uint64_t place_hash(struct uuid topic_id, int32_t partition)
-{
-    return hash_u64(hash_bytes(topic_id.data, sizeof(topic_id.data)) + (uint64_t)(uint32_t)partition);
-}
-
 static bool place_is(const void *value, const void *key)
 {
     const struct place_report *report = value;
@@ -62,7 +58,7 @@ static bool place_is(const void *value, const void *key)
  * one is newer. */
 static void places_queue(struct directory_assignments *reports, struct place_report *report, struct list *list)
 {
-    const uint64_t hash = place_hash(report->topic_id, report->partition);
+    const uint64_t hash = topic_partition_hash(report->topic_id, report->partition);
 
     if (map_find(&reports->known, hash, place_is, report) != NULL) {
         memory_free(report);
@@ -84,7 +80,7 @@ static struct place_report *places_take(struct directory_assignments *reports)
 {
     struct place_report *report = LIST_ENTRY(list_take_first(&reports->waiting), struct place_report, link);
 
-    map_remove(&reports->known, place_hash(report->topic_id, report->partition), report);
+    map_remove(&reports->known, topic_partition_hash(report->topic_id, report->partition), report);
     return report;
 }
 
@@ -258,7 +254,8 @@ void directory_assignments_add(struct directory_assignments *reports, struct uui
                                struct uuid directory)
 {
     const struct place_report key = {.topic_id = topic_id, .partition = partition};
-    struct place_report *report = map_find(&reports->known, place_hash(topic_id, partition), place_is, &key);
+    const uint64_t hash = topic_partition_hash(topic_id, partition);
+    struct place_report *report = map_find(&reports->known, hash, place_is, &key);
 
     if (report == NULL) {
         report = memory_alloc_zero(1, sizeof(*report));

@@ -5,6 +5,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/metadata/topic_partition.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/fetcher/replica_fetcher_private.h"
@@ -43,15 +44,6 @@ static void fetcher_update(void *context);
 static struct env *fetcher_env(const struct replica_fetcher *fetcher)
 {
     return fetcher->fetchers->options.env;
-}
-
-static void fetcher_forget_all(struct replica_fetcher *fetcher)
-{
-    struct list *link;
-
-    while ((link = list_take_first(&fetcher->forgotten)) != NULL) {
-        memory_free(LIST_ENTRY(link, struct forgotten, link));
-    }
 }
 
 /* --- connections --- */
@@ -93,7 +85,7 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
     fetcher->spoiled = false;
     fetcher->session_id = 0;
     fetcher->session_epoch = 0;
-    fetcher_forget_all(fetcher);
+    buffer_clear(&fetcher->forgotten);
     while (link != &fetcher->others) {
         struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
 
@@ -286,27 +278,21 @@ static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, str
 
 static void fetch_forget(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
-    size_t count = 0;
-    struct list *link;
+    const struct topic_partition *forgotten = (const void *)fetcher->forgotten.data;
+    const size_t count = fetcher->forgotten.size / sizeof(*forgotten);
 
-    LIST_EACH(each, &fetcher->forgotten)
-    {
-        count++;
-    }
     request->forgotten_topics_data = arena_need(arena, count, sizeof(*request->forgotten_topics_data));
-    while ((link = list_take_first(&fetcher->forgotten)) != NULL) {
-        struct forgotten *forgotten = LIST_ENTRY(link, struct forgotten, link);
-        struct fetch_request_forgotten_topics_data *topic =
-            &request->forgotten_topics_data[request->forgotten_topics_data_count++];
-        int32_t *partition = arena_need(arena, 1, sizeof(*partition));
+    request->forgotten_topics_data_count = (int32_t)count;
+    for (size_t i = 0; i < count; i++) {
+        struct fetch_request_forgotten_topics_data *topic = &request->forgotten_topics_data[i];
 
         fetch_request_forgotten_topics_data_init(topic);
-        *partition = forgotten->partition;
-        topic->topic_id = forgotten->topic_id;
-        topic->partitions = partition;
+        topic->topic_id = forgotten[i].topic_id;
+        topic->partitions = arena_need(arena, 1, sizeof(*topic->partitions));
+        topic->partitions[0] = forgotten[i].index;
         topic->partitions_count = 1;
-        memory_free(forgotten);
     }
+    buffer_clear(&fetcher->forgotten);
 }
 
 /* One fetcher's share of replica.fetch.response.max.bytes, but at least replica.fetch.max.bytes. */
@@ -375,7 +361,7 @@ static void fetcher_free(struct replica_fetcher *fetcher)
 {
     rpc_channel_stop(&fetcher->channel, NULL, NULL);
     env_hook_cancel(&fetcher->hook);
-    fetcher_forget_all(fetcher);
+    buffer_deinit(&fetcher->forgotten);
     list_remove(&fetcher->link);
     fetcher->fetchers->count--;
     memory_free(fetcher);
@@ -410,7 +396,7 @@ static void fetcher_run(void *context)
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
      * others wait for its response, so it is not sent empty. */
     while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && fetcher->session_id != 0) ||
-                                          !list_empty(&fetcher->due) || !list_empty(&fetcher->forgotten))) {
+                                          !list_empty(&fetcher->due) || fetcher->forgotten.size > 0)) {
         fetcher_fetch(fetcher);
     }
 }
@@ -442,7 +428,7 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     fetcher->node_epoch = -1;
     list_init(&fetcher->due);
     list_init(&fetcher->others);
-    list_init(&fetcher->forgotten);
+    buffer_init(&fetcher->forgotten);
     env_hook_init(&fetcher->hook, fetcher_run, fetcher);
     rpc_channel_init(&fetcher->channel, fetchers->options.env, &channel, fetcher);
     list_init(&fetcher->link);
@@ -481,12 +467,9 @@ void fetcher_leave(struct fetch_state *follow)
         return;
     }
     if (fetcher->session_id != 0) {
-        struct forgotten *forgotten = memory_alloc_zero(1, sizeof(*forgotten));
+        const struct topic_partition forgotten = {follow->partition->topic->id, follow->partition->index};
 
-        forgotten->topic_id = follow->partition->topic->id;
-        forgotten->partition = follow->partition->index;
-        list_init(&forgotten->link);
-        list_append(&fetcher->forgotten, &forgotten->link);
+        buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
     }
     if (follow->state == FETCH_STATE_REQUESTED) {
         fetcher->owes = true;

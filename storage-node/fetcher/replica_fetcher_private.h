@@ -5,6 +5,7 @@
 #ifndef FETCHER_REPLICA_FETCHER_PRIVATE_H
 #define FETCHER_REPLICA_FETCHER_PRIVATE_H
 
+#include "common/base/buffer.h"
 #include "common/rpc/client/channel.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/replica/replica_purge.h"
@@ -62,19 +63,13 @@ struct replica_fetcher {
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */
     struct list others;       /* of struct fetch_state: the fetcher's remaining partitions */
-    struct list forgotten;    /* of struct forgotten: partitions to remove from the fetch session */
+    struct buffer forgotten;  /* array of struct topic_partition: to be removed from the fetch session */
     uint32_t in_flight;       /* fetches whose response is not fully processed */
     uint32_t unanswered;      /* fetches whose response has not arrived */
     struct env_hook hook;     /* runs fetcher_run at the end of the loop iteration */
     char host[PEER_HOST_MAX + 1]; /* of the last attempt to connect */
     uint16_t port;
     uint64_t warn_ns;         /* a failed attempt is logged from this time on; 0: none failed since the last success */
-};
-
-struct forgotten {
-    struct list link;
-    struct uuid topic_id;
-    int32_t partition;
 };
 
 struct replica_fetchers {

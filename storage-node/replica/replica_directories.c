@@ -4,9 +4,9 @@
 
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/topic_partition.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/partition_directory.h"
-#include "storage-node/replica/partition_key.h"
 
 struct removal {
     struct env_job job;
@@ -34,12 +34,12 @@ bool replica_set_removes(const struct replica_set *set, const char *path)
 
 bool replica_set_closes(const struct replica_set *set, struct uuid topic_id, struct string topic, int32_t partition)
 {
-    const struct partition_key key = {topic_id, partition};
+    const struct topic_partition key = {topic_id, partition};
     const struct partition *closing;
     size_t at = 0;
 
     if (!uuid_is_zero(topic_id)) {
-        return map_find(&set->closing, partition_hash(topic_id, partition), partition_is, &key) != NULL;
+        return map_find(&set->closing, topic_partition_hash(topic_id, partition), partition_has_key, &key) != NULL;
     }
     while ((closing = map_next(&set->closing, &at)) != NULL) {
         if (closing->index == partition && string_is(topic, closing->topic->name)) {

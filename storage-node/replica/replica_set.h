@@ -153,6 +153,8 @@ void replica_set_init(struct replica_set *set, const struct replica_set_options 
 /* After replica_set_stop, settled, and shutdown; closes the logs. */
 void replica_set_deinit(struct replica_set *set);
 
+/* The map_equal of `partitions` and `closing`; `key` is a struct topic_partition. */
+bool partition_has_key(const void *value, const void *key);
 struct partition *replica_set_find(const struct replica_set *set, struct uuid topic_id, int32_t partition);
 /* Starts opening; the partition must not be in the set. If an earlier replica of it is still closing, it stays in
  * PARTITION_LOADING until that one has left its directory. */
