@@ -88,12 +88,7 @@ static void reconcile_config(struct reconciler *reconciler, const struct topic_i
 
 static bool reconcile_hosts(const struct reconciler *reconciler, const struct partition_image *row)
 {
-    for (int16_t i = 0; i < row->replica_count; i++) {
-        if (row->replicas[i] == reconciler->options.node_id) {
-            return true;
-        }
-    }
-    return false;
+    return replica_list_has(row->replicas, row->replica_count, reconciler->options.node_id);
 }
 
 /* The directory that the controllers have noted for this node's replica. When that fails nobody leads the partition, so

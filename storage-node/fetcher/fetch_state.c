@@ -56,13 +56,9 @@ static bool fetch_state_is_throttled(const struct fetch_state *follow)
     const struct replica_fetchers *fetchers = follow->fetchers;
     const struct partition_role *role = &follow->partition->role;
 
-    if (!throttle_is_set(fetchers->options.throttle) || fetchers->image == NULL) {
+    if (!throttle_is_set(fetchers->options.throttle) || fetchers->image == NULL ||
+        replica_list_has(role->isr, role->isr_count, fetchers->options.node_id)) {
         return false;
-    }
-    for (int16_t i = 0; i < role->isr_count; i++) {
-        if (role->isr[i] == fetchers->options.node_id) {
-            return false;
-        }
     }
     return throttle_names(image_config(fetchers->image, CONFIG_TOPIC, string_of(follow->partition->topic->name),
                                        STRING("follower.replication.throttled.replicas")),

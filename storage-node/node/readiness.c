@@ -13,16 +13,6 @@ bool node_is_unheard(const struct node *node, uint64_t now_ns)
     return silent_ns > UNHEARD_MIN_NS && silent_ns > node->link_options.heartbeat_ms * NS_PER_MS * UNHEARD_HEARTBEATS;
 }
 
-static bool has_id(const int32_t *ids, int16_t count, int32_t id)
-{
-    for (int16_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id)
 {
     size_t count = 0;
@@ -35,8 +25,9 @@ size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id)
          * started once this one is ready. A replica that a reassignment is adding is an extra one, and may be throttled
          * for hours. */
         for (int32_t j = 0; topic_image_partition(topic, j, &row); j++) {
-            count += row.leader >= 0 && has_id(row.replicas, row.replica_count, node_id) &&
-                     !has_id(row.isr, row.isr_count, node_id) && !has_id(row.adding, row.adding_count, node_id);
+            count += row.leader >= 0 && replica_list_has(row.replicas, row.replica_count, node_id) &&
+                     !replica_list_has(row.isr, row.isr_count, node_id) &&
+                     !replica_list_has(row.adding, row.adding_count, node_id);
         }
     }
     return count;

@@ -93,16 +93,6 @@ static struct stray *stray_read(const struct node *node, const char *path)
     return stray;
 }
 
-static bool row_has_replica(const struct partition_image *row, int32_t node_id)
-{
-    for (int16_t i = 0; i < row->replica_count; i++) {
-        if (row->replicas[i] == node_id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool stray_was_reassigned(const struct node *node, const struct stray *stray)
 {
     return image_replica_was_removed(node->image, stray->identity.topic_id, stray->entry.partition, node->id,
@@ -122,7 +112,7 @@ static enum stray_fate stray_judge_named(const struct node *node, const struct s
     if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row)) {
         return STRAY_IS_UNKNOWN;
     }
-    if (row_has_replica(&row, node->id)) {
+    if (replica_list_has(row.replicas, row.replica_count, node->id)) {
         return STRAY_STAYS;
     }
     /* Without a leader these records might be the last ones. */
@@ -292,7 +282,7 @@ static void stray_settle_abandoned(struct node *node, const struct stray *stray)
     struct partition_image row;
 
     if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row) ||
-        !row_has_replica(&row, node->id)) {
+        !replica_list_has(row.replicas, row.replica_count, node->id)) {
         stray_settle(node, stray, stray_judge(node, stray));
     }
 }

@@ -68,15 +68,7 @@ bool partition_leads_newly(const struct partition *partition)
 bool partition_may_lead_soon(const struct partition *partition)
 {
     const struct partition_role *role = &partition->role;
-    const int32_t self = partition->set->options.node_id;
 
-    if (partition->state != PARTITION_ONLINE || role->leader || partition_led_lately(partition)) {
-        return false;
-    }
-    for (int16_t i = 0; i < role->isr_count; i++) {
-        if (role->isr[i] == self) {
-            return true;
-        }
-    }
-    return false;
+    return partition->state == PARTITION_ONLINE && !role->leader && !partition_led_lately(partition) &&
+           replica_list_has(role->isr, role->isr_count, partition->set->options.node_id);
 }
