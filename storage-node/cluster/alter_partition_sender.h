@@ -14,11 +14,9 @@ struct controller_link;
 struct alter_partition_sender;
 struct rpc_channel;
 
-/* One proposal and its outcome. The partition's loop allocates it and gets it back. */
+/* One proposal and its outcome. Embedded in its owner. */
 struct isr_proposal {
-    struct env_message message;
     struct list link;
-    void *owner;
     void (*done)(struct isr_proposal *proposal); /* called once, on the first loop */
     struct uuid topic_id;
     int32_t partition;

@@ -6,47 +6,51 @@
 #include "storage-node/log_dirs/partition_paths.h"
 #include "storage-node/node/node_private.h"
 
-static void shard_isr_answered(struct env_message *message)
-{
-    struct isr_proposal *report = CONTAINER_OF(message, struct isr_proposal, message);
-    struct shard *shard = report->owner;
-    struct partition *partition = replica_set_find(&shard->replicas, report->topic_id, report->partition);
+/* Goes from the partition's shard to the first one, and back with the outcome. The partition's loop may have ended once
+ * the node stops, so the first shard then frees the call instead of returning it. */
+struct isr_call {
+    struct shard_call call;
+    struct isr_proposal proposal;
+};
 
-    if (partition != NULL && !shard->replicas.stopping) {
-        if (report->committed) {
-            partition_isr_committed(partition, report->leader_epoch, report->partition_epoch, report->isr,
-                                    report->isr_count, report->has_eligible);
+static void isr_call_done(struct shard_call *call)
+{
+    struct isr_call *isr = CONTAINER_OF(call, struct isr_call, call);
+    const struct isr_proposal *proposal = &isr->proposal;
+    struct partition *partition = replica_set_find(&call->home->replicas, proposal->topic_id, proposal->partition);
+
+    if (partition != NULL && !call->home->replicas.stopping) {
+        if (proposal->committed) {
+            partition_isr_committed(partition, proposal->leader_epoch, proposal->partition_epoch, proposal->isr,
+                                    proposal->isr_count, proposal->has_eligible);
         } else {
-            partition_isr_answered(partition, report->partition_epoch, report->answer);
+            partition_isr_answered(partition, proposal->partition_epoch, proposal->answer);
         }
     }
-    memory_free(report);
+    memory_free(isr);
 }
 
-static void node_isr_answered(struct isr_proposal *report)
+static void isr_call_return(struct isr_proposal *proposal)
 {
-    struct shard *shard = report->owner;
-    const struct node *node = node_of_shard(shard);
+    struct isr_call *isr = CONTAINER_OF(proposal, struct isr_call, proposal);
 
-    if (node->stop_round_started) {
-        memory_free(report); /* the partition's loop may end before a message reaches it */
+    if (node_of_shard(isr->call.shard)->stop_round_started) {
+        memory_free(isr);
         return;
     }
-    report->message.deliver = shard_isr_answered;
-    env_post(shard->env, &report->message);
+    shard_call_return(&isr->call);
 }
 
-static void node_isr_wished(struct env_message *message)
+static void isr_call_run(struct shard_call *call)
 {
-    struct isr_proposal *report = CONTAINER_OF(message, struct isr_proposal, message);
-    struct shard *shard = report->owner;
-    const struct node *node = node_of_shard(shard);
+    struct isr_call *isr = CONTAINER_OF(call, struct isr_call, call);
+    const struct node *node = node_of_shard(call->shard);
 
     if (node->alter_partition_sender == NULL) {
-        memory_free(report); /* the sender has been stopped */
+        memory_free(isr); /* the sender has been stopped */
         return;
     }
-    alter_partition_sender_add(node->alter_partition_sender, report);
+    alter_partition_sender_add(node->alter_partition_sender, &isr->proposal);
 }
 
 /* The controllers reject an ISR with a member that is fenced or in controlled shutdown. A node that is shutting down
@@ -103,23 +107,23 @@ bool node_expects(const struct node *node, const struct net_accepted *accepted)
 void shard_isr_wished(void *context, struct partition *partition, const struct isr_member *isr, size_t count)
 {
     struct shard *shard = context;
-    struct isr_proposal *report;
+    struct isr_call *call;
 
     if (!shard_may_wish(shard, isr, count)) {
         partition_isr_answered(partition, partition->role.partition_epoch, ISR_REFUSED);
         return;
     }
-    report = memory_alloc_zero(1, sizeof(*report));
-    report->owner = shard;
-    report->done = node_isr_answered;
-    report->topic_id = partition->topic->id;
-    report->partition = partition->index;
-    report->leader_epoch = partition->role.leader_epoch;
-    report->partition_epoch = partition->role.partition_epoch;
-    report->isr_count = (int16_t)count;
-    memcpy(report->isr, isr, count * sizeof(*isr));
-    report->message.deliver = node_isr_wished;
-    env_post(shard->service->shards[0].env, &report->message);
+    call = memory_alloc_zero(1, sizeof(*call));
+    call->proposal.done = isr_call_return;
+    call->proposal.topic_id = partition->topic->id;
+    call->proposal.partition = partition->index;
+    call->proposal.leader_epoch = partition->role.leader_epoch;
+    call->proposal.partition_epoch = partition->role.partition_epoch;
+    call->proposal.isr_count = (int16_t)count;
+    memcpy(call->proposal.isr, isr, count * sizeof(*isr));
+    call->call = (struct shard_call){
+        .home = shard, .shard = &shard->service->shards[0], .run = isr_call_run, .done = isr_call_done};
+    shard_call(&call->call);
 }
 
 /* --- directory assignments and lost records --- */

@@ -20,6 +20,7 @@ struct fixture {
     struct peer controller;
     struct alter_partition_sender *reports;
     struct isr_proposal report;
+    struct isr_proposal second;
     int done;
     int stopped;
 };
@@ -41,7 +42,12 @@ int64_t controller_link_broker_epoch(const struct controller_link *link)
 
 static void report_done(struct isr_proposal *report)
 {
-    ((struct fixture *)report->owner)->done++;
+    CONTAINER_OF(report, struct fixture, report)->done++;
+}
+
+static void second_done(struct isr_proposal *second)
+{
+    CONTAINER_OF(second, struct fixture, second)->done++;
 }
 
 static void reports_stopped(void *context)
@@ -84,7 +90,7 @@ static enum isr_result wish(struct fixture *fixture, int16_t whole, int16_t own)
 
     fixture->done = 0;
     fixture->report = (struct isr_proposal){
-        .owner = fixture, .done = report_done, .partition = 4, .isr_count = 1, .isr = {{.id = 2, .broker_epoch = 5}}};
+        .done = report_done, .partition = 4, .isr_count = 1, .isr = {{.id = 2, .broker_epoch = 5}}};
     alter_partition_sender_add(fixture->reports, &fixture->report);
     world_run(&fixture->world);
     if (fixture->controller.stream == NULL) {
@@ -134,17 +140,17 @@ static void a_completed_reassignment_is_no_refusal(void **state)
 static void a_proposal_is_not_handed_to_a_closing_connection(void **state)
 {
     struct fixture *fixture = *state;
-    struct isr_proposal second = {.owner = fixture, .done = report_done, .partition = 5};
     struct alter_partition_response response;
     struct alter_partition_request request;
 
-    fixture->report = (struct isr_proposal){.owner = fixture, .done = report_done, .partition = 4};
+    fixture->report = (struct isr_proposal){.done = report_done, .partition = 4};
     alter_partition_sender_add(fixture->reports, &fixture->report);
     world_run(&fixture->world);
     peer_greet(&fixture->controller, &fixture->world, API_ALTER_PARTITION, VERSION);
     alter_partition_request_init(&request);
     assert_true(peer_take(&fixture->controller, &request));
-    alter_partition_sender_add(fixture->reports, &second);
+    fixture->second = (struct isr_proposal){.done = second_done, .partition = 5};
+    alter_partition_sender_add(fixture->reports, &fixture->second);
     alter_partition_response_init(&response);
     response.error_code = ERROR_NOT_CONTROLLER;
     peer_answer(&fixture->controller, &response);
