@@ -550,7 +550,7 @@ void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct p
 
 /* A fetcher reconnects without back-off if its leader has a new registration or has just appeared in the image. All
  * fetchers do so if this node has a new registration. */
-void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image)
+bool replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image)
 {
     const struct broker_image *own;
     bool anew;
@@ -570,4 +570,5 @@ void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct 
             fetcher_update(fetcher);
         }
     }
+    return own != NULL;
 }

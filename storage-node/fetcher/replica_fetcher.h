@@ -51,7 +51,8 @@ void replica_fetchers_destroy(struct replica_fetchers *fetchers);
 /* Call when a partition was opened or its role has changed. The partition then fetches from its leader, unless it has
  * none or this node leads it. */
 void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct partition *partition);
-/* Takes a reference to the metadata image, which has the nodes' addresses and broker epochs. */
-void replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image);
+/* Takes a reference to the metadata image, which has the nodes' addresses and broker epochs. Returns whether it has
+ * the registration of this process. */
+bool replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image);
 
 #endif

@@ -66,12 +66,9 @@ static bool replication_idle(const struct shard *shard)
 
 static void replication_on_image(struct shard *shard)
 {
-    const struct broker_image *own = image_broker(shard->image, shard->node_id);
-
-    if (own != NULL && uuid_equal(own->incarnation_id, node_of_shard(shard)->incarnation.registration.incarnation_id)) {
+    if (replica_fetchers_set_image(shard->feeds, shard->image)) {
         shard->replicas.unregistered = false;
     }
-    replica_fetchers_set_image(shard->feeds, shard->image);
 }
 
 /* A fetcher takes a partition as soon as it is added, and waits for its log itself. */
