@@ -32,8 +32,6 @@
 /* A keep-alive may have to wait for forwarded requests that take long. */
 #define LINK_KEEPALIVE_TIMEOUT_MS 60000
 
-enum link_state { LINK_CONNECTING, LINK_ASKING_CLUSTER, LINK_REGISTERING, LINK_REGISTERED };
-
 struct controller_link {
     struct controller_link_options options;
     const struct controller_link_handler *handler;
@@ -47,7 +45,7 @@ struct controller_link {
     struct rpc_call keepalive;     /* servers close idle connections, and forwarded requests may be rare */
     struct env_timer keepalive_timer;
     size_t current; /* index of the controller in use */
-    enum link_state state;
+    bool registered; /* false from the start of each registration until it succeeds */
     struct rpc_call call; /* registration or heartbeat, one at a time */
     bool calling;
     struct env_timer timer; /* next heartbeat or registration */
@@ -234,7 +232,7 @@ static void link_timer(void *context)
     struct controller_link *link = context;
 
     if (link->control_open && !link->calling) {
-        if (link->state == LINK_REGISTERED) {
+        if (link->registered) {
             link_heartbeat(link);
         } else {
             link_register(link);
@@ -315,7 +313,7 @@ static void link_follow(struct controller_link *link, int16_t error)
     }
     link->history_differs = differs;
     if (!differs) {
-        metadata_feed_start(link->feed, &link->options.controllers[link->current]);
+        metadata_feed_start(link->feed, &link->options.controllers[link->current], link->cluster_id);
     }
 }
 
@@ -337,7 +335,7 @@ static void link_registered(struct rpc_call *call)
     switch (error) {
     case ERROR_NONE:
         link->alone_ns = 0;
-        link->state = LINK_REGISTERED;
+        link->registered = true;
         link->broker_epoch = epoch;
         link->options.previous_broker_epoch = epoch; /* whatever this process has written is there */
         log_end_reports_resend(&link->ends);
@@ -395,17 +393,15 @@ static void link_register(struct controller_link *link)
     struct arena arena;
     struct broker_registration_request request;
 
+    link->registered = false;
     if (link->cluster_id == NULL) {
         struct describe_cluster_request ask;
 
-        link->state = LINK_ASKING_CLUSTER;
         describe_cluster_request_init(&ask);
         ask.endpoint_type = LINK_ENDPOINT_CONTROLLERS;
         link_call_start(link, link_asked_cluster, API_DESCRIBE_CLUSTER, &ask);
         return;
     }
-    metadata_feed_set_cluster(link->feed, string_of(link->cluster_id));
-    link->state = LINK_REGISTERING;
     arena_init(&arena, SIZE_MAX / 2);
     broker_registration_request_init(&request);
     request.broker_id = link->options.node_id;
@@ -493,7 +489,7 @@ static void link_heard(struct rpc_call *call)
     case ERROR_STALE_BROKER_EPOCH:
     case ERROR_BROKER_ID_NOT_REGISTERED:
         trace_warn("registration_lost", T_TEXT("error", kafka_error_name(response.error_code)));
-        link->state = LINK_REGISTERING;
+        link->registered = false;
         link_later(link, rpc_channel_take_backoff(&link->control));
         return;
     case ERROR_NOT_CONTROLLER:
@@ -534,7 +530,7 @@ static void link_heartbeat(struct controller_link *link)
 /* There is news that should not wait for the next beat. */
 static void link_hurry(struct controller_link *link)
 {
-    if (link->state == LINK_REGISTERED && link->control_open && !link->calling) {
+    if (link->registered && link->control_open && !link->calling) {
         link_heartbeat(link);
     }
 }
@@ -545,8 +541,8 @@ static void link_image(void *context, struct image *image)
 
     link->handler->image(link->context, image);
     /* Caught up with our own registration: say so at once instead of with the next beat. */
-    if (link->fenced && link->state == LINK_REGISTERED && link->control_open && !link->calling) {
-        link_heartbeat(link);
+    if (link->fenced) {
+        link_hurry(link);
     }
 }
 
@@ -636,7 +632,7 @@ void controller_link_synced(struct controller_link *link, int64_t mark)
 void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end)
 {
     log_end_reports_add(&link->ends, end);
-    if (link->control_open && link->state == LINK_REGISTERED && !link->calling) {
+    if (link->control_open && link->registered && !link->calling) {
         link_later(link, LINK_GATHER_NS); /* a node that is gone leaves many */
     }
 }
@@ -648,7 +644,7 @@ struct rpc_client *controller_link_client(struct controller_link *link)
 
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)
 {
-    return link->control_open && link->state == LINK_REGISTERED ? &link->options.controllers[link->current] : NULL;
+    return link->control_open && link->registered ? &link->options.controllers[link->current] : NULL;
 }
 
 uint64_t controller_link_heard_ns(const struct controller_link *link)

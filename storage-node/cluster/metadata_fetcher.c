@@ -51,7 +51,7 @@ struct metadata_feed {
     int64_t checksum;   /* metadata_feed_checksum */
     int64_t end_offset; /* of the controller's log, by its last response */
     bool current;       /* the image has reached end_offset once */
-    char *cluster_id; /* NULL: not known yet */
+    const char *cluster_id;
     const struct controller_link_listener *controller;
     bool wanted; /* follow, once the old connection is gone */
     struct buffer snapshot; /* as far as it has come */
@@ -380,19 +380,13 @@ void metadata_feed_destroy(struct metadata_feed *feed)
     ASSERT(metadata_feed_idle(feed));
     image_unref(feed->image);
     buffer_deinit(&feed->snapshot);
-    memory_free(feed->cluster_id);
     memory_free(feed);
 }
 
-void metadata_feed_set_cluster(struct metadata_feed *feed, struct string cluster_id)
+void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller,
+                         const char *cluster_id)
 {
-    if (feed->cluster_id == NULL && cluster_id.data != NULL) {
-        feed->cluster_id = memory_copy_text(cluster_id.data, cluster_id.size);
-    }
-}
-
-void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller)
-{
+    feed->cluster_id = cluster_id;
     feed->controller = controller;
     feed->wanted = true;
     if (metadata_feed_idle(feed)) {

@@ -26,9 +26,9 @@ struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uin
 /* Must be idle. */
 void metadata_feed_destroy(struct metadata_feed *feed);
 /* Connects and follows; `controller` is borrowed until the next pause. If the last connection is not gone yet, it
- * starts when it is. The cluster id must have been set. */
-void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller);
-void metadata_feed_set_cluster(struct metadata_feed *feed, struct string cluster_id);
+ * starts when it is. `cluster_id` is borrowed for the feed's life. */
+void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller,
+                         const char *cluster_id);
 /* Closes the connection. */
 void metadata_feed_pause(struct metadata_feed *feed);
 bool metadata_feed_idle(const struct metadata_feed *feed);
