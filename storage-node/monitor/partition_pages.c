@@ -46,76 +46,33 @@ static void collect(const struct node_view *view, struct arena *arena, struct pa
     }
 }
 
-static int64_t value_end(const struct partition_metrics *fact)
-{
-    return fact->high_watermark;
-}
+#define FIELD(name) offsetof(struct partition_metrics, name)
 
-static int64_t value_start(const struct partition_metrics *fact)
-{
-    return fact->start;
-}
-
-static int64_t value_in_sync(const struct partition_metrics *fact)
-{
-    return fact->in_sync;
-}
-
-static int64_t value_leader(const struct partition_metrics *fact)
-{
-    return fact->leader_id;
-}
-
-static int64_t value_preferred(const struct partition_metrics *fact)
-{
-    return fact->preferred ? 1 : 0;
-}
-
-static int64_t value_replicas(const struct partition_metrics *fact)
-{
-    return fact->replicas;
-}
-
-static int64_t value_under_replicated(const struct partition_metrics *fact)
-{
-    return fact->in_sync < fact->replicas ? 1 : 0;
-}
-
-static int64_t value_size(const struct partition_metrics *fact)
-{
-    return (int64_t)fact->size;
-}
-
-static int64_t value_unsynced(const struct partition_metrics *fact)
-{
-    return (int64_t)fact->unsynced;
-}
+static const struct partition_family {
+    const char *name;
+    const char *help;
+    size_t offset; /* of its int64_t value in struct partition_metrics */
+    bool measured; /* not known while the log is not open */
+    bool all;      /* replicas that this node does not lead, too */
+} families[] = {
+    {"kafka_topic_partition_current_offset", "High watermark of the partition; leader only.", FIELD(high_watermark),
+     true, false},
+    {"kafka_topic_partition_oldest_offset", "Log start offset of the partition; leader only.", FIELD(start), true,
+     false},
+    {"kafka_topic_partition_in_sync_replica", "Number of in-sync replicas; leader only.", FIELD(in_sync), false, false},
+    {"kafka_topic_partition_replicas", "Number of replicas; leader only.", FIELD(replicas), false, false},
+    {"kafka_topic_partition_leader", "Node id of the partition's leader; leader only.", FIELD(leader_id), false, false},
+    {"kafka_topic_partition_leader_is_preferred", "1 if the preferred replica is the leader, otherwise 0; leader only.",
+     FIELD(preferred), false, false},
+    {"kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync, otherwise 0; leader only.",
+     FIELD(under_replicated), false, false},
+    {"kafka_log_log_size", "Size of this node's replica in bytes.", FIELD(size), true, true},
+    {"millrace_partition_unsynced_bytes", "Bytes below the high watermark that are not yet synced to this node's disk.",
+     FIELD(unsynced), true, true},
+};
 
 void node_pages_partitions(const struct node_view *view, struct exposition *out)
 {
-    static const struct {
-        const char *name;
-        const char *help;
-        int64_t (*value)(const struct partition_metrics *fact);
-        bool measured; /* not known while the log is not open */
-        bool all;      /* replicas that this node does not lead, too */
-    } families[] = {
-        {"kafka_topic_partition_current_offset", "High watermark of the partition; leader only.", value_end, true,
-         false},
-        {"kafka_topic_partition_oldest_offset", "Log start offset of the partition; leader only.", value_start, true,
-         false},
-        {"kafka_topic_partition_in_sync_replica", "Number of in-sync replicas; leader only.", value_in_sync, false,
-         false},
-        {"kafka_topic_partition_replicas", "Number of replicas; leader only.", value_replicas, false, false},
-        {"kafka_topic_partition_leader", "Node id of the partition's leader; leader only.", value_leader, false, false},
-        {"kafka_topic_partition_leader_is_preferred",
-         "1 if the preferred replica is the leader, otherwise 0; leader only.", value_preferred, false, false},
-        {"kafka_topic_partition_under_replicated_partition", "1 if a replica is out of sync, otherwise 0; leader only.",
-         value_under_replicated, false, false},
-        {"kafka_log_log_size", "Size of this node's replica in bytes.", value_size, true, true},
-        {"millrace_partition_unsynced_bytes",
-         "Bytes below the high watermark that are not yet synced to this node's disk.", value_unsynced, true, true},
-    };
     struct partition_lines lines;
     struct arena arena;
 
@@ -125,9 +82,10 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
         exposition_family(out, METRIC_GAUGE, families[i].name, families[i].help);
         for (size_t j = 0; j < lines.count; j++) {
             const struct partition_metrics *fact = lines.each[j].fact;
+            const int64_t *value = (const void *)((const char *)fact + families[i].offset);
 
             if ((fact->leads || families[i].all) && (fact->online || !families[i].measured)) {
-                exposition_integer(out, lines.each[j].labels, 2, families[i].value(fact));
+                exposition_integer(out, lines.each[j].labels, 2, *value);
             }
         }
     }

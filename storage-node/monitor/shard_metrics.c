@@ -23,10 +23,9 @@ static void fact_measure(struct partition_metrics *fact, const struct partition 
 
     fact->start = partition_log_start_offset(partition->log);
     fact->high_watermark = partition->high_watermark;
-    fact->end = partition_log_end_offset(partition->log);
-    fact->size = partition_log_size(partition->log);
+    fact->size = (int64_t)partition_log_size(partition->log);
     fact->unsynced = durable < partition->high_watermark
-                         ? partition_log_bytes_between(partition->log, durable, partition->high_watermark)
+                         ? (int64_t)partition_log_bytes_between(partition->log, durable, partition->high_watermark)
                          : 0;
 }
 
@@ -46,7 +45,7 @@ static uint32_t facts_visit(struct replica_walk *walk, struct partition *partiti
         .min_isr = partition->topic->config.min_insync_replicas,
         .replicas = role->replica_count > 0 ? role->replica_count : 1,
         .in_sync = role->replica_count > 0 ? role->isr_count : 1,
-        .directory = partition->directory,
+        .under_replicated = role->isr_count < role->replica_count,
         .online = partition->state == PARTITION_ONLINE,
         .leads = role->leader,
         .preferred = role->replica_count == 0 || role->replicas[0] == role->leader_id,

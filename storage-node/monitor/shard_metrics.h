@@ -12,18 +12,18 @@ struct partition_metrics {
     struct uuid topic_id;
     int32_t index;
     int32_t min_isr;
-    int16_t replicas;
-    int16_t in_sync;
-    uint16_t directory;
     bool online;
     bool leads;
-    bool preferred;    /* the preferred replica is the leader */
-    int32_t leader_id; /* -1: none */
+    /* The values of /metrics/partitions. All are int64_t, because partition_pages.c reads them by offset. */
+    int64_t replicas;
+    int64_t in_sync;
+    int64_t under_replicated; /* 1: a replica is out of sync; else 0 */
+    int64_t preferred;        /* 1: the preferred replica is the leader; else 0 */
+    int64_t leader_id;        /* -1: none */
     int64_t start;
     int64_t high_watermark;
-    int64_t end;
-    uint64_t size;
-    uint64_t unsynced; /* bytes below the high watermark that are not synced yet */
+    int64_t size;
+    int64_t unsynced; /* bytes below the high watermark that are not synced yet */
 };
 
 /* The state of the whole node, which the first loop reports. */

@@ -10,13 +10,13 @@ static void sum_partition(struct partition_sums *sums, const struct partition_me
 {
     sums->replicas++;
     sums->online += fact->online ? 1 : 0;
-    sums->bytes += fact->size;
-    sums->unsynced += fact->unsynced;
+    sums->bytes += (uint64_t)fact->size;
+    sums->unsynced += (uint64_t)fact->unsynced;
     if (fact->leads) {
         sums->leading++;
         sums->led_replicas += (uint64_t)fact->replicas;
-        sums->preferred += fact->preferred ? 1 : 0;
-        sums->under_replicated += fact->in_sync < fact->replicas ? 1 : 0;
+        sums->preferred += (uint64_t)fact->preferred;
+        sums->under_replicated += (uint64_t)fact->under_replicated;
         sums->under_min_isr += fact->in_sync < fact->min_isr ? 1 : 0;
         sums->at_min_isr += fact->in_sync == fact->min_isr ? 1 : 0;
     }
