@@ -85,30 +85,38 @@ static void sum_rows(const struct lag_table *table, int64_t now_ms, struct arena
     }
 }
 
-/* How many of the groups have lines; if not all, they are in the order of their lag. */
-static size_t choose_groups(struct lag_sums *sums)
+/* How many of the first groups fit into GROUP_METRICS_BYTES. */
+static size_t groups_that_fit(const struct lag_sums *sums)
 {
     size_t bytes = 0;
 
-    for (int again = 0; again < 2; again++) {
-        bytes = 0;
-        for (size_t i = 0; i < sums->group_count; i++) {
-            const struct lag_sum *group = &sums->groups[i];
+    for (size_t i = 0; i < sums->group_count; i++) {
+        const struct lag_sum *group = &sums->groups[i];
 
-            bytes += GROUP_BYTES + 3 * group->group.size;
-            for (size_t j = 0; j < group->count; j++) {
-                bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
-            }
-            if (bytes > GROUP_METRICS_BYTES && again == 1) {
-                return i;
-            }
+        bytes += GROUP_BYTES + 3 * group->group.size;
+        for (size_t j = 0; j < group->count; j++) {
+            bytes += TOPIC_BYTES + group->group.size + sums->topics[group->first + j].topic.size;
         }
-        if (bytes <= GROUP_METRICS_BYTES) {
-            break;
+        if (bytes > GROUP_METRICS_BYTES) {
+            return i;
         }
-        qsort(sums->groups, sums->group_count, sizeof(*sums->groups), compare_by_lag);
     }
     return sums->group_count;
+}
+
+/* An unknown value, which is negative, has no series. */
+static void write_records(struct exposition *out, const struct metric_label *labels, size_t count, int64_t records)
+{
+    if (records >= 0) {
+        exposition_integer(out, labels, count, records);
+    }
+}
+
+static void write_seconds(struct exposition *out, const struct metric_label *labels, size_t count, int64_t ms)
+{
+    if (ms >= 0) {
+        exposition_number(out, labels, count, (double)ms / 1000);
+    }
 }
 
 void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct exposition *out)
@@ -122,33 +130,24 @@ void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct e
     }
     arena_init(&arena, SIZE_MAX / 2);
     sum_rows(table, now_ms, &arena, &sums);
-    count = choose_groups(&sums);
+    if (groups_that_fit(&sums) < sums.group_count) {
+        qsort(sums.groups, sums.group_count, sizeof(*sums.groups), compare_by_lag);
+    }
+    count = groups_that_fit(&sums);
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_sum_lag",
                       "Lag of the group in records, summed over its partitions.");
     for (size_t i = 0; i < count; i++) {
-        const struct metric_label group = {"group", sums.groups[i].group};
-
-        if (sums.groups[i].records >= 0) {
-            exposition_integer(out, &group, 1, sums.groups[i].records);
-        }
+        write_records(out, &(struct metric_label){"group", sums.groups[i].group}, 1, sums.groups[i].records);
     }
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag",
                       "Highest lag of the group on any partition, in records.");
     for (size_t i = 0; i < count; i++) {
-        const struct metric_label group = {"group", sums.groups[i].group};
-
-        if (sums.groups[i].records_max >= 0) {
-            exposition_integer(out, &group, 1, sums.groups[i].records_max);
-        }
+        write_records(out, &(struct metric_label){"group", sums.groups[i].group}, 1, sums.groups[i].records_max);
     }
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_max_lag_seconds",
                       "Age of the oldest record that the group has not consumed.");
     for (size_t i = 0; i < count; i++) {
-        const struct metric_label group = {"group", sums.groups[i].group};
-
-        if (sums.groups[i].ms_max >= 0) {
-            exposition_number(out, &group, 1, (double)sums.groups[i].ms_max / 1000);
-        }
+        write_seconds(out, &(struct metric_label){"group", sums.groups[i].group}, 1, sums.groups[i].ms_max);
     }
     exposition_family(out, METRIC_UNTYPED, "kafka_consumergroup_group_topic_sum_lag",
                       "Lag of the group in records, summed over the topic's partitions.");
@@ -157,18 +156,17 @@ void group_metrics_write(const struct lag_table *table, int64_t now_ms, struct e
             const struct lag_sum *topic = &sums.topics[sums.groups[i].first + j];
             const struct metric_label labels[] = {{"group", topic->group}, {"topic", topic->topic}};
 
-            if (topic->records >= 0) {
-                exposition_integer(out, labels, 2, topic->records);
-            }
+            write_records(out, labels, 2, topic->records);
         }
     }
     arena_deinit(&arena);
 }
 
+enum row_value { ROW_COMMITTED, ROW_LAG, ROW_LAG_SECONDS };
+
 /* kafka_exporter calls the group `consumergroup`, kafka-lag-exporter `group`. */
 static void write_rows(const struct lag_table *table, const char *label, int64_t now_ms, struct exposition *out,
-                       void (*write)(const struct lag_row *row, int64_t now_ms, const struct metric_label *labels,
-                                     struct exposition *out))
+                       enum row_value value)
 {
     for (size_t i = 0; i < table->count; i++) {
         const struct lag_row *row = &table->rows[i];
@@ -177,31 +175,13 @@ static void write_rows(const struct lag_table *table, const char *label, int64_t
         const struct metric_label labels[] = {
             {label, row->group}, {"topic", row->topic}, {"partition", {number, (size_t)size}}};
 
-        write(row, now_ms, labels, out);
-    }
-}
-
-static void write_offset(const struct lag_row *row, int64_t now_ms, const struct metric_label *labels,
-                         struct exposition *out)
-{
-    (void)now_ms;
-    exposition_integer(out, labels, 3, row->committed);
-}
-
-static void write_lag(const struct lag_row *row, int64_t now_ms, const struct metric_label *labels,
-                      struct exposition *out)
-{
-    (void)now_ms;
-    if (lag_row_records(row) >= 0) {
-        exposition_integer(out, labels, 3, lag_row_records(row));
-    }
-}
-
-static void write_seconds(const struct lag_row *row, int64_t now_ms, const struct metric_label *labels,
-                          struct exposition *out)
-{
-    if (lag_row_ms(row, now_ms) >= 0) {
-        exposition_number(out, labels, 3, (double)lag_row_ms(row, now_ms) / 1000);
+        if (value == ROW_COMMITTED) {
+            exposition_integer(out, labels, 3, row->committed);
+        } else if (value == ROW_LAG) {
+            write_records(out, labels, 3, lag_row_records(row));
+        } else {
+            write_seconds(out, labels, 3, lag_row_ms(row, now_ms));
+        }
     }
 }
 
@@ -211,11 +191,11 @@ void group_metrics_write_partitions(const struct lag_table *table, int64_t now_m
         return;
     }
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_current_offset", "Committed offset of the group.");
-    write_rows(table, "consumergroup", now_ms, out, write_offset);
+    write_rows(table, "consumergroup", now_ms, out, ROW_COMMITTED);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_lag",
                       "Lag of the group in records: the high watermark minus the committed offset.");
-    write_rows(table, "consumergroup", now_ms, out, write_lag);
+    write_rows(table, "consumergroup", now_ms, out, ROW_LAG);
     exposition_family(out, METRIC_GAUGE, "kafka_consumergroup_group_lag_seconds",
                       "Age of the partition's first record that the group has not consumed.");
-    write_rows(table, "group", now_ms, out, write_seconds);
+    write_rows(table, "group", now_ms, out, ROW_LAG_SECONDS);
 }

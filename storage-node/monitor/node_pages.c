@@ -115,6 +115,6 @@ void node_pages_metrics(const struct node_view *view, struct topic_metrics *line
     group_metrics_write(view->lag, view->now_ms, out);
     write_connections(view, &sums.server, out);
     rpc_stats_write(out, &sums.server);
-    rpc_counters_write(out, sums.routes, sums.route_count, sums.tallies);
+    rpc_counters_write(out, view->routes, view->route_count, sums.tallies);
     arena_deinit(&arena);
 }

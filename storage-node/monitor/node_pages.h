@@ -19,7 +19,6 @@ struct directory_metrics {
 
 /* The input for a page. All pointers are borrowed. */
 struct node_view {
-    int32_t node_id;
     const struct image *image; /* NULL: the first loop has not reported yet */
     const struct shard_report *const *shards;
     uint32_t shard_count;

@@ -108,12 +108,12 @@ static void sum_topics(const struct node_view *view, struct arena *arena, struct
 
 void node_sums_make(const struct node_view *view, struct arena *arena, struct node_sums *sums)
 {
-    *sums = (struct node_sums){.routes = view->routes, .route_count = view->route_count};
-    sums->tallies = arena_need(arena, sums->route_count, sizeof(*sums->tallies));
+    *sums = (struct node_sums){0};
+    sums->tallies = arena_need(arena, view->route_count, sizeof(*sums->tallies));
     for (uint32_t i = 0; i < view->shard_count; i++) {
         const struct shard_report *shard = view->shards[i];
 
-        for (size_t j = 0; j < sums->route_count; j++) {
+        for (size_t j = 0; j < view->route_count; j++) {
             rpc_counters_merge(&sums->tallies[j], &shard->tallies[j]);
         }
         rpc_stats_merge(&sums->server, &shard->server);

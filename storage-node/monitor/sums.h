@@ -31,9 +31,7 @@ struct node_sums {
     uint64_t copied_out;
     struct topic_sums *topics; /* only topics that are in the image, sorted by name */
     size_t topic_count;
-    struct rpc_counters *tallies; /* one for each route */
-    const struct rpc_route *routes;
-    size_t route_count;
+    struct rpc_counters *tallies; /* one for each route of the view */
     struct rpc_server_stats server;
     uint64_t producers;
 };

@@ -120,11 +120,6 @@ static uint64_t family_value(const struct topic_family *family, const struct top
     return *(const uint64_t *)(const void *)((const char *)topic + family->offset);
 }
 
-static void family_add(const struct topic_family *family, struct topic_sums *to, const struct topic_sums *from)
-{
-    *family_place(family, to) += family_value(family, from);
-}
-
 /* A topic that is deleted takes its counts with it, and one of the others may get lines of its own: the sum goes on
  * from where it was. */
 static void steady_sum_take(struct steady_sum *steady, struct topic_sums *sums)
@@ -171,8 +166,10 @@ void topic_metrics_write(struct topic_metrics *lines, const struct node_sums *su
         own[i] = lines_choose(lines, &sums->topics[i]);
         all_own &= own[i];
         for (size_t j = 0; j < ARRAY_COUNT(families); j++) {
-            family_add(&families[j], &all, &sums->topics[i]);
-            family_add(&families[j], &others, own[i] ? &(struct topic_sums){.id = UUID_ZERO} : &sums->topics[i]);
+            const uint64_t value = family_value(&families[j], &sums->topics[i]);
+
+            *family_place(&families[j], &all) += value;
+            *family_place(&families[j], &others) += own[i] ? 0 : value;
         }
     }
     lines_forget(lines);

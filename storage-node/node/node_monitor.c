@@ -191,7 +191,6 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
     struct directory_metrics directories[REPLICA_DIRECTORIES_MAX];
     double idle[NODE_LOOPS_MAX];
     struct node_view view = {
-        .node_id = monitor->node->id,
         .shards = reports,
         .shard_count = monitor->shard_count,
         .idle = idle,

@@ -59,8 +59,7 @@ static void scrape_write(struct scrape *scrape, const struct shard_report *const
     const struct service *service = &scrape->node->service;
     const struct directory_metrics directory = {.path = "/data", .measured = true};
     const double idle[SIM_LOOPS_MAX] = {0};
-    const struct node_view view = {.node_id = service->node_id,
-                                   .image = reports[0]->node.image,
+    const struct node_view view = {.image = reports[0]->node.image,
                                    .shards = reports,
                                    .shard_count = service->shard_count,
                                    .idle = idle,
