@@ -89,16 +89,13 @@ static struct lag_peer *asker_peer(struct end_offset_client *asker, int32_t node
 
 /* --- answers --- */
 
-static void asker_end(struct end_offset_client *asker)
+static void asker_end(void *context)
 {
+    struct end_offset_client *asker = context;
+
     env_timer_stop(asker->env, &asker->timer);
     asker->table = NULL;
     asker->answered(asker->context);
-}
-
-static void asker_time_is_up(void *context)
-{
-    asker_end(context);
 }
 
 static void asker_ended(void *context)
@@ -288,7 +285,7 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
 void end_offset_client_init(struct end_offset_client *asker)
 {
     list_init(&asker->peers);
-    env_timer_init(&asker->timer, asker_time_is_up, asker);
+    env_timer_init(&asker->timer, asker_end, asker);
     env_hook_init(&asker->hook, asker_ended, asker);
 }
 

@@ -6,13 +6,6 @@
 
 #define ROUND_NS NS_PER_SECOND
 
-static void lag_next_round(struct lag_service *lag, uint64_t delay_ns)
-{
-    if (!lag->stopping) {
-        env_timer_start(lag->env, &lag->timer, delay_ns);
-    }
-}
-
 static void lag_answered(void *context)
 {
     struct lag_service *lag = context;
@@ -69,7 +62,9 @@ static void lag_round(void *context)
 {
     struct lag_service *lag = context;
 
-    lag_next_round(lag, ROUND_NS);
+    if (!lag->stopping) {
+        env_timer_start(lag->env, &lag->timer, ROUND_NS);
+    }
     if (lag->pending > 0 || lag->draft != NULL) {
         return;
     }

@@ -15,19 +15,12 @@ static void share_back(struct env_message *message)
     share->gathered(share);
 }
 
-static void share_end(struct shard_commits *share)
-{
-    share->image = image_ref(share->shard->image);
-    share->message = (struct env_message){.deliver = share_back};
-    env_post(share->asker, &share->message);
-}
-
 static void share_add(void *context, struct string group, const struct committed_topic *topic,
                       const struct committed_offset *offset)
 {
     struct shard_commits *share = context;
-    const struct lag_row *last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     const struct topic_image *present = image_topic_by_name(share->shard->image, topic->name);
+    const struct lag_row *last;
 
     /* An offset of a deleted topic says nothing about the topic that has its name now. */
     if (share->count == LAG_ROWS_MAX || offset->offset < 0 ||
@@ -37,8 +30,8 @@ static void share_add(void *context, struct string group, const struct committed
     if (share->count == share->room) {
         share->room = share->room > 0 ? 2 * share->room : 64;
         share->rows = memory_resize(share->rows, share->room, sizeof(*share->rows));
-        last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     }
+    last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     share->rows[share->count++] = (struct lag_row){
         .group = last != NULL && string_equal(last->group, group) ? last->group
                                                                   : arena_copy_string(&share->arena, group),
@@ -68,7 +61,9 @@ static void share_go_on(struct env_step *step)
             share->group = 0;
         }
         if (share->groups == NULL) {
-            share_end(share);
+            share->image = image_ref(share->shard->image);
+            share->message = (struct env_message){.deliver = share_back};
+            env_post(share->asker, &share->message);
             return;
         }
         if (group_coordinator_scan_offsets(share->groups, &survey, &share->group, OFFSETS_PER_TURN)) {
@@ -113,4 +108,3 @@ void shard_commits_gather(struct shard_commits *share)
     share->message = (struct env_message){.deliver = share_begin};
     env_post(share->shard->env, &share->message);
 }
-

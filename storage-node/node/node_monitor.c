@@ -35,7 +35,6 @@ struct node_monitor {
     uint32_t shard_count;
     struct loop_idle idles[NODE_LOOPS_MAX];
     struct topic_metrics topics;
-    struct env *lag_env;
     struct lag_service lag;
     struct lag_table *lag_table; /* the latest snapshot, or NULL */
 };
@@ -254,7 +253,6 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     }
     monitor->shards[0].look = node_look;
     monitor->shards[0].look_context = node;
-    monitor->lag_env = env;
     lag_service_init(&monitor->lag, env, &node->service);
     handoffs_add(&monitor->handoffs, &monitor->lag.handoff);
     monitor->pages = monitor_start(node->options.config, &pages, monitor);
@@ -263,15 +261,13 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
 
 static void lag_stopped(void *context)
 {
-    const struct node_monitor *monitor = context;
-
-    env_stop(monitor->lag_env);
+    env_stop(context);
 }
 
 void node_monitor_stop(struct node_monitor *monitor)
 {
     monitor_stop(monitor->pages);
-    lag_service_stop(&monitor->lag, lag_stopped, monitor);
+    lag_service_stop(&monitor->lag, lag_stopped, monitor->lag.handoff.env);
 }
 
 void node_monitor_destroy(struct node_monitor *monitor)
