@@ -38,8 +38,8 @@ struct checkpoint {
     size_t directory_count;
     struct checkpoint_lines *lines; /* [loop][directory] */
     struct checkpoint_walk *walks;  /* [loop] */
-    bool *skip;                     /* [directory] */
-    bool *asked;                    /* [directory]: loops have heard of all partitions that lie there */
+    bool skip[DIRECTORIES_MAX];
+    bool asked[DIRECTORIES_MAX]; /* loops have heard of all partitions that lie there */
     enum status status;
 };
 
@@ -216,8 +216,6 @@ static void checkpoint_finished(struct env_job *job)
     }
     memory_free(checkpoint->lines);
     memory_free(checkpoint->walks);
-    memory_free(checkpoint->skip);
-    memory_free(checkpoint->asked);
     memory_free(checkpoint);
     node->checkpointing = false;
     if (done != NULL) {
@@ -268,8 +266,6 @@ void node_checkpoint_start(struct node *node, void (*done)(struct node *node))
         checkpoint_draft_init(&checkpoint->lines[i].owners);
     }
     directories_unasked(node->service.directories, checkpoint_add_unasked, checkpoint);
-    checkpoint->skip = memory_alloc_zero(checkpoint->directory_count, sizeof(*checkpoint->skip));
-    checkpoint->asked = memory_alloc_zero(checkpoint->directory_count, sizeof(*checkpoint->asked));
     for (size_t i = 0; i < checkpoint->directory_count; i++) {
         checkpoint->skip[i] = directories_failed(node->service.directories, i);
         checkpoint->asked[i] = directories_may_be_clean(node->service.directories, i);

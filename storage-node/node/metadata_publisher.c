@@ -79,7 +79,7 @@ static void node_kept(void *context, const char *path)
 
 /* Whether a directory is there is known of topics that came up while this process ran. What a start replays may name
  * topics of long ago before the one that the directory is of: then the disk is asked. */
-static void shard_open(struct shard *shard, const struct replica_action *action, bool caught_up)
+static struct partition *shard_open(struct shard *shard, const struct replica_action *action, bool caught_up)
 {
     const struct replica_options options = {
         .topic_id = action->topic_id,
@@ -99,16 +99,14 @@ static void shard_open(struct shard *shard, const struct replica_action *action,
         .producers = action->place->producers,
         .fresh = caught_up && !action->place->exists,
     };
+    const struct directory_place *place = action->place;
+    struct partition *partition = replica_set_open(&shard->replicas, &options);
 
-    if (replica_set_find(&shard->replicas, action->topic_id, action->partition) != NULL) {
-        return;
+    if (place->target != NULL) {
+        replica_set_move_on(&shard->replicas, partition, place->target->directory, place->target->path,
+                            place->target->unique);
     }
-    replica_set_open(&shard->replicas, &options);
-    if (action->place->target != NULL) {
-        replica_set_move_on(&shard->replicas, replica_set_find(&shard->replicas, action->topic_id, action->partition),
-                            action->place->target->directory, action->place->target->path,
-                            action->place->target->unique);
-    }
+    return partition;
 }
 
 static uint32_t shard_close(struct shard *shard, struct partition *partition, bool remove)
@@ -126,8 +124,7 @@ static uint32_t shard_act(struct shard *shard, const struct replica_action *acti
 
     switch (action->kind) {
     case REPLICA_OPEN:
-        shard_open(shard, action, caught_up);
-        partition = replica_set_find(&shard->replicas, action->topic_id, action->partition);
+        partition = partition != NULL ? partition : shard_open(shard, action, caught_up);
         shard_components_on_partition(shard, partition, PARTITION_EVENT_ADDED);
         return OPEN_COST;
     case REPLICA_ROLE:

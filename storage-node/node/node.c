@@ -179,12 +179,7 @@ static void node_fenced(void *context, bool fenced)
     trace_info(fenced ? "node_fenced" : "node_unfenced", T_INT("node", node->id));
 }
 
-static void node_stop_shards(struct node *node);
-
-static void node_may_stop(void *context)
-{
-    node_stop_shards(context);
-}
+static void node_stop_shards(void *context);
 
 static void node_registration_timeout(void *context)
 {
@@ -207,7 +202,7 @@ static const struct controller_link_handler NODE_LINK_HANDLER = {
     .image = node_got_image,
     .registered = node_registered,
     .fenced = node_fenced,
-    .may_stop = node_may_stop,
+    .may_stop = node_stop_shards,
     .refused = node_refused,
 };
 
@@ -239,6 +234,8 @@ static void node_directory_failed(struct env_message *message)
 {
     struct directory_failure *failure = CONTAINER_OF(message, struct directory_failure, message);
     struct node *node = failure->node;
+    struct uuid failed[DIRECTORIES_MAX];
+    size_t count = 0;
 
     if (!directories_fail(node->service.directories, failure->directory)) {
         memory_free(failure);
@@ -251,17 +248,12 @@ static void node_directory_failed(struct env_message *message)
         node->options.fatal(node->options.context, "all log directories have failed: check the disks and log.dirs");
         return;
     }
-    {
-        struct uuid failed[DIRECTORIES_MAX];
-        size_t count = 0;
-
-        for (size_t i = 0; i < directories_count(node->service.directories); i++) {
-            if (directories_failed(node->service.directories, i)) {
-                failed[count++] = directories_id(node->service.directories, i);
-            }
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        if (directories_failed(node->service.directories, i)) {
+            failed[count++] = directories_id(node->service.directories, i);
         }
-        controller_link_offline_dirs(node->service.link, failed, count);
     }
+    controller_link_offline_dirs(node->service.link, failed, count);
     shard_broadcast(&node->service, shard_fail_directory, directory_failure_finish, failure);
 }
 
@@ -310,52 +302,42 @@ static void shard_partition_opened(void *context, struct partition *partition, e
 struct taken_name {
     struct env_message message;
     struct node *node;
-    char *path;
-    bool late;
+    enum name_event { NAME_WANTED, NAME_WANTED_LATE, NAME_ABANDONED } event;
+    char path[];
 };
 
-static void node_name_taken(struct env_message *message)
+static void node_name_event(struct env_message *message)
 {
     struct taken_name *taken = CONTAINER_OF(message, struct taken_name, message);
 
-    if (taken->node->state == NODE_RUNNING) {
-        node_free_name(taken->node, taken->path, taken->late);
-    }
-    memory_free(taken->path);
-    memory_free(taken);
-}
-
-static void node_name_abandoned(struct env_message *message)
-{
-    struct taken_name *taken = CONTAINER_OF(message, struct taken_name, message);
-
-    if (!taken->node->stop_round_started) {
+    if (taken->event == NAME_ABANDONED && !taken->node->stop_round_started) {
         node_judge_abandoned(taken->node, taken->path);
+    } else if (taken->event != NAME_ABANDONED && taken->node->state == NODE_RUNNING) {
+        node_free_name(taken->node, taken->path, taken->event == NAME_WANTED_LATE);
     }
-    memory_free(taken->path);
     memory_free(taken);
 }
 
-static void shard_post_name(struct shard *shard, const char *path, bool late, void (*deliver)(struct env_message *))
+static void shard_post_name(const struct shard *shard, const char *path, enum name_event event)
 {
-    struct node *node = node_of_shard(shard);
-    struct taken_name *taken = memory_alloc_zero(1, sizeof(*taken));
+    const size_t size = strlen(path) + 1;
+    struct taken_name *taken = memory_alloc_zero(1, sizeof(*taken) + size);
 
-    taken->node = node;
-    taken->path = memory_copy_text(path, strlen(path));
-    taken->late = late;
-    taken->message.deliver = deliver;
-    env_post(node->env, &taken->message);
+    taken->node = node_of_shard(shard);
+    taken->event = event;
+    memcpy(taken->path, path, size);
+    taken->message.deliver = node_name_event;
+    env_post(taken->node->env, &taken->message);
 }
 
 static void shard_name_taken(void *context, const char *path, bool late)
 {
-    shard_post_name(context, path, late, node_name_taken);
+    shard_post_name(context, path, late ? NAME_WANTED_LATE : NAME_WANTED);
 }
 
 static void shard_name_abandoned(void *context, const char *path)
 {
-    shard_post_name(context, path, false, node_name_abandoned);
+    shard_post_name(context, path, NAME_ABANDONED);
 }
 
 void shard_create_replicas(struct shard *shard)
@@ -834,8 +816,9 @@ static void node_shards_stopped(struct broadcast *broadcast)
     node_checkpoint_start(node, node_mark_clean);
 }
 
-static void node_stop_shards(struct node *node)
+static void node_stop_shards(void *context)
 {
+    struct node *node = context;
     struct list *link;
 
     if (node->stop_round_started) {
@@ -868,7 +851,7 @@ void node_stop(struct node *node, void (*done)(void *context), void *context)
     node->stopped = done;
     node->stopped_context = context;
     env_timer_stop(node->env, &node->registration_timer);
-    env_timer_init(&node->stop_timer, node_may_stop, node);
+    env_timer_init(&node->stop_timer, node_stop_shards, node);
     if (!node->ready || !config_boolean(node->options.config, "controlled.shutdown.enable")) {
         node_stop_shards(node);
         return;
@@ -925,10 +908,4 @@ const char *node_doing(const struct node *node)
     }
     return env_timer_active(&node->registration_timer) ? "looking for the active controller"
                                                        : "catching up with the cluster's metadata";
-}
-
-uint16_t node_port(const struct node *node, size_t index)
-{
-    ASSERT(index < node->service.listener_count);
-    return listener_port(node->listeners[index].listener);
 }

@@ -52,7 +52,5 @@ void node_reload(struct node *node);
 bool node_ready(const struct node *node);
 /* What it is at, in a few words for people. */
 const char *node_doing(const struct node *node);
-/* The port of listener `index` (for port 0). */
-uint16_t node_port(const struct node *node, size_t index);
 
 #endif

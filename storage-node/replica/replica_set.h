@@ -158,7 +158,7 @@ bool partition_has_key(const void *value, const void *key);
 struct partition *replica_set_find(const struct replica_set *set, struct uuid topic_id, int32_t partition);
 /* Starts opening; the partition must not be in the set. If an earlier replica of it is still closing, it stays in
  * PARTITION_LOADING until that one has left its directory. */
-void replica_set_open(struct replica_set *set, const struct replica_options *options);
+struct partition *replica_set_open(struct replica_set *set, const struct replica_options *options);
 /* The controllers' answer to options.records_lost. `noted`: the partition comes online when its role says so too. Else
  * there is nobody who has more: it does now. */
 void replica_set_loss_told(struct replica_set *set, struct partition *partition, bool noted);
