@@ -204,7 +204,6 @@ static void sender_send(void *context)
 
 void alter_partition_sender_add(struct alter_partition_sender *sender, struct isr_proposal *proposal)
 {
-    list_init(&proposal->link);
     list_append(&sender->waiting, &proposal->link);
     if (sender->channel.stopped) {
         sender_end(&sender->waiting, ISR_REFUSED);

@@ -34,7 +34,6 @@ struct place_report {
 
 struct directory_assignments {
     struct directory_assignments_options options;
-    struct env *env;
     struct list waiting; /* of struct place_report: to be sent */
     struct map known;    /* the reports in `waiting` and `refused`, by partition */
     struct list sent;    /* of struct place_report: in the request in flight */
@@ -106,7 +105,7 @@ static void places_later(struct directory_assignments *reports, uint64_t delay_n
 {
     if (!reports->stopping && !reports->calling && !env_timer_active(&reports->timer) &&
         !list_empty(&reports->waiting)) {
-        env_timer_start(reports->env, &reports->timer, delay_ns);
+        env_timer_start(reports->options.env, &reports->timer, delay_ns);
     }
 }
 
@@ -119,7 +118,7 @@ static void places_end_one(struct directory_assignments *reports, struct place_r
     } else if (error == ERROR_KAFKA_STORAGE_ERROR && !reports->stopping) {
         places_queue(reports, report, &reports->refused);
         if (!env_timer_active(&reports->refused_timer)) {
-            env_timer_start(reports->env, &reports->refused_timer, PLACES_REFUSED_NS);
+            env_timer_start(reports->options.env, &reports->refused_timer, PLACES_REFUSED_NS);
         }
         return;
     }
@@ -240,7 +239,6 @@ struct directory_assignments *directory_assignments_create(const struct director
     struct directory_assignments *reports = memory_alloc_zero(1, sizeof(*reports));
 
     reports->options = *options;
-    reports->env = options->env;
     map_init(&reports->known);
     list_init(&reports->waiting);
     list_init(&reports->sent);
@@ -273,8 +271,8 @@ void directory_assignments_add(struct directory_assignments *reports, struct uui
 void directory_assignments_stop(struct directory_assignments *reports)
 {
     reports->stopping = true;
-    env_timer_stop(reports->env, &reports->timer);
-    env_timer_stop(reports->env, &reports->refused_timer);
+    env_timer_stop(reports->options.env, &reports->timer);
+    env_timer_stop(reports->options.env, &reports->refused_timer);
 }
 
 void directory_assignments_destroy(struct directory_assignments *reports)

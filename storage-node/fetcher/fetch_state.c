@@ -182,7 +182,7 @@ static enum status fetch_state_store(struct fetch_state *follow, struct bytes ba
         return STATUS_INVALID;
     }
     *epoch = header.partition_leader_epoch;
-    return partition_append_copy(follow->partition, batch, NULL);
+    return partition_append_copy(follow->partition, batch);
 }
 
 /* Whether this log is empty and starts inside the first fetched batch, which happens when the leader's log start offset
@@ -497,12 +497,10 @@ struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct
     follow->leader_epoch = -1;
     follow->leader_start = -1;
     follow->reader.news = fetch_state_news;
-    list_init(&follow->reader.link);
     list_append(&partition->readers, &follow->reader.link);
     list_init(&follow->wait.link);
     list_init(&follow->load.link);
     env_timer_init(&follow->timer, fetch_state_time_is_up, follow);
-    list_init(&follow->link);
     list_append(&fetchers->idle, &follow->link);
     return follow;
 }

@@ -431,7 +431,6 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     buffer_init(&fetcher->forgotten);
     env_hook_init(&fetcher->hook, fetcher_run, fetcher);
     rpc_channel_init(&fetcher->channel, fetchers->options.env, &channel, fetcher);
-    list_init(&fetcher->link);
     list_append(&fetchers->fetchers, &fetcher->link);
     fetchers->count++;
     return fetcher;

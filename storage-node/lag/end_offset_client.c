@@ -80,7 +80,6 @@ static struct lag_peer *asker_peer(struct end_offset_client *asker, int32_t node
         peer->asker = asker;
         peer->node_id = node_id;
         rpc_channel_init(&peer->channel, asker->env, &PEER_CHANNEL, peer);
-        list_init(&peer->link);
         list_append(&asker->peers, &peer->link);
     }
     rpc_channel_connect(&peer->channel);

@@ -166,7 +166,6 @@ static struct peer_queue_node *peer_queue_node_find(struct peer_queue *queue, in
         list_init(&node->requests[i].items);
     }
     env_hook_init(&node->hook, peer_queue_node_run, node);
-    list_init(&node->link);
     list_append(&queue->nodes, &node->link);
     return node;
 }

@@ -245,9 +245,8 @@ void partition_isr_committed(struct partition *partition, int32_t leader_epoch, 
                              const struct isr_member *isr, int16_t count, bool has_eligible);
 /* Following: the leader's answer said so. */
 void partition_follow(struct partition *partition, int64_t leader_watermark);
-/* Following: appends one batch as the leader has it, like partition_append; `wait`, if not NULL, is for it to be
- * kept. */
-MUST_USE enum status partition_append_copy(struct partition *partition, struct bytes batch, struct append_wait *wait);
+/* Following: appends one batch as the leader has it, like partition_append. */
+MUST_USE enum status partition_append_copy(struct partition *partition, struct bytes batch);
 /* Tells the readers of news. */
 void partition_tell_readers(struct partition *partition);
 /* For partition_take_up_role. */

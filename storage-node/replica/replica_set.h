@@ -230,7 +230,6 @@ void replica_set_detach(struct replica_set *set);
 void replica_set_shutdown(struct replica_set *set);
 /* After that: whether all that was opened in this directory was shut well. */
 bool replica_set_left_clean(const struct replica_set *set, uint16_t directory);
-struct topic_state *replica_set_topic(const struct replica_set *set, struct uuid topic_id);
 
 /* replica_writes.c. The partition's log is to be written: at the end of this turn, or, as one of a `bulk`, soon. */
 void replica_set_mark_dirty(struct replica_set *set, struct partition *partition, bool bulk);
