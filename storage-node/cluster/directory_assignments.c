@@ -16,15 +16,15 @@
 #include "wire/assign_replicas_to_dirs.h"
 
 /* Replicas per request. */
-#define PLACES_AT_ONCE THRESHOLD("reports.directories", 1000, 1, 3)
+#define ASSIGN_AT_ONCE THRESHOLD("reports.directories", 1000, 1, 3)
 /* The delay before sending, so that partitions which open at about the same time share a request. */
-#define PLACES_GATHER_NS (50 * NS_PER_MS)
-#define PLACES_RETRY_NS NS_PER_SECOND
+#define ASSIGN_GATHER_NS (50 * NS_PER_MS)
+#define ASSIGN_RETRY_NS NS_PER_SECOND
 /* The retry interval for an empty replica on a replaced disk, which is rejected while no other replica has the
  * records. */
-#define PLACES_REFUSED_NS (10 * NS_PER_SECOND)
+#define ASSIGN_REFUSED_NS (10 * NS_PER_SECOND)
 
-struct place_report {
+struct assignment {
     struct list link;
     struct uuid topic_id;
     int32_t partition;
@@ -34,10 +34,10 @@ struct place_report {
 
 struct directory_assignments {
     struct directory_assignments_options options;
-    struct list waiting; /* of struct place_report: to be sent */
+    struct list waiting; /* of struct assignment: to be sent */
     struct map known;    /* the reports in `waiting` and `refused`, by partition */
-    struct list sent;    /* of struct place_report: in the request in flight */
-    struct list refused; /* of struct place_report: retried when refused_timer fires */
+    struct list sent;    /* of struct assignment: in the request in flight */
+    struct list refused; /* of struct assignment: retried when refused_timer fires */
     struct rpc_call call;
     struct env_timer timer;
     struct env_timer refused_timer;
@@ -45,21 +45,21 @@ struct directory_assignments {
     bool stopping;
 };
 
-static bool place_is(const void *value, const void *key)
+static bool assignment_is(const void *value, const void *key)
 {
-    const struct place_report *report = value;
-    const struct place_report *wanted = key;
+    const struct assignment *report = value;
+    const struct assignment *wanted = key;
 
     return report->partition == wanted->partition && uuid_equal(report->topic_id, wanted->topic_id);
 }
 
 /* Appends the report to `waiting` or `refused`, or frees it if one for its partition is already queued, because that
  * one is newer. */
-static void places_queue(struct directory_assignments *reports, struct place_report *report, struct list *list)
+static void queue_append(struct directory_assignments *reports, struct assignment *report, struct list *list)
 {
     const uint64_t hash = topic_partition_hash(report->topic_id, report->partition);
 
-    if (map_find(&reports->known, hash, place_is, report) != NULL) {
+    if (map_find(&reports->known, hash, assignment_is, report) != NULL) {
         memory_free(report);
         return;
     }
@@ -68,40 +68,40 @@ static void places_queue(struct directory_assignments *reports, struct place_rep
     list_append(list, &report->link);
 }
 
-static void places_end_refusal(struct directory_assignments *reports, struct place_report *report)
+static void queue_end_refusal(struct directory_assignments *reports, struct assignment *report)
 {
     report->refused = false;
     list_remove(&report->link);
     list_append(&reports->waiting, &report->link);
 }
 
-static struct place_report *places_take(struct directory_assignments *reports)
+static struct assignment *queue_take(struct directory_assignments *reports)
 {
-    struct place_report *report = LIST_ENTRY(list_take_first(&reports->waiting), struct place_report, link);
+    struct assignment *report = LIST_ENTRY(list_take_first(&reports->waiting), struct assignment, link);
 
     map_remove(&reports->known, topic_partition_hash(report->topic_id, report->partition), report);
     return report;
 }
 
-static void places_wait_again(struct directory_assignments *reports, struct list *list)
+static void queue_requeue(struct directory_assignments *reports, struct list *list)
 {
     struct list *link;
 
     while ((link = list_take_first(list)) != NULL) {
-        places_queue(reports, LIST_ENTRY(link, struct place_report, link), &reports->waiting);
+        queue_append(reports, LIST_ENTRY(link, struct assignment, link), &reports->waiting);
     }
 }
 
-static void places_free(struct list *reports)
+static void free_assignments(struct list *reports)
 {
     struct list *link;
 
     while ((link = list_take_first(reports)) != NULL) {
-        memory_free(LIST_ENTRY(link, struct place_report, link));
+        memory_free(LIST_ENTRY(link, struct assignment, link));
     }
 }
 
-static void places_later(struct directory_assignments *reports, uint64_t delay_ns)
+static void queue_schedule(struct directory_assignments *reports, uint64_t delay_ns)
 {
     if (!reports->stopping && !reports->calling && !env_timer_active(&reports->timer) &&
         !list_empty(&reports->waiting)) {
@@ -111,14 +111,14 @@ static void places_later(struct directory_assignments *reports, uint64_t delay_n
 
 /* Only KAFKA_STORAGE_ERROR is retried. Other errors mean that the partition was deleted or reassigned, which the
  * metadata will show. */
-static void places_end_one(struct directory_assignments *reports, struct place_report *report, int16_t error)
+static void queue_complete_one(struct directory_assignments *reports, struct assignment *report, int16_t error)
 {
     if (uuid_equal(report->directory, DIRECTORY_LOST)) {
         reports->options.lost(reports->options.context, report->topic_id, report->partition, error == ERROR_NONE);
     } else if (error == ERROR_KAFKA_STORAGE_ERROR && !reports->stopping) {
-        places_queue(reports, report, &reports->refused);
+        queue_append(reports, report, &reports->refused);
         if (!env_timer_active(&reports->refused_timer)) {
-            env_timer_start(reports->options.env, &reports->refused_timer, PLACES_REFUSED_NS);
+            env_timer_start(reports->options.env, &reports->refused_timer, ASSIGN_REFUSED_NS);
         }
         return;
     }
@@ -126,7 +126,8 @@ static void places_end_one(struct directory_assignments *reports, struct place_r
 }
 
 /* The response lists the partitions in request order. */
-static void places_end(struct directory_assignments *reports, const struct assign_replicas_to_dirs_response *response)
+static void queue_complete(struct directory_assignments *reports,
+                           const struct assign_replicas_to_dirs_response *response)
 {
     for (int32_t i = 0; i < response->directories_count; i++) {
         const struct assign_replicas_to_dirs_response_directories *directory = &response->directories[i];
@@ -135,15 +136,15 @@ static void places_end(struct directory_assignments *reports, const struct assig
             for (int32_t k = 0; k < directory->topics[j].partitions_count && !list_empty(&reports->sent); k++) {
                 struct list *link = list_take_first(&reports->sent);
 
-                places_end_one(reports, LIST_ENTRY(link, struct place_report, link),
-                               directory->topics[j].partitions[k].error_code);
+                queue_complete_one(reports, LIST_ENTRY(link, struct assignment, link),
+                                   directory->topics[j].partitions[k].error_code);
             }
         }
     }
-    places_wait_again(reports, &reports->sent);
+    queue_requeue(reports, &reports->sent);
 }
 
-static void places_answered(struct rpc_call *call)
+static void queue_on_response(struct rpc_call *call)
 {
     struct directory_assignments *reports = call->context;
     const struct assign_replicas_to_dirs_response *response = call->response;
@@ -151,35 +152,35 @@ static void places_answered(struct rpc_call *call)
 
     reports->calling = false;
     if (error == ERROR_NONE) {
-        places_end(reports, response);
+        queue_complete(reports, response);
     } else {
         trace_debug("places_not_told", T_TEXT("error", kafka_error_name(error)));
         rpc_channel_close(alter_partition_sender_channel(reports->options.controller));
-        places_wait_again(reports, &reports->sent);
+        queue_requeue(reports, &reports->sent);
     }
     rpc_call_deinit(call);
-    places_later(reports, error == ERROR_NONE ? 0 : PLACES_RETRY_NS);
+    queue_schedule(reports, error == ERROR_NONE ? 0 : ASSIGN_RETRY_NS);
 }
 
-static void places_try_refused(void *context)
+static void queue_retry_refused(void *context)
 {
     struct directory_assignments *reports = context;
 
     while (!list_empty(&reports->refused)) {
-        places_end_refusal(reports, LIST_ENTRY(reports->refused.next, struct place_report, link));
+        queue_end_refusal(reports, LIST_ENTRY(reports->refused.next, struct assignment, link));
     }
-    places_later(reports, 0);
+    queue_schedule(reports, 0);
 }
 
 /* Consecutive replicas in one log directory share a directory entry. */
-static void places_fill(struct directory_assignments *reports, struct arena *arena, size_t count,
-                        struct assign_replicas_to_dirs_request *request)
+static void queue_fill(struct directory_assignments *reports, struct arena *arena, size_t count,
+                       struct assign_replicas_to_dirs_request *request)
 {
     struct assign_replicas_to_dirs_request_directories *directory = NULL;
 
     request->directories = arena_need(arena, count, sizeof(*request->directories));
     for (size_t i = 0; i < count; i++) {
-        struct place_report *report = places_take(reports);
+        struct assignment *report = queue_take(reports);
         struct assign_replicas_to_dirs_request_directories_topics *topic;
 
         list_append(&reports->sent, &report->link);
@@ -199,7 +200,7 @@ static void places_fill(struct directory_assignments *reports, struct arena *are
     }
 }
 
-static void places_send(void *context)
+static void queue_send(void *context)
 {
     struct directory_assignments *reports = context;
     struct rpc_channel *channel = alter_partition_sender_channel(reports->options.controller);
@@ -209,26 +210,26 @@ static void places_send(void *context)
 
     if (!rpc_channel_is_open(channel)) {
         rpc_channel_connect(channel);
-        places_later(reports, PLACES_RETRY_NS);
+        queue_schedule(reports, ASSIGN_RETRY_NS);
         return;
     }
     if (rpc_client_version(channel->client, API_ASSIGN_REPLICAS_TO_DIRS, 0) < 0) {
         while (!list_empty(&reports->waiting)) { /* the controller does not support assignments by nodes */
-            places_end_one(reports, places_take(reports), ERROR_UNSUPPORTED_VERSION);
+            queue_complete_one(reports, queue_take(reports), ERROR_UNSUPPORTED_VERSION);
         }
         return;
     }
     LIST_EACH(link, &reports->waiting)
     {
-        count += count < PLACES_AT_ONCE ? 1 : 0;
+        count += count < ASSIGN_AT_ONCE ? 1 : 0;
     }
     arena_init(&arena, SIZE_MAX / 2);
     assign_replicas_to_dirs_request_init(&request);
     request.broker_id = reports->options.node_id;
     request.broker_epoch = controller_link_broker_epoch(reports->options.link);
-    places_fill(reports, &arena, count, &request);
+    queue_fill(reports, &arena, count, &request);
     reports->calling = true;
-    rpc_call_init(&reports->call, places_answered, reports);
+    rpc_call_init(&reports->call, queue_on_response, reports);
     rpc_client_call(channel->client, &reports->call, API_ASSIGN_REPLICAS_TO_DIRS, 0, &request,
                     reports->options.timeout_ms);
     arena_deinit(&arena);
@@ -243,29 +244,29 @@ struct directory_assignments *directory_assignments_create(const struct director
     list_init(&reports->waiting);
     list_init(&reports->sent);
     list_init(&reports->refused);
-    env_timer_init(&reports->timer, places_send, reports);
-    env_timer_init(&reports->refused_timer, places_try_refused, reports);
+    env_timer_init(&reports->timer, queue_send, reports);
+    env_timer_init(&reports->refused_timer, queue_retry_refused, reports);
     return reports;
 }
 
 void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
                                struct uuid directory)
 {
-    const struct place_report key = {.topic_id = topic_id, .partition = partition};
+    const struct assignment key = {.topic_id = topic_id, .partition = partition};
     const uint64_t hash = topic_partition_hash(topic_id, partition);
-    struct place_report *report = map_find(&reports->known, hash, place_is, &key);
+    struct assignment *report = map_find(&reports->known, hash, assignment_is, &key);
 
     if (report == NULL) {
         report = memory_alloc_zero(1, sizeof(*report));
         report->topic_id = topic_id;
         report->partition = partition;
         list_init(&report->link);
-        places_queue(reports, report, &reports->waiting);
+        queue_append(reports, report, &reports->waiting);
     } else if (report->refused) {
-        places_end_refusal(reports, report);
+        queue_end_refusal(reports, report);
     }
     report->directory = directory;
-    places_later(reports, PLACES_GATHER_NS);
+    queue_schedule(reports, ASSIGN_GATHER_NS);
 }
 
 void directory_assignments_stop(struct directory_assignments *reports)
@@ -278,9 +279,9 @@ void directory_assignments_stop(struct directory_assignments *reports)
 void directory_assignments_destroy(struct directory_assignments *reports)
 {
     ASSERT(!reports->calling);
-    places_free(&reports->waiting);
-    places_free(&reports->sent);
-    places_free(&reports->refused);
+    free_assignments(&reports->waiting);
+    free_assignments(&reports->sent);
+    free_assignments(&reports->refused);
     map_deinit(&reports->known);
     memory_free(reports);
 }

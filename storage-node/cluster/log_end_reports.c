@@ -8,45 +8,45 @@
 
 #include <string.h>
 
-#define TOLD_AT_ONCE THRESHOLD("reports.log_ends", 1000, 1, 3)
+#define REPORTS_AT_ONCE THRESHOLD("reports.log_ends", 1000, 1, 3)
 
-void log_end_reports_deinit(struct log_end_reports *told)
+void log_end_reports_deinit(struct log_end_reports *queue)
 {
-    memory_free(told->ends);
-    *told = (struct log_end_reports){0};
+    memory_free(queue->ends);
+    *queue = (struct log_end_reports){0};
 }
 
 /* Drops the older half of the delivered reports. */
-static void log_end_reports_forget(struct log_end_reports *told)
+static void log_end_reports_forget(struct log_end_reports *queue)
 {
-    const size_t gone = told->told / 2;
+    const size_t gone = queue->delivered / 2;
 
-    memmove(told->ends, told->ends + gone, (told->count - gone) * sizeof(*told->ends));
-    told->count -= gone;
-    told->told -= gone;
+    memmove(queue->ends, queue->ends + gone, (queue->count - gone) * sizeof(*queue->ends));
+    queue->count -= gone;
+    queue->delivered -= gone;
 }
 
-void log_end_reports_add(struct log_end_reports *told, const struct log_end_report *end)
+void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end)
 {
-    if (told->count >= LOG_END_REPORTS_MAX) {
-        log_end_reports_forget(told);
+    if (queue->count >= LOG_END_REPORTS_MAX) {
+        log_end_reports_forget(queue);
     }
-    if (told->count == told->capacity) {
-        told->capacity = told->capacity > 0 ? told->capacity * 2 : 16;
-        told->ends = memory_resize(told->ends, told->capacity, sizeof(*told->ends));
+    if (queue->count == queue->capacity) {
+        queue->capacity = queue->capacity > 0 ? queue->capacity * 2 : 16;
+        queue->ends = memory_resize(queue->ends, queue->capacity, sizeof(*queue->ends));
     }
-    told->ends[told->count++] = *end;
+    queue->ends[queue->count++] = *end;
 }
 
-void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, struct broker_heartbeat_request *request)
+void log_end_reports_fill(struct log_end_reports *queue, struct arena *arena, struct broker_heartbeat_request *request)
 {
-    const size_t left = told->count - told->told;
+    const size_t left = queue->count - queue->delivered;
 
-    told->asked = left < TOLD_AT_ONCE ? left : TOLD_AT_ONCE;
-    request->log_ends = arena_need(arena, told->asked, sizeof(*request->log_ends));
-    request->log_ends_count = (int32_t)told->asked;
-    for (size_t i = 0; i < told->asked; i++) {
-        const struct log_end_report *end = &told->ends[told->told + i];
+    queue->in_flight = left < REPORTS_AT_ONCE ? left : REPORTS_AT_ONCE;
+    request->log_ends = arena_need(arena, queue->in_flight, sizeof(*request->log_ends));
+    request->log_ends_count = (int32_t)queue->in_flight;
+    for (size_t i = 0; i < queue->in_flight; i++) {
+        const struct log_end_report *end = &queue->ends[queue->delivered + i];
 
         broker_heartbeat_request_log_ends_init(&request->log_ends[i]);
         request->log_ends[i].topic_id = end->topic_id;
@@ -57,14 +57,14 @@ void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, str
     }
 }
 
-void log_end_reports_on_response(struct log_end_reports *told, bool taken)
+void log_end_reports_on_response(struct log_end_reports *queue, bool taken)
 {
-    told->told += taken ? told->asked : 0;
-    told->asked = 0;
+    queue->delivered += taken ? queue->in_flight : 0;
+    queue->in_flight = 0;
 }
 
-void log_end_reports_resend(struct log_end_reports *told)
+void log_end_reports_resend(struct log_end_reports *queue)
 {
-    told->told = 0;
-    told->asked = 0;
+    queue->delivered = 0;
+    queue->in_flight = 0;
 }

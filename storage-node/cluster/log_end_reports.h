@@ -28,21 +28,21 @@ struct log_end_reports {
     struct log_end_report *ends; /* oldest first */
     size_t count;
     size_t capacity;
-    size_t told;  /* how many of the first reports were delivered */
-    size_t asked; /* how many of the following ones are in the heartbeat in flight */
+    size_t delivered; /* how many of the first reports were delivered */
+    size_t in_flight; /* how many of the following ones are in the heartbeat in flight */
 };
 
-void log_end_reports_deinit(struct log_end_reports *told);
-void log_end_reports_add(struct log_end_reports *told, const struct log_end_report *end);
+void log_end_reports_deinit(struct log_end_reports *queue);
+void log_end_reports_add(struct log_end_reports *queue, const struct log_end_report *end);
 /* Adds the next undelivered reports to a heartbeat request, allocating from `arena`. */
-void log_end_reports_fill(struct log_end_reports *told, struct arena *arena, struct broker_heartbeat_request *request);
+void log_end_reports_fill(struct log_end_reports *queue, struct arena *arena, struct broker_heartbeat_request *request);
 /* The heartbeat has ended. Unless the controller accepted it (`taken`), its reports are sent again. */
-void log_end_reports_on_response(struct log_end_reports *told, bool taken);
+void log_end_reports_on_response(struct log_end_reports *queue, bool taken);
 /* Marks all reports as undelivered, because another controller has become active. */
-void log_end_reports_resend(struct log_end_reports *told);
-static inline bool log_end_reports_waiting(const struct log_end_reports *told)
+void log_end_reports_resend(struct log_end_reports *queue);
+static inline bool log_end_reports_waiting(const struct log_end_reports *queue)
 {
-    return told->count > told->told;
+    return queue->count > queue->delivered;
 }
 
 #endif

@@ -20,7 +20,7 @@ static void fetch_state_continue(struct fetch_state *follow);
 
 static void fetch_state_truncate_now(struct fetch_state *follow);
 
-static void fetch_state_time_is_up(void *context)
+static void fetch_state_on_timer(void *context)
 {
     struct fetch_state *follow = context;
 
@@ -41,7 +41,7 @@ static void fetch_state_pause(struct fetch_state *follow)
     env_timer_start(follow->fetchers->options.env, &follow->timer, follow->pause_ms * NS_PER_MS);
 }
 
-static void fetch_state_complain(const struct fetch_state *follow, const char *why)
+static void fetch_state_warn(const struct fetch_state *follow, const char *why)
 {
     trace_warn("fetch_from_leader_failed", T_TEXT("topic", follow->partition->topic->name),
                T_INT("partition", follow->partition->index), T_INT("leader", follow->partition->role.leader_id),
@@ -131,7 +131,7 @@ static void fetch_state_diverged(struct fetch_state *follow, int32_t epoch, int6
         cut = end_offset;
     }
     if (cut >= partition_log_end_offset(log)) {
-        fetch_state_complain(follow, "the leader reported a diverging log without a valid offset to truncate to");
+        fetch_state_warn(follow, "the leader reported a diverging log without a valid offset to truncate to");
         fetch_state_pause(follow);
         return;
     }
@@ -146,13 +146,13 @@ static void fetch_state_persisted(struct append_wait *wait, enum status status)
 
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)follow->unpersisted);
     follow->unpersisted = 0;
-    if (status == STATUS_OK && !follow->trouble) {
+    if (status == STATUS_OK && !follow->rejected_batch) {
         follow->pause_ms = 0;
         follow->state = FETCH_STATE_IDLE;
         fetch_state_continue(follow);
         return;
     }
-    follow->trouble = false;
+    follow->rejected_batch = false;
     if (follow->partition->state == PARTITION_ONLINE && !follow->fetchers->stopping) {
         fetch_state_pause(follow);
     } else {
@@ -173,12 +173,12 @@ static enum status fetch_state_store(struct fetch_state *follow, struct bytes ba
     const enum batch_error error = batch_validate(batch, &limits, &header);
 
     if (error != BATCH_ERROR_NONE) {
-        fetch_state_complain(follow, batch_error_text(error));
+        fetch_state_warn(follow, batch_error_text(error));
         return STATUS_CORRUPT;
     }
     if (header.partition_leader_epoch > epoch_max || header.partition_leader_epoch < *epoch) {
-        fetch_state_complain(follow,
-                             "a fetched batch has a leader epoch outside the range that is valid for this fetch");
+        fetch_state_warn(follow,
+                         "a fetched batch has a leader epoch outside the range that is valid for this fetch");
         return STATUS_INVALID;
     }
     *epoch = header.partition_leader_epoch;
@@ -217,7 +217,7 @@ static void fetch_state_persist(struct fetch_state *follow, size_t size)
 
 /* Appends the batches of a response. `first_epoch` exceeds the epoch of the fetch if the leader has confirmed that its
  * log has batches of that later epoch. */
-static void fetch_state_take(struct fetch_state *follow, struct bytes records, int32_t first_epoch)
+static void fetch_state_append(struct fetch_state *follow, struct bytes records, int32_t first_epoch)
 {
     const int32_t epoch_max = first_epoch > follow->fetch_epoch ? first_epoch : follow->fetch_epoch;
     struct partition *partition = follow->partition;
@@ -237,19 +237,19 @@ static void fetch_state_take(struct fetch_state *follow, struct bytes records, i
         status = fetch_state_store(follow, batch, epoch_max, &epoch);
     }
     if (partition_log_end_offset(partition->log) == end) {
-        fetch_state_complain(follow, status_text(status));
+        fetch_state_warn(follow, status_text(status));
         fetch_state_pause(follow);
         return;
     }
     /* The size limit may leave the last batch incomplete. That is no error: the next fetch returns it again. */
-    follow->trouble = status != STATUS_END && status != STATUS_TRUNCATED;
+    follow->rejected_batch = status != STATUS_END && status != STATUS_TRUNCATED;
     fetch_state_persist(follow, size);
 }
 
 /* --- responses --- */
 
 /* Handles the response to a probe for the leader's log start offset; its records are ignored. */
-static void fetch_state_judge_head(struct fetch_state *follow)
+static void fetch_state_check_head(struct fetch_state *follow)
 {
     struct partition_log *log = follow->partition->log;
 
@@ -268,7 +268,7 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
         if (leader_start >= 0 && partition_log_head_is_doubtful(follow->partition->log)) {
             /* The fetch offset was a probe, not the end of this log, which may hold committed records. */
             follow->leader_start = leader_start;
-            fetch_state_judge_head(follow);
+            fetch_state_check_head(follow);
             return;
         }
         if (leader_start >= 0) {
@@ -291,7 +291,7 @@ static void fetch_state_failed(struct fetch_state *follow, int16_t error, int64_
     default:
         break;
     }
-    fetch_state_complain(follow, kafka_error_name(error));
+    fetch_state_warn(follow, kafka_error_name(error));
     fetch_state_pause(follow);
 }
 
@@ -305,7 +305,7 @@ static void fetch_state_move_start(struct fetch_state *follow)
         return;
     }
     if (partition_log_delete_before(partition->log, follow->leader_start, partition->high_watermark) != STATUS_OK) {
-        fetch_state_complain(follow, "old segments cannot be deleted");
+        fetch_state_warn(follow, "old segments cannot be deleted");
     }
     replica_set_activate(partition->set, partition); /* maintenance removes the files */
 }
@@ -324,7 +324,7 @@ static void fetch_state_recopy(struct fetch_state *follow, int64_t purged_end)
     env_timer_start(follow->fetchers->options.env, &follow->timer, follow->pause_ms * NS_PER_MS);
 }
 
-void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *answer)
+void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result)
 {
     struct partition *partition = follow->partition;
 
@@ -335,40 +335,40 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         fetch_state_continue(follow);
         return;
     }
-    if (answer->error_code != ERROR_NONE) {
-        fetch_state_failed(follow, answer->error_code, answer->log_start_offset);
+    if (result->error_code != ERROR_NONE) {
+        fetch_state_failed(follow, result->error_code, result->log_start_offset);
         return;
     }
     follow->rejections = 0;
-    if (answer->diverging_epoch.end_offset >= 0) {
-        fetch_state_diverged(follow, answer->diverging_epoch.epoch, answer->diverging_epoch.end_offset);
+    if (result->diverging_epoch.end_offset >= 0) {
+        fetch_state_diverged(follow, result->diverging_epoch.epoch, result->diverging_epoch.end_offset);
         return;
     }
-    follow->leader_start = answer->log_start_offset;
+    follow->leader_start = result->log_start_offset;
     if (partition_log_head_is_doubtful(partition->log)) {
-        fetch_state_judge_head(follow);
+        fetch_state_check_head(follow);
         return;
     }
-    partition->replicated_end = answer->replicated_end;
-    if (follow->leader_start >= 0 && partition_must_recopy(partition, answer->purged_end, &follow->baseline)) {
-        fetch_state_recopy(follow, answer->purged_end);
+    partition->replicated_end = result->replicated_end;
+    if (follow->leader_start >= 0 && partition_must_recopy(partition, result->purged_end, &follow->baseline)) {
+        fetch_state_recopy(follow, result->purged_end);
         return;
     }
-    if (answer->records.size > 0) {
+    if (result->records.size > 0) {
         if (fetch_state_is_throttled(follow)) {
-            throttle_take(follow->fetchers->options.throttle, answer->records.size,
+            throttle_take(follow->fetchers->options.throttle, result->records.size,
                           env_now_ns(follow->fetchers->options.env));
         }
-        fetch_state_take(follow, bytes_of(answer->records.data, answer->records.size), answer->first_batch_epoch);
+        fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
     }
     /* A response without records only updates the high watermark, and the partition's fetch stays pending at the
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords
      * waits at the leader until the followers report their new log start offsets. */
     if (partition->state == PARTITION_ONLINE) {
-        partition_follow(partition, answer->high_watermark);
+        partition_follow(partition, result->high_watermark);
         if (follow->state == FETCH_STATE_REQUESTED) {
             fetch_state_move_start(follow);
-            if (answer->log_start_offset > follow->sent_start) {
+            if (result->log_start_offset > follow->sent_start) {
                 fetcher_add_due(follow);
             }
         }
@@ -387,7 +387,7 @@ int64_t fetch_state_offset(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
     struct partition_log *log = partition->log;
-    const int64_t kept = partition_kept_end(partition);
+    const int64_t durable_end = partition_kept_end(partition);
 
     partition_log_drop_empty_epoch(log); /* one in which this node led but appended nothing */
     if (partition_log_head_is_doubtful(log)) {
@@ -398,10 +398,10 @@ int64_t fetch_state_offset(struct fetch_state *follow)
     if (partition_log_start_offset(log) == partition_log_end_offset(log)) {
         /* The fetch offset may exceed the log end offset only within the first batch. Otherwise the replica could join
          * the ISR with an end below the high watermark, and as the leader assign offsets a second time. */
-        return kept > follow->inner_start ? kept : follow->inner_start;
+        return durable_end > follow->inner_start ? durable_end : follow->inner_start;
     }
     fetch_state_move_start(follow);
-    return kept;
+    return durable_end;
 }
 
 /* --- role changes --- */
@@ -470,7 +470,7 @@ void fetch_state_update(struct fetch_state *follow)
     }
 }
 
-static void fetch_state_news(struct partition_reader *reader)
+static void fetch_state_on_change(struct partition_reader *reader)
 {
     struct fetch_state *follow = CONTAINER_OF(reader, struct fetch_state, reader);
 
@@ -496,11 +496,11 @@ struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct
     follow->partition = partition;
     follow->leader_epoch = -1;
     follow->leader_start = -1;
-    follow->reader.news = fetch_state_news;
+    follow->reader.news = fetch_state_on_change;
     list_append(&partition->readers, &follow->reader.link);
     list_init(&follow->wait.link);
     list_init(&follow->load.link);
-    env_timer_init(&follow->timer, fetch_state_time_is_up, follow);
+    env_timer_init(&follow->timer, fetch_state_on_timer, follow);
     list_append(&fetchers->idle, &follow->link);
     return follow;
 }
@@ -523,7 +523,7 @@ struct fetch_state *fetch_state_find(const struct partition *partition)
     {
         struct partition_reader *reader = LIST_ENTRY(link, struct partition_reader, link);
 
-        if (reader->news == fetch_state_news) {
+        if (reader->news == fetch_state_on_change) {
             return CONTAINER_OF(reader, struct fetch_state, reader);
         }
     }

@@ -81,8 +81,8 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
     } else if (was == RPC_CHANNEL_CONNECTING) {
         fetcher_connect_failed(fetcher, why);
     }
-    fetcher->owes = false;
-    fetcher->spoiled = false;
+    fetcher->has_orphans = false;
+    fetcher->must_reconnect = false;
     fetcher->session_id = 0;
     fetcher->session_epoch = 0;
     buffer_clear(&fetcher->forgotten);
@@ -156,7 +156,7 @@ static void fetcher_call_free(void *context)
 
 /* Processes as much of the response as one loop iteration may. The logs borrow the records until they are written at
  * the end of the iteration, so the call is freed only then. */
-static void fetcher_work(struct fetcher_call *call)
+static void fetcher_process(struct fetcher_call *call)
 {
     const struct fetch_response *response = call->call.response;
     struct replica_fetchers *fetchers = call->fetcher->fetchers;
@@ -167,7 +167,7 @@ static void fetcher_work(struct fetcher_call *call)
         const struct fetch_response_responses *topic = &response->responses[call->topic];
 
         for (; call->partition < topic->partitions_count; call->partition++) {
-            const struct fetch_response_responses_partitions *answer = &topic->partitions[call->partition];
+            const struct fetch_response_responses_partitions *result = &topic->partitions[call->partition];
             const struct partition *partition;
             struct fetch_state *follow;
 
@@ -175,11 +175,11 @@ static void fetcher_work(struct fetcher_call *call)
                 env_post(fetchers->options.env, &call->message);
                 return;
             }
-            bytes += answer->records.size;
-            partition = replica_set_find(fetchers->options.replicas, topic->topic_id, answer->partition_index);
+            bytes += result->records.size;
+            partition = replica_set_find(fetchers->options.replicas, topic->topic_id, result->partition_index);
             follow = partition != NULL ? fetch_state_find(partition) : NULL;
             if (follow != NULL && follow->fetcher == call->fetcher && !fetchers->stopping) {
-                fetch_state_on_response(follow, answer);
+                fetch_state_on_response(follow, result);
             }
         }
     }
@@ -187,9 +187,9 @@ static void fetcher_work(struct fetcher_call *call)
     env_at_turn_end(fetchers->options.env, &call->hook);
 }
 
-static void fetcher_work_on(struct env_message *message)
+static void fetcher_resume(struct env_message *message)
 {
-    fetcher_work(CONTAINER_OF(message, struct fetcher_call, message));
+    fetcher_process(CONTAINER_OF(message, struct fetcher_call, message));
 }
 
 static void fetcher_on_response(struct rpc_call *base)
@@ -214,12 +214,12 @@ static void fetcher_on_response(struct rpc_call *base)
     }
     fetcher->session_id = response->session_id;
     rpc_channel_reset_backoff(&fetcher->channel);
-    fetcher_work(call);
+    fetcher_process(call);
 }
 
 /* --- requests --- */
 
-static void fetch_name_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
+static void fetch_add_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
     const struct replica_fetchers_options *options = &follow->fetchers->options;
 
@@ -238,7 +238,7 @@ static void fetch_name_partition(struct fetch_state *follow, struct fetch_reques
 }
 
 /* Adds the partitions that are due to the request, at most FETCHER_PARTITIONS_AT_ONCE. */
-static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+static void fetch_add_due(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     struct fetch_request_topics_partitions *partitions;
     struct fetch_request_topics *topic = NULL;
@@ -272,11 +272,11 @@ static void fetch_name(struct replica_fetcher *fetcher, struct arena *arena, str
             topic->partitions = partitions;
         }
         topic->partitions_count++;
-        fetch_name_partition(follow, partitions++);
+        fetch_add_partition(follow, partitions++);
     }
 }
 
-static void fetch_forget(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+static void fetch_add_forgotten(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
 {
     const struct topic_partition *forgotten = (const void *)fetcher->forgotten.data;
     const size_t count = fetcher->forgotten.size / sizeof(*forgotten);
@@ -326,11 +326,11 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
     fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
-    fetch_name(fetcher, &arena, &request);
-    fetch_forget(fetcher, &arena, &request);
+    fetch_add_due(fetcher, &arena, &request);
+    fetch_add_forgotten(fetcher, &arena, &request);
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
-    call->message.deliver = fetcher_work_on;
+    call->message.deliver = fetcher_resume;
     rpc_call_init(&call->call, fetcher_on_response, call);
     fetcher->in_flight++;
     fetcher->unanswered++;
@@ -390,7 +390,7 @@ static void fetcher_run(void *context)
         return;
     }
     rpc_channel_connect(&fetcher->channel);
-    if (rpc_channel_is_open(&fetcher->channel) && fetcher->spoiled) {
+    if (rpc_channel_is_open(&fetcher->channel) && fetcher->must_reconnect) {
         rpc_channel_close(&fetcher->channel);
     }
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
@@ -452,7 +452,7 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
     follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
     /* The partition may have left this fetcher with a fetch pending. The leader's response to that old fetch would be
      * taken for the response to the next one, so the connection must be replaced. */
-    follow->fetcher->spoiled = follow->fetcher->spoiled || (follow->fetcher->owes && follow->owed);
+    follow->fetcher->must_reconnect |= follow->fetcher->has_orphans && follow->orphaned;
     list_remove(&follow->link);
     list_append(&follow->fetcher->others, &follow->link);
     fetcher_update(follow->fetcher);
@@ -471,8 +471,8 @@ void fetcher_leave(struct fetch_state *follow)
         buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
     }
     if (follow->state == FETCH_STATE_REQUESTED) {
-        fetcher->owes = true;
-        follow->owed = true;
+        fetcher->has_orphans = true;
+        follow->orphaned = true;
     }
     follow->fetcher = NULL;
     list_remove(&follow->link);
@@ -552,19 +552,19 @@ void replica_fetchers_on_role_change(struct replica_fetchers *fetchers, struct p
 bool replica_fetchers_set_image(struct replica_fetchers *fetchers, const struct image *image)
 {
     const struct broker_image *own;
-    bool anew;
+    bool new_epoch;
 
     image_unref(fetchers->image);
     fetchers->image = image_ref(image);
     own = fetchers_own(fetchers);
-    anew = own != NULL && own->epoch != fetchers->own_epoch;
+    new_epoch = own != NULL && own->epoch != fetchers->own_epoch;
     fetchers->own_epoch = own != NULL ? own->epoch : -1;
     LIST_EACH(link, &fetchers->fetchers)
     {
         struct replica_fetcher *fetcher = LIST_ENTRY(link, struct replica_fetcher, link);
         const struct broker_image *broker = image_broker(image, fetcher->node_id);
 
-        if (broker != NULL && (anew || broker->epoch != fetcher->node_epoch)) {
+        if (broker != NULL && (new_epoch || broker->epoch != fetcher->node_epoch)) {
             rpc_channel_reset(&fetcher->channel);
             fetcher_update(fetcher);
         }

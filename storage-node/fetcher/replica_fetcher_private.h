@@ -43,8 +43,8 @@ struct fetch_state {
     uint32_t pause_ms;        /* the last back-off; 0: no error since the last success */
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;
-    bool trouble;             /* a batch of the response was rejected: back off once the earlier ones are durable */
-    bool owed;                /* the partition has left a fetcher while a response was pending */
+    bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
+    bool orphaned;            /* the partition has left a fetcher while a response was pending */
 };
 
 /* The connection to one leader node, for the partitions of one local log directory. A partition that moves to another
@@ -57,8 +57,8 @@ struct replica_fetcher {
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
-    bool owes;                /* responses may be pending for partitions that have left this fetcher */
-    bool spoiled;             /* a partition with a pending response has rejoined: the connection must be replaced */
+    bool has_orphans;         /* responses may be pending for partitions that have left this fetcher */
+    bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */
@@ -105,6 +105,6 @@ bool fetch_state_has_unsynced_tail(const struct fetch_state *follow);
 /* The offset for the next fetch, which acknowledges all records below it as durable. */
 int64_t fetch_state_offset(struct fetch_state *follow);
 /* Handles the partition's part of a response. Borrows its records until the end of the loop iteration. */
-void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *answer);
+void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result);
 
 #endif

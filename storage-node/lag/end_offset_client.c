@@ -17,7 +17,7 @@
 #define CALL_TIMES THRESHOLD("lag.times_per_request", 64, 1, 2)
 /* A request may name a partition only once, so one with more offsets is asked for in several passes, up to so many. */
 #define PASSES_MAX 64
-#define ANSWER_BYTES_MAX (16U << 20)
+#define RESPONSE_BYTES_MAX (16U << 20)
 #define TIME_LATEST (-1)
 
 struct lag_peer {
@@ -26,12 +26,12 @@ struct lag_peer {
     int32_t node_id;
     struct rpc_channel channel;
     char host[PEER_HOST_MAX + 1];
-    uint32_t owes;             /* answers, of whatever round */
+    uint32_t in_flight;        /* answers, of whatever round */
     struct lag_call *draft;    /* the next request; NULL: none */
 };
 
 /* What a round asks about one partition. */
-struct lag_question {
+struct lag_lookup {
     struct lag_peer *peer;
     const struct lag_row *row; /* the partition's first */
     const int64_t *offsets;    /* whose times have not been asked for yet */
@@ -62,10 +62,10 @@ static bool peer_address(void *context, struct rpc_client_options *client)
 
 static const struct rpc_channel_options PEER_CHANNEL = {.client_id = CLIENT_ID,
                                                         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
-                                                        .response_size_max = ANSWER_BYTES_MAX,
+                                                        .response_size_max = RESPONSE_BYTES_MAX,
                                                         .address = peer_address};
 
-static struct lag_peer *asker_peer(struct end_offset_client *asker, int32_t node_id)
+static struct lag_peer *find_peer(struct end_offset_client *asker, int32_t node_id)
 {
     struct lag_peer *peer = NULL;
 
@@ -88,7 +88,7 @@ static struct lag_peer *asker_peer(struct end_offset_client *asker, int32_t node
 
 /* --- answers --- */
 
-static void asker_end(void *context)
+static void round_end(void *context)
 {
     struct end_offset_client *asker = context;
 
@@ -97,30 +97,30 @@ static void asker_end(void *context)
     asker->answered(asker->context);
 }
 
-static void asker_ended(void *context)
+static void round_check(void *context)
 {
     struct end_offset_client *asker = context;
 
     if (asker->table != NULL && asker->pending == 0) {
-        asker_end(asker);
+        round_end(asker);
     }
 }
 
-static void take_answer(const struct end_offset_client *asker, int32_t pass, struct string topic,
-                        const struct list_offsets_response_topics_partitions *answer)
+static void take_result(const struct end_offset_client *asker, int32_t pass, struct string topic,
+                        const struct list_offsets_response_topics_partitions *result)
 {
     size_t count;
-    struct lag_row *rows = lag_table_find(asker->table, topic, answer->partition_index, &count);
+    struct lag_row *rows = lag_table_find(asker->table, topic, result->partition_index, &count);
 
-    for (size_t i = 0; i < count && answer->error_code == ERROR_NONE; i++) {
-        const int32_t place = rows[i].asked - 1 - pass * CALL_TIMES;
+    for (size_t i = 0; i < count && result->error_code == ERROR_NONE; i++) {
+        const int32_t slot = rows[i].asked - 1 - pass * CALL_TIMES;
 
         /* A row keeps the end that came with its time: by a later one it could have a lag and no time. */
-        if (rows[i].end < 0 || (place >= 0 && place < CALL_TIMES)) {
-            rows[i].end = answer->offset;
+        if (rows[i].end < 0 || (slot >= 0 && slot < CALL_TIMES)) {
+            rows[i].end = result->offset;
         }
-        if (place >= 0 && place < answer->read_times_count && answer->read_times[place] >= 0) {
-            rows[i].time_ms = answer->read_times[place];
+        if (slot >= 0 && slot < result->read_times_count && result->read_times[slot] >= 0) {
+            rows[i].time_ms = result->read_times[slot];
             rows[i].timed_ms = asker->table->now_ms;
         }
     }
@@ -132,11 +132,11 @@ static void call_done(struct rpc_call *base)
     struct end_offset_client *asker = call->peer->asker;
     const struct list_offsets_response *response = base->response;
 
-    call->peer->owes--;
+    call->peer->in_flight--;
     if (call->round == asker->round && asker->table != NULL) {
         for (int32_t i = 0; base->status == STATUS_OK && i < response->topics_count; i++) {
             for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
-                take_answer(asker, call->pass, response->topics[i].name, &response->topics[i].partitions[j]);
+                take_result(asker, call->pass, response->topics[i].name, &response->topics[i].partitions[j]);
             }
         }
         asker->pending--;
@@ -155,7 +155,7 @@ static void peer_send(struct lag_peer *peer)
     struct lag_call *call = peer->draft;
 
     peer->draft = NULL;
-    peer->owes++;
+    peer->in_flight++;
     peer->asker->pending++;
     rpc_client_call(client, &call->call, API_LIST_OFFSETS, rpc_client_version(client, API_LIST_OFFSETS, 11),
                     &call->request, CALL_TIMEOUT_MS);
@@ -182,11 +182,11 @@ static struct lag_call *peer_draft(struct lag_peer *peer, int32_t pass)
 }
 
 /* Adds the partition, with its next offsets, to its leader's request. */
-static void question_ask(struct lag_question *question, int32_t pass)
+static void lookup_add(struct lag_lookup *lookup, int32_t pass)
 {
-    const size_t count = question->offset_count < CALL_TIMES ? question->offset_count : CALL_TIMES;
-    const struct lag_row *row = question->row;
-    struct lag_peer *peer = question->peer;
+    const size_t count = lookup->offset_count < CALL_TIMES ? lookup->offset_count : CALL_TIMES;
+    const struct lag_row *row = lookup->row;
+    struct lag_peer *peer = lookup->peer;
     struct lag_call *call = peer_draft(peer, pass);
     struct list_offsets_request *request = &call->request;
     struct list_offsets_request_topics_partitions *partition = &call->partitions[call->count++];
@@ -198,10 +198,10 @@ static void question_ask(struct lag_question *question, int32_t pass)
     partition->timestamp = TIME_LATEST;
     partition->read_from = arena_need(&call->arena, count, sizeof(int64_t));
     for (size_t i = 0; i < count; i++) {
-        partition->read_from[partition->read_from_count++] = question->offsets[i];
+        partition->read_from[partition->read_from_count++] = lookup->offsets[i];
     }
-    question->offsets += count;
-    question->offset_count -= count;
+    lookup->offsets += count;
+    lookup->offset_count -= count;
     if (topic == NULL || !string_equal(topic->name, row->topic)) {
         topic = &request->topics[request->topics_count++];
         list_offsets_request_topics_init(topic);
@@ -228,14 +228,14 @@ static int32_t leader_of(const struct image *image, const struct lag_row *row)
 }
 
 /* Asks all questions once; moves those with offsets left to the front, and returns how many they are. */
-static size_t asker_pass(struct end_offset_client *asker, int32_t pass, struct lag_question *questions, size_t count)
+static size_t round_pass(struct end_offset_client *asker, int32_t pass, struct lag_lookup *lookups, size_t count)
 {
     size_t left = 0;
 
     for (size_t i = 0; i < count; i++) {
-        question_ask(&questions[i], pass);
-        if (questions[i].offset_count > 0) {
-            questions[left++] = questions[i];
+        lookup_add(&lookups[i], pass);
+        if (lookups[i].offset_count > 0) {
+            lookups[left++] = lookups[i];
         }
     }
     LIST_EACH(link, &asker->peers)
@@ -251,9 +251,9 @@ static size_t asker_pass(struct end_offset_client *asker, int32_t pass, struct l
 
 void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table)
 {
-    struct lag_question *questions = memory_alloc_zero(table->count + 1, sizeof(*questions));
+    struct lag_lookup *lookups = memory_alloc_zero(table->count + 1, sizeof(*lookups));
     int64_t *offsets = memory_alloc_zero(table->count + 1, sizeof(*offsets));
-    size_t question_count = 0;
+    size_t lookup_count = 0;
     size_t count;
 
     asker->image = image;
@@ -263,17 +263,17 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
     for (size_t i = 0; i < table->count; i += count) {
         struct lag_row *rows = lag_table_find(table, table->rows[i].topic, table->rows[i].partition, &count);
         const int32_t leader = leader_of(image, rows);
-        struct lag_peer *peer = leader >= 0 ? asker_peer(asker, leader) : NULL;
+        struct lag_peer *peer = leader >= 0 ? find_peer(asker, leader) : NULL;
 
-        if (peer != NULL && rpc_channel_is_open(&peer->channel) && peer->owes == 0) {
-            questions[question_count++] = (struct lag_question){
+        if (peer != NULL && rpc_channel_is_open(&peer->channel) && peer->in_flight == 0) {
+            lookups[lookup_count++] = (struct lag_lookup){
                 peer, rows, &offsets[i], lag_rows_plan(rows, count, (size_t)PASSES_MAX * CALL_TIMES, &offsets[i])};
         }
     }
-    for (int32_t pass = 0; question_count > 0; pass++) {
-        question_count = asker_pass(asker, pass, questions, question_count);
+    for (int32_t pass = 0; lookup_count > 0; pass++) {
+        lookup_count = round_pass(asker, pass, lookups, lookup_count);
     }
-    memory_free(questions);
+    memory_free(lookups);
     memory_free(offsets);
     env_timer_start(asker->env, &asker->timer, ROUND_NS);
     env_at_turn_end(asker->env, &asker->hook);
@@ -284,8 +284,8 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
 void end_offset_client_init(struct end_offset_client *asker)
 {
     list_init(&asker->peers);
-    env_timer_init(&asker->timer, asker_end, asker);
-    env_hook_init(&asker->hook, asker_ended, asker);
+    env_timer_init(&asker->timer, round_end, asker);
+    env_hook_init(&asker->hook, round_check, asker);
 }
 
 void end_offset_client_stop(struct end_offset_client *asker)

@@ -54,14 +54,14 @@ static int compare_rows(const void *a, const void *b)
 /* A group that moved within its table while it was read may have been told of twice: what it committed last counts. */
 static void drop_repeated(struct lag_table *table)
 {
-    size_t kept = 0;
+    size_t count = 0;
 
     for (size_t i = 0; i < table->count; i++) {
         if (i + 1 == table->count || compare_names(&table->rows[i], &table->rows[i + 1]) != 0) {
-            table->rows[kept++] = table->rows[i];
+            table->rows[count++] = table->rows[i];
         }
     }
-    table->count = kept;
+    table->count = count;
 }
 
 /* Both are in the same order. */

@@ -8,15 +8,15 @@
 #define OFFSETS_PER_TURN THRESHOLD("lag.offsets_per_turn", 512, 1, 4)
 #define OFFSETS_PER_COST 8
 
-static void share_back(struct env_message *message)
+static void scan_returned(struct env_message *message)
 {
     struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
     share->gathered(share);
 }
 
-static void share_add(void *context, struct string group, const struct committed_topic *topic,
-                      const struct committed_offset *offset)
+static void scan_add(void *context, struct string group, const struct committed_topic *topic,
+                     const struct committed_offset *offset)
 {
     struct shard_commits *share = context;
     const struct topic_image *present = image_topic_by_name(share->shard->image, topic->name);
@@ -27,9 +27,9 @@ static void share_add(void *context, struct string group, const struct committed
         (present != NULL && !committed_offset_is_for(offset, topic_image_id(present)))) {
         return;
     }
-    if (share->count == share->room) {
-        share->room = share->room > 0 ? 2 * share->room : 64;
-        share->rows = memory_resize(share->rows, share->room, sizeof(*share->rows));
+    if (share->count == share->capacity) {
+        share->capacity = share->capacity > 0 ? 2 * share->capacity : 64;
+        share->rows = memory_resize(share->rows, share->capacity, sizeof(*share->rows));
     }
     last = share->count > 0 ? &share->rows[share->count - 1] : NULL;
     share->rows[share->count++] = (struct lag_row){
@@ -45,10 +45,10 @@ static void share_add(void *context, struct string group, const struct committed
     };
 }
 
-static void share_go_on(struct env_step *step)
+static void scan_resume(struct env_step *step)
 {
     struct shard_commits *share = CONTAINER_OF(step, struct shard_commits, step);
-    const struct offset_scan survey = {.offset = share_add, .context = share};
+    const struct offset_scan scan = {.offset = scan_add, .context = share};
     struct group_service *groups = &share->shard->groups;
     bool loading;
 
@@ -62,11 +62,11 @@ static void share_go_on(struct env_step *step)
         }
         if (share->groups == NULL) {
             share->image = image_ref(share->shard->image);
-            share->message = (struct env_message){.deliver = share_back};
+            share->message = (struct env_message){.deliver = scan_returned};
             env_post(share->asker, &share->message);
             return;
         }
-        if (group_coordinator_scan_offsets(share->groups, &survey, &share->group, OFFSETS_PER_TURN)) {
+        if (group_coordinator_scan_offsets(share->groups, &scan, &share->group, OFFSETS_PER_TURN)) {
             if (env_step_spend(share->shard->env, step, OFFSETS_PER_TURN / OFFSETS_PER_COST)) {
                 return;
             }
@@ -76,18 +76,18 @@ static void share_go_on(struct env_step *step)
     }
 }
 
-static void share_begin(struct env_message *message)
+static void scan_begin(struct env_message *message)
 {
     struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
     share->groups = NULL;
     share->coordinator = 0;
-    share_go_on(&share->step);
+    scan_resume(&share->step);
 }
 
 void shard_commits_init(struct shard_commits *share, struct shard *shard, struct env *asker)
 {
-    *share = (struct shard_commits){.shard = shard, .asker = asker, .step.run = share_go_on};
+    *share = (struct shard_commits){.shard = shard, .asker = asker, .step.run = scan_resume};
     list_init(&share->step.link);
     arena_init(&share->arena, SIZE_MAX / 2);
 }
@@ -105,6 +105,6 @@ void shard_commits_gather(struct shard_commits *share)
     share->image = NULL;
     share->count = 0;
     arena_reset(&share->arena);
-    share->message = (struct env_message){.deliver = share_begin};
+    share->message = (struct env_message){.deliver = scan_begin};
     env_post(share->shard->env, &share->message);
 }

@@ -17,7 +17,7 @@ struct shard_commits {
     size_t count;
     struct image *image; /* a reference to the shard's metadata image */
     /* Private. */
-    size_t room;
+    size_t capacity;
     struct env_message message;
     struct env_step step;
     struct group_coordinator *groups; /* the coordinator being scanned; NULL: take the next one */

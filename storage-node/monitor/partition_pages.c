@@ -10,7 +10,7 @@
 #define NUMBER_SIZE 12
 
 struct partition_line {
-    const struct partition_metrics *fact;
+    const struct partition_metrics *metrics;
     struct metric_label labels[2]; /* topic, partition */
     char number[NUMBER_SIZE];
 };
@@ -22,22 +22,22 @@ struct partition_lines {
 
 static void collect(const struct node_view *view, struct arena *arena, struct partition_lines *lines)
 {
-    size_t room = 0;
+    size_t capacity = 0;
 
     for (uint32_t i = 0; i < view->shard_count; i++) {
-        room += view->shards[i]->partition_count;
+        capacity += view->shards[i]->partition_count;
     }
-    *lines = (struct partition_lines){.each = arena_need(arena, room, sizeof(*lines->each))};
+    *lines = (struct partition_lines){.each = arena_need(arena, capacity, sizeof(*lines->each))};
     for (uint32_t i = 0; i < view->shard_count && view->image != NULL; i++) {
         for (size_t j = 0; j < view->shards[i]->partition_count; j++) {
-            const struct partition_metrics *fact = &view->shards[i]->partitions[j];
-            const struct topic_image *topic = image_topic_by_id(view->image, fact->topic_id);
+            const struct partition_metrics *metrics = &view->shards[i]->partitions[j];
+            const struct topic_image *topic = image_topic_by_id(view->image, metrics->topic_id);
             struct partition_line *line = &lines->each[lines->count];
 
             if (topic != NULL) {
-                const int size = snprintf(line->number, sizeof(line->number), "%d", fact->index);
+                const int size = snprintf(line->number, sizeof(line->number), "%d", metrics->index);
 
-                line->fact = fact;
+                line->metrics = metrics;
                 line->labels[0] = (struct metric_label){"topic", topic_image_name(topic)};
                 line->labels[1] = (struct metric_label){"partition", {line->number, (size_t)size}};
                 lines->count++;
@@ -81,10 +81,10 @@ void node_pages_partitions(const struct node_view *view, struct exposition *out)
     for (size_t i = 0; i < ARRAY_COUNT(families); i++) {
         exposition_family(out, METRIC_GAUGE, families[i].name, families[i].help);
         for (size_t j = 0; j < lines.count; j++) {
-            const struct partition_metrics *fact = lines.each[j].fact;
-            const int64_t *value = (const void *)((const char *)fact + families[i].offset);
+            const struct partition_metrics *metrics = lines.each[j].metrics;
+            const int64_t *value = (const void *)((const char *)metrics + families[i].offset);
 
-            if ((fact->leads || families[i].all) && (fact->online || !families[i].measured)) {
+            if ((metrics->leads || families[i].all) && (metrics->online || !families[i].measured)) {
                 exposition_integer(out, lines.each[j].labels, 2, *value);
             }
         }

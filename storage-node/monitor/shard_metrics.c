@@ -7,7 +7,7 @@
 #define TOPICS_PER_COST 8
 
 /* What comes while the walk is under way is not visited, so there is room for all from the start. */
-static void report_make_room(struct shard_report *report, size_t count)
+static void report_reserve(struct shard_report *report, size_t count)
 {
     if (count > report->partition_capacity) {
         memory_free(report->partitions);
@@ -17,29 +17,29 @@ static void report_make_room(struct shard_report *report, size_t count)
     report->partition_count = 0;
 }
 
-static void fact_measure(struct partition_metrics *fact, const struct partition *partition)
+static void measure_log(struct partition_metrics *replica, const struct partition *partition)
 {
     const int64_t durable = partition_log_durable_end(partition->log);
 
-    fact->start = partition_log_start_offset(partition->log);
-    fact->high_watermark = partition->high_watermark;
-    fact->size = (int64_t)partition_log_size(partition->log);
-    fact->unsynced = durable < partition->high_watermark
-                         ? (int64_t)partition_log_bytes_between(partition->log, durable, partition->high_watermark)
-                         : 0;
+    replica->start = partition_log_start_offset(partition->log);
+    replica->high_watermark = partition->high_watermark;
+    replica->size = (int64_t)partition_log_size(partition->log);
+    replica->unsynced = durable < partition->high_watermark
+                            ? (int64_t)partition_log_bytes_between(partition->log, durable, partition->high_watermark)
+                            : 0;
 }
 
-static uint32_t facts_visit(struct replica_walk *walk, struct partition *partition)
+static uint32_t snapshot_visit(struct replica_walk *walk, struct partition *partition)
 {
     const struct partition_role *role = &partition->role;
     struct shard_report *report = CONTAINER_OF(walk, struct shard_metrics, walk)->draft;
-    struct partition_metrics *fact;
+    struct partition_metrics *replica;
 
     if (partition->state == PARTITION_CLOSING || report->partition_count == report->partition_capacity) {
         return 1;
     }
-    fact = &report->partitions[report->partition_count++];
-    *fact = (struct partition_metrics){
+    replica = &report->partitions[report->partition_count++];
+    *replica = (struct partition_metrics){
         .topic_id = partition->topic->id,
         .index = partition->index,
         .min_isr = partition->topic->config.min_insync_replicas,
@@ -52,16 +52,16 @@ static uint32_t facts_visit(struct replica_walk *walk, struct partition *partiti
         .leader_id = role->leader_id,
     };
     /* While the node stops a worker may have the logs. */
-    if (fact->online && !walk->set->stopping) {
-        fact_measure(fact, partition);
+    if (replica->online && !walk->set->stopping) {
+        measure_log(replica, partition);
     }
     return 1;
 }
 
-static void facts_end(struct shard_metrics *facts)
+static void snapshot_end(struct shard_metrics *metrics)
 {
-    const struct shard *shard = facts->shard;
-    struct shard_report *report = facts->draft;
+    const struct shard *shard = metrics->shard;
+    struct shard_report *report = metrics->draft;
 
     report->now_ns = env_clock_ns(shard->env);
     report->idle_ns = env_idle_ns(shard->env);
@@ -69,14 +69,14 @@ static void facts_end(struct shard_metrics *facts)
     report->replicas = shard->replicas.tally;
     report->copied_out = shard->traffic.copied_out;
     rpc_server_stats_get(shard->server, &report->server);
-    memcpy(report->tallies, rpc_server_tallies(shard->server), facts->route_count * sizeof(*report->tallies));
+    memcpy(report->tallies, rpc_server_tallies(shard->server), metrics->route_count * sizeof(*report->tallies));
     image_unref(report->node.image);
     report->node = (struct node_metrics){0};
-    if (facts->look != NULL) {
-        facts->look(facts->look_context, &report->node);
+    if (metrics->look != NULL) {
+        metrics->look(metrics->look_context, &report->node);
     }
     report->known = true;
-    handoff_give(&facts->handoff);
+    handoff_give(&metrics->handoff);
 }
 
 static void report_add_traffic(struct shard_report *report, const struct topic_traffic *traffic)
@@ -88,68 +88,68 @@ static void report_add_traffic(struct shard_report *report, const struct topic_t
     report->traffic[report->traffic_count++] = *traffic;
 }
 
-static void facts_copy_traffic(struct env_step *step)
+static void snapshot_copy_traffic(struct env_step *step)
 {
-    struct shard_metrics *facts = CONTAINER_OF(step, struct shard_metrics, step);
-    struct shard *shard = facts->shard;
+    struct shard_metrics *metrics = CONTAINER_OF(step, struct shard_metrics, step);
+    struct shard *shard = metrics->shard;
     const struct topic_traffic *traffic;
 
-    while ((traffic = traffic_next(&shard->traffic, shard->image, &facts->traffic_at)) != NULL) {
-        report_add_traffic(facts->draft, traffic);
-        if (facts->draft->traffic_count % TOPICS_PER_COST == 0 && env_step_spend(shard->env, step, 1)) {
+    while ((traffic = traffic_next(&shard->traffic, shard->image, &metrics->traffic_at)) != NULL) {
+        report_add_traffic(metrics->draft, traffic);
+        if (metrics->draft->traffic_count % TOPICS_PER_COST == 0 && env_step_spend(shard->env, step, 1)) {
             return;
         }
     }
-    facts_end(facts);
+    snapshot_end(metrics);
 }
 
-static void facts_walked(struct replica_walk *walk)
+static void snapshot_walked(struct replica_walk *walk)
 {
-    struct shard_metrics *facts = CONTAINER_OF(walk, struct shard_metrics, walk);
+    struct shard_metrics *metrics = CONTAINER_OF(walk, struct shard_metrics, walk);
 
-    facts->traffic_at = 0;
-    facts->draft->traffic_count = 0;
-    facts_copy_traffic(&facts->step);
+    metrics->traffic_at = 0;
+    metrics->draft->traffic_count = 0;
+    snapshot_copy_traffic(&metrics->step);
 }
 
-static void facts_gather(struct handoff *handoff)
+static void snapshot_gather(struct handoff *handoff)
 {
-    struct shard_metrics *facts = CONTAINER_OF(handoff, struct shard_metrics, handoff);
+    struct shard_metrics *metrics = CONTAINER_OF(handoff, struct shard_metrics, handoff);
 
-    report_make_room(facts->draft, facts->shard->replicas.partitions.count);
-    replica_walk_start(&facts->walk);
+    report_reserve(metrics->draft, metrics->shard->replicas.partitions.count);
+    replica_walk_start(&metrics->walk);
 }
 
-void shard_metrics_init(struct shard_metrics *facts, struct shard *shard)
+void shard_metrics_init(struct shard_metrics *metrics, struct shard *shard)
 {
-    *facts = (struct shard_metrics){.handoff = {.env = shard->env, .gather = facts_gather}, .shard = shard};
-    facts->last = &facts->reports[0];
-    facts->draft = &facts->reports[1];
-    facts->routes = rpc_server_routes(shard->server, &facts->route_count);
+    *metrics = (struct shard_metrics){.handoff = {.env = shard->env, .gather = snapshot_gather}, .shard = shard};
+    metrics->last = &metrics->reports[0];
+    metrics->draft = &metrics->reports[1];
+    metrics->routes = rpc_server_routes(shard->server, &metrics->route_count);
     for (int i = 0; i < 2; i++) {
-        facts->reports[i].tallies = memory_alloc_zero(facts->route_count, sizeof(*facts->reports[i].tallies));
+        metrics->reports[i].tallies = memory_alloc_zero(metrics->route_count, sizeof(*metrics->reports[i].tallies));
     }
-    replica_walk_init(&facts->walk, &shard->replicas, facts_visit, facts_walked);
-    facts->step.run = facts_copy_traffic;
-    list_init(&facts->step.link);
+    replica_walk_init(&metrics->walk, &shard->replicas, snapshot_visit, snapshot_walked);
+    metrics->step.run = snapshot_copy_traffic;
+    list_init(&metrics->step.link);
 }
 
-void shard_metrics_deinit(struct shard_metrics *facts)
+void shard_metrics_deinit(struct shard_metrics *metrics)
 {
     for (int i = 0; i < 2; i++) {
-        memory_free(facts->reports[i].tallies);
-        memory_free(facts->reports[i].partitions);
-        memory_free(facts->reports[i].traffic);
-        image_unref(facts->reports[i].node.image);
+        memory_free(metrics->reports[i].tallies);
+        memory_free(metrics->reports[i].partitions);
+        memory_free(metrics->reports[i].traffic);
+        image_unref(metrics->reports[i].node.image);
     }
 }
 
-void shard_metrics_take(struct shard_metrics *facts)
+void shard_metrics_take(struct shard_metrics *metrics)
 {
-    if (handoff_take(&facts->handoff)) {
-        struct shard_report *given = facts->draft;
+    if (handoff_take(&metrics->handoff)) {
+        struct shard_report *given = metrics->draft;
 
-        facts->draft = facts->last;
-        facts->last = given;
+        metrics->draft = metrics->last;
+        metrics->last = given;
     }
 }

@@ -71,11 +71,11 @@ struct shard_metrics {
 };
 
 /* Borrows the shard until shard_metrics_deinit. Snapshots may be requested afterwards. */
-void shard_metrics_init(struct shard_metrics *facts, struct shard *shard);
+void shard_metrics_init(struct shard_metrics *metrics, struct shard *shard);
 /* Call after the loop has ended. */
-void shard_metrics_deinit(struct shard_metrics *facts);
+void shard_metrics_deinit(struct shard_metrics *metrics);
 /* Makes a newly delivered report `last`. The metrics thread must call this before it reads `last` and before it
  * requests another snapshot. */
-void shard_metrics_take(struct shard_metrics *facts);
+void shard_metrics_take(struct shard_metrics *metrics);
 
 #endif

@@ -6,19 +6,19 @@
 
 #include <stdlib.h>
 
-static void sum_partition(struct partition_sums *sums, const struct partition_metrics *fact)
+static void sum_partition(struct partition_sums *sums, const struct partition_metrics *replica)
 {
     sums->replicas++;
-    sums->online += fact->online ? 1 : 0;
-    sums->bytes += (uint64_t)fact->size;
-    sums->unsynced += (uint64_t)fact->unsynced;
-    if (fact->leads) {
+    sums->online += replica->online ? 1 : 0;
+    sums->bytes += (uint64_t)replica->size;
+    sums->unsynced += (uint64_t)replica->unsynced;
+    if (replica->leads) {
         sums->leading++;
-        sums->led_replicas += (uint64_t)fact->replicas;
-        sums->preferred += (uint64_t)fact->preferred;
-        sums->under_replicated += (uint64_t)fact->under_replicated;
-        sums->under_min_isr += fact->in_sync < fact->min_isr ? 1 : 0;
-        sums->at_min_isr += fact->in_sync == fact->min_isr ? 1 : 0;
+        sums->led_replicas += (uint64_t)replica->replicas;
+        sums->preferred += (uint64_t)replica->preferred;
+        sums->under_replicated += (uint64_t)replica->under_replicated;
+        sums->under_min_isr += replica->in_sync < replica->min_isr ? 1 : 0;
+        sums->at_min_isr += replica->in_sync == replica->min_isr ? 1 : 0;
     }
 }
 

@@ -94,23 +94,23 @@ static bool lines_choose(struct topic_metrics *lines, const struct topic_sums *t
 static void lines_forget(struct topic_metrics *lines)
 {
     struct chosen_topic *topic;
-    struct map kept;
+    struct map retained;
     size_t at = 0;
 
-    map_init(&kept);
+    map_init(&retained);
     while ((topic = map_next(&lines->chosen, &at)) != NULL) {
         if (topic->round == lines->round) {
-            map_insert(&kept, hash_keyed(topic->id.data, sizeof(topic->id.data)), topic);
+            map_insert(&retained, hash_keyed(topic->id.data, sizeof(topic->id.data)), topic);
         } else {
             lines->bytes -= topic->bytes;
             memory_free(topic);
         }
     }
     map_deinit(&lines->chosen);
-    lines->chosen = kept;
+    lines->chosen = retained;
 }
 
-static uint64_t *family_place(const struct topic_family *family, struct topic_sums *topic)
+static uint64_t *family_field(const struct topic_family *family, struct topic_sums *topic)
 {
     return (uint64_t *)(void *)((char *)topic + family->offset);
 }
@@ -124,7 +124,7 @@ static uint64_t family_value(const struct topic_family *family, const struct top
  * from where it was. */
 static void steady_sum_take(struct steady_sum *steady, struct topic_sums *sums)
 {
-    const struct topic_sums told = {.traffic = steady->told};
+    const struct topic_sums exported = {.traffic = steady->exported};
     const struct topic_sums before = {.traffic = steady->before};
 
     steady->before = sums->traffic;
@@ -134,10 +134,10 @@ static void steady_sum_take(struct steady_sum *steady, struct topic_sums *sums)
         const uint64_t then = family_value(family, &before);
 
         if (family->kind == METRIC_COUNTER) {
-            *family_place(family, sums) = family_value(family, &told) + (now > then ? now - then : 0);
+            *family_field(family, sums) = family_value(family, &exported) + (now > then ? now - then : 0);
         }
     }
-    steady->told = sums->traffic;
+    steady->exported = sums->traffic;
 }
 
 static void write_family(const struct topic_family *family, const struct node_sums *sums, const bool *own,
@@ -168,8 +168,8 @@ void topic_metrics_write(struct topic_metrics *lines, const struct node_sums *su
         for (size_t j = 0; j < ARRAY_COUNT(families); j++) {
             const uint64_t value = family_value(&families[j], &sums->topics[i]);
 
-            *family_place(&families[j], &all) += value;
-            *family_place(&families[j], &others) += own[i] ? 0 : value;
+            *family_field(&families[j], &all) += value;
+            *family_field(&families[j], &others) += own[i] ? 0 : value;
         }
     }
     lines_forget(lines);

@@ -11,7 +11,7 @@
 
 /* A sum of counters over a changing set of topics, exported so that it never decreases. */
 struct steady_sum {
-    struct topic_traffic told;
+    struct topic_traffic exported;
     struct topic_traffic before; /* the raw sum at the previous scrape */
 };
 

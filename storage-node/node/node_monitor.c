@@ -13,9 +13,9 @@
 #include <time.h>
 
 /* How long to wait for the loops' snapshots. A loop that is too busy to respond is represented by its previous one. */
-#define PATIENCE_NS (100 * NS_PER_MS)
+#define SNAPSHOT_TIMEOUT_NS (100 * NS_PER_MS)
 /* The longer wait for a loop's first snapshot, without which there are no totals. */
-#define FIRST_PATIENCE_NS (3 * NS_PER_SECOND)
+#define FIRST_SNAPSHOT_TIMEOUT_NS (3 * NS_PER_SECOND)
 /* A loop that has not responded for this long is considered hung. */
 #define HANGS_NS (30 * NS_PER_SECOND)
 /* The shortest interval over which a loop's idle ratio is measured. */
@@ -40,17 +40,17 @@ struct node_monitor {
 };
 
 /* Runs on the first loop, which owns this state. */
-static void node_look(void *context, struct node_metrics *facts)
+static void node_snapshot(void *context, struct node_metrics *state)
 {
     const struct node *node = context;
 
-    facts->image = image_ref(node->image);
-    facts->ready = node->ready;
-    facts->fenced = node->fenced;
-    facts->unheard = node->ready && node_is_unheard(node, env_now_ns(node->env));
-    facts->stopping = node->state >= NODE_STOPPING;
+    state->image = image_ref(node->image);
+    state->ready = node->ready;
+    state->fenced = node->fenced;
+    state->unheard = node->ready && node_is_unheard(node, env_now_ns(node->env));
+    state->stopping = node->state >= NODE_STOPPING;
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
-        facts->failed |= (uint64_t)directories_failed(node->service.directories, i) << i;
+        state->failed |= (uint64_t)directories_failed(node->service.directories, i) << i;
     }
 }
 
@@ -66,10 +66,10 @@ static void monitor_take(struct node_monitor *monitor)
     }
 }
 
-static void monitor_ask(struct node_monitor *monitor)
+static void monitor_refresh(struct node_monitor *monitor)
 {
     monitor_take(monitor);
-    handoffs_request(&monitor->handoffs, PATIENCE_NS);
+    handoffs_request(&monitor->handoffs, SNAPSHOT_TIMEOUT_NS);
     monitor_take(monitor);
 }
 
@@ -80,9 +80,9 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     uint64_t silent_ns = 0;
 
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
-        const uint64_t owes_ns = handoff_pending_ns(&monitor->shards[i].handoff);
+        const uint64_t pending_ns = handoff_pending_ns(&monitor->shards[i].handoff);
 
-        silent_ns = owes_ns > silent_ns ? owes_ns : silent_ns;
+        silent_ns = pending_ns > silent_ns ? pending_ns : silent_ns;
     }
     if (silent_ns < HANGS_NS) {
         health_add(health, "loops", true, "all event loops are responsive");
@@ -92,9 +92,9 @@ static void check_loops(const struct node_monitor *monitor, struct health *healt
     }
 }
 
-static void check_replicas(const struct node_metrics *facts, int32_t node_id, struct health *health)
+static void check_replicas(const struct node_metrics *state, int32_t node_id, struct health *health)
 {
-    const size_t lagging = facts->image != NULL ? node_replicas_out_of_sync(facts->image, node_id) : 0;
+    const size_t lagging = state->image != NULL ? node_replicas_out_of_sync(state->image, node_id) : 0;
 
     if (lagging == 0) {
         health_add(health, "replicas", true, "all replicas of partitions with a leader are in sync");
@@ -107,29 +107,29 @@ static void check_replicas(const struct node_metrics *facts, int32_t node_id, st
 static void node_health(void *context, enum health_question question, struct health *health)
 {
     struct node_monitor *monitor = context;
-    const struct node_metrics *facts;
+    const struct node_metrics *state;
 
-    monitor_ask(monitor);
-    facts = &monitor->shards[0].last->node;
+    monitor_refresh(monitor);
+    state = &monitor->shards[0].last->node;
     check_loops(monitor, health);
     if (question == HEALTH_LIVE) {
         return;
     }
-    health_add(health, "started", facts->ready, "%s",
-               facts->ready ? "the node is registered and has all metadata"
+    health_add(health, "started", state->ready, "%s",
+               state->ready ? "the node is registered and has all metadata"
                             : "the node is waiting for the controllers or loading its logs: see the server log");
     if (question == HEALTH_STARTED) {
         return;
     }
-    health_add(health, "serving", facts->ready && !facts->stopping && !facts->fenced && !facts->unheard, "%s",
-               facts->stopping  ? "the node is shutting down"
-               : facts->fenced  ? "the node is fenced: the controllers do not receive its heartbeats"
-               : facts->unheard ? "no controller accepts heartbeats: the node is fenced, or no controller is active"
-               : facts->ready   ? "the node is serving clients"
+    health_add(health, "serving", state->ready && !state->stopping && !state->fenced && !state->unheard, "%s",
+               state->stopping  ? "the node is shutting down"
+               : state->fenced  ? "the node is fenced: the controllers do not receive its heartbeats"
+               : state->unheard ? "no controller accepts heartbeats: the node is fenced, or no controller is active"
+               : state->ready   ? "the node is serving clients"
                                 : "the node is still starting");
-    check_replicas(facts, monitor->node->id, health);
-    health_add(health, "disks", facts->failed == 0, "%s",
-               facts->failed == 0 ? "all log directories are online" : "a log directory is offline");
+    check_replicas(state, monitor->node->id, health);
+    health_add(health, "disks", state->failed == 0, "%s",
+               state->failed == 0 ? "all log directories are online" : "a log directory is offline");
 }
 
 /* --- metrics --- */
@@ -147,7 +147,7 @@ static double idle_share(struct loop_idle *idle, const struct shard_report *repo
     return idle->share;
 }
 
-static void look_at_directories(const struct node_monitor *monitor, struct directory_metrics *directories, size_t count)
+static void measure_directories(const struct node_monitor *monitor, struct directory_metrics *directories, size_t count)
 {
     const struct node *node = monitor->node;
 
@@ -174,7 +174,7 @@ static int64_t wall_ms(void)
 }
 
 /* Whether every loop has delivered at least one snapshot. */
-static bool monitor_knows(const struct node_monitor *monitor)
+static bool monitor_has_snapshots(const struct node_monitor *monitor)
 {
     for (uint32_t i = 0; i < monitor->shard_count; i++) {
         if (!monitor->shards[i].last->known) {
@@ -201,12 +201,12 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         .directory_count = directories_count(monitor->node->service.directories),
     };
 
-    monitor_ask(monitor);
-    if (!monitor_knows(monitor)) {
-        handoffs_request(&monitor->handoffs, FIRST_PATIENCE_NS);
+    monitor_refresh(monitor);
+    if (!monitor_has_snapshots(monitor)) {
+        handoffs_request(&monitor->handoffs, FIRST_SNAPSHOT_TIMEOUT_NS);
         monitor_take(monitor);
     }
-    if (!monitor_knows(monitor)) {
+    if (!monitor_has_snapshots(monitor)) {
         return; /* omit unknown metrics: a 0 would be taken for a measurement */
     }
     view.lag = monitor->lag_table;
@@ -216,7 +216,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         idle[i] = idle_share(&monitor->idles[i], reports[i]);
     }
     view.image = monitor->shards[0].last->node.image;
-    look_at_directories(monitor, directories, view.directory_count);
+    measure_directories(monitor, directories, view.directory_count);
     if (partitions) {
         node_pages_partitions(&view, out);
     } else {
@@ -251,7 +251,7 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
         handoffs_add(&monitor->handoffs, &monitor->shards[i].handoff);
         monitor->idles[i].now_ns = env_now_ns(node->service.shards[i].env);
     }
-    monitor->shards[0].look = node_look;
+    monitor->shards[0].look = node_snapshot;
     monitor->shards[0].look_context = node;
     lag_service_init(&monitor->lag, env, &node->service);
     handoffs_add(&monitor->handoffs, &monitor->lag.handoff);

@@ -55,7 +55,7 @@ static void isr_call_run(struct shard_call *call)
 
 /* The controllers reject an ISR with a member that is fenced or in controlled shutdown. A node that is shutting down
  * keeps fetching until it exits, so it would be proposed again and again. */
-static bool shard_may_wish(const struct shard *shard, const struct isr_member *isr, size_t count)
+static bool shard_may_propose(const struct shard *shard, const struct isr_member *isr, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         const struct broker_image *broker = image_broker(shard->image, isr[i].id);
@@ -109,7 +109,7 @@ void shard_isr_wished(void *context, struct partition *partition, const struct i
     struct shard *shard = context;
     struct isr_call *call;
 
-    if (!shard_may_wish(shard, isr, count)) {
+    if (!shard_may_propose(shard, isr, count)) {
         partition_isr_answered(partition, partition->role.partition_epoch, ISR_REFUSED);
         return;
     }
@@ -154,7 +154,7 @@ static void node_note_old_copy(const struct replica_report *report, struct strin
                        directories_id(directories, report->source), name);
 }
 
-static void node_tell_replica(struct replica_report *report)
+static void node_report_replica(struct replica_report *report)
 {
     struct node *node = report->node;
     const struct topic_image *topic = image_topic_by_id(node->image, report->topic_id);
@@ -180,7 +180,7 @@ static void node_replica_reported(struct env_message *message)
     struct replica_report *report = CONTAINER_OF(message, struct replica_report, message);
 
     if (report->node->ready || report->node->stop_round_started) {
-        node_tell_replica(report);
+        node_report_replica(report);
     } else {
         list_append(&report->node->losses, &report->link);
     }
@@ -191,7 +191,7 @@ void node_tell_losses(struct node *node)
     struct list *link;
 
     while ((link = list_take_first(&node->losses)) != NULL) {
-        node_tell_replica(LIST_ENTRY(link, struct replica_report, link));
+        node_report_replica(LIST_ENTRY(link, struct replica_report, link));
     }
 }
 
@@ -265,7 +265,7 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
 
 /* --- the controllers' responses to lost records --- */
 
-static void shard_loss_told(struct env_message *message)
+static void shard_on_loss_result(struct env_message *message)
 {
     struct replica_report *report = CONTAINER_OF(message, struct replica_report, message);
     struct replica_set *set = &report->shard->replicas;
@@ -290,6 +290,6 @@ void node_loss_told(void *context, struct uuid topic_id, int32_t partition, bool
     report->topic_id = topic_id;
     report->partition = partition;
     report->noted = noted;
-    report->message.deliver = shard_loss_told;
+    report->message.deliver = shard_on_loss_result;
     env_post(report->shard->env, &report->message);
 }

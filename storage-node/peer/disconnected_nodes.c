@@ -6,24 +6,24 @@
 
 void disconnected_nodes_add(struct disconnected_nodes *lost, int64_t epoch, struct env *env)
 {
-    struct disconnected_node *place = &lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
+    struct disconnected_node *slot = &lost->slots[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
 
-    atomic_store(&place->until_ns, env_clock_ns(env) + LOST_NS);
-    atomic_store(&place->epoch, epoch);
+    atomic_store(&slot->until_ns, env_clock_ns(env) + LOST_NS);
+    atomic_store(&slot->epoch, epoch);
 }
 
 void disconnected_nodes_remove(struct disconnected_nodes *lost, int64_t epoch)
 {
     int64_t expected = epoch;
 
-    (void)atomic_compare_exchange_strong(&lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS].epoch, &expected, 0);
+    (void)atomic_compare_exchange_strong(&lost->slots[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS].epoch, &expected, 0);
 }
 
 bool disconnected_nodes_has(const struct disconnected_nodes *lost, int64_t epoch, struct env *env)
 {
-    const struct disconnected_node *place = &lost->places[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
+    const struct disconnected_node *slot = &lost->slots[(uint64_t)epoch % DISCONNECTED_NODES_SLOTS];
 
-    return epoch > 0 && atomic_load(&place->epoch) == epoch && env_clock_ns(env) < atomic_load(&place->until_ns);
+    return epoch > 0 && atomic_load(&slot->epoch) == epoch && env_clock_ns(env) < atomic_load(&slot->until_ns);
 }
 
 void disconnected_nodes_add_fenced(struct disconnected_nodes *lost, int32_t id, struct env *env)

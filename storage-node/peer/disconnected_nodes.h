@@ -20,7 +20,7 @@ struct disconnected_nodes {
     struct disconnected_node {
         _Atomic int64_t epoch; /* the node's broker epoch, which is unique in the cluster; 0: the slot is free */
         _Atomic uint64_t until_ns;
-    } places[DISCONNECTED_NODES_SLOTS];
+    } slots[DISCONNECTED_NODES_SLOTS];
     struct fenced_node {
         _Atomic int32_t id;
         _Atomic uint64_t until_ns;

@@ -45,7 +45,7 @@ struct followers {
     bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */
     bool has_eligible;    /* see struct partition_role */
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
-    uint64_t patience_ns; /* no proposal is made before this time */
+    uint64_t retry_ns;    /* no proposal is made before this time */
     int16_t isr_count;    /* size of the committed ISR, including the leader */
     int16_t adding_count; /* replicas that a reassignment is adding; they do not raise the minimum ISR size */
     uint16_t count;
@@ -126,8 +126,8 @@ bool followers_lack(const struct followers *followers, int32_t min_isr);
 bool followers_propose_isr(struct followers *followers, const struct leader_state *leader, uint64_t lag_max_ns,
                            struct isr_member *isr, size_t *isr_count);
 /* Ends the proposal in flight, which is not known to be committed. The next is not made before the time
- * `patience_ns`. */
-void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t patience_ns);
+ * `retry_ns`. */
+void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t retry_ns);
 /* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
 

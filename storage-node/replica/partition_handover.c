@@ -5,7 +5,7 @@
 /* For this long after a leader change, clients with stale metadata are expected to reach the former leader. */
 #define RESIGNED_NS NS_PER_SECOND
 /* How long a former leader waits for its successor to commit or truncate its last appends. */
-#define SUCCESSOR_PATIENCE_NS (50 * NS_PER_MS)
+#define SUCCESSOR_TIMEOUT_NS (50 * NS_PER_MS)
 
 void partition_resign(struct partition *partition)
 {
@@ -23,7 +23,7 @@ void partition_resign(struct partition *partition)
         list_remove(&partition->resigned_link);
         list_append(&set->resigned, &partition->resigned_link);
         if (!env_timer_active(&set->resigned_timer)) {
-            env_timer_start(set->env, &set->resigned_timer, SUCCESSOR_PATIENCE_NS);
+            env_timer_start(set->env, &set->resigned_timer, SUCCESSOR_TIMEOUT_NS);
         }
     }
 }
@@ -42,7 +42,7 @@ void replica_set_review_resigned(void *context)
 
     while (!list_empty(&set->resigned)) {
         struct partition *partition = LIST_ENTRY(set->resigned.next, struct partition, resigned_link);
-        const uint64_t end_ns = partition->resigned_ns + SUCCESSOR_PATIENCE_NS;
+        const uint64_t end_ns = partition->resigned_ns + SUCCESSOR_TIMEOUT_NS;
 
         if (end_ns > now_ns) {
             env_timer_start(set->env, &set->resigned_timer, end_ns - now_ns);

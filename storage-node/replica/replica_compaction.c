@@ -16,9 +16,9 @@ static void replica_set_compacted(struct compaction_place *place, const struct c
 }
 
 /* The longest throttle pause, so that a raised limit also applies to a compaction that is already waiting. */
-#define REST_MAX_NS NS_PER_SECOND
+#define PAUSE_MAX_NS NS_PER_SECOND
 
-static uint64_t replica_set_rest_ns(struct compaction_place *place, uint64_t moved)
+static uint64_t compaction_pause_ns(struct compaction_place *place, uint64_t moved)
 {
     const struct replica_set *set = CONTAINER_OF(place, struct replica_set, compaction);
     struct throttle *throttle = &set->options.compaction->throttle;
@@ -27,7 +27,7 @@ static uint64_t replica_set_rest_ns(struct compaction_place *place, uint64_t mov
 
     throttle_take(throttle, moved, now_ns);
     wait_ns = throttle_wait(throttle, now_ns);
-    return wait_ns < REST_MAX_NS ? wait_ns : REST_MAX_NS;
+    return wait_ns < PAUSE_MAX_NS ? wait_ns : PAUSE_MAX_NS;
 }
 
 static enum compaction_need partition_compaction_need(struct partition *partition, int64_t now_ms)
@@ -72,7 +72,7 @@ void replica_set_init_compaction(struct replica_set *set)
 {
     list_init(&set->compaction_queue);
     set->compaction = (struct compaction_place){
-        .rest_ns = replica_set_rest_ns, .ended = replica_set_compacted, .released = replica_set_compaction_released};
+        .rest_ns = compaction_pause_ns, .ended = replica_set_compacted, .released = replica_set_compaction_released};
 }
 
 void compaction_limits_set(struct compaction_limits *limits, const struct topic_config_sources *sources,

@@ -68,7 +68,7 @@ static void move_drop(struct replica_move *move)
     env_submit(move->set->env, ENV_LANE_BACKGROUND, &move->job);
 }
 
-static void partition_let_go(struct partition *partition)
+static void partition_release(struct partition *partition)
 {
     if (partition->held) {
         partition->held = false;
@@ -98,7 +98,7 @@ void replica_move_end(struct partition *partition)
 
 /* --- copying --- */
 
-static void move_go_on(void *context);
+static void move_step(void *context);
 
 static void move_later(struct replica_move *move, uint64_t delay_ns)
 {
@@ -162,11 +162,11 @@ static void move_take_log(struct replica_move *move)
         return;
     }
     move->tries = 0;
-    partition_let_go(partition);
+    partition_release(partition);
     move_later(move, MOVE_RETRY_NS);
 }
 
-static void move_go_on(void *context)
+static void move_step(void *context)
 {
     struct replica_move *move = context;
     struct partition *partition = move->partition;
@@ -179,14 +179,14 @@ static void move_go_on(void *context)
         return;
     }
     if (partition->state != PARTITION_ONLINE || !log_copy_note(move->copy, partition->log)) {
-        partition_let_go(partition);
+        partition_release(partition);
         move_later(move, MOVE_RETRY_NS / 10);
         return;
     }
     move->size = log_copy_size(move->copy);
     move->lag = log_copy_lag(move->copy);
     if (log_copy_left(move->copy) > MOVE_LAST) {
-        partition_let_go(partition);
+        partition_release(partition);
         move_copy(move);
     } else {
         move_take_log(move);
@@ -233,17 +233,17 @@ void replica_set_move_on(struct replica_set *set, struct partition *partition, u
                          struct uuid unique)
 {
     struct replica_move *move = memory_alloc_zero(1, sizeof(*move));
-    char place[DISK_PATH_MAX];
+    char destination[DISK_PATH_MAX];
 
     ASSERT(partition->move == NULL);
-    snprintf(place, sizeof(place), "%s/%s-%d", path, partition->topic->name, (int)partition->index);
+    snprintf(destination, sizeof(destination), "%s/%s-%d", path, partition->topic->name, (int)partition->index);
     move->set = set;
     move->partition = partition;
     move->directory = directory;
     move->path = memory_copy_text(path, strlen(path));
-    move->copy = log_copy_create(set->env->disk, place, unique);
+    move->copy = log_copy_create(set->env->disk, destination, unique);
     move->lag = partition->state == PARTITION_ONLINE ? partition_log_end_offset(partition->log) : 0;
-    env_timer_init(&move->timer, move_go_on, move);
+    env_timer_init(&move->timer, move_step, move);
     partition->move = move;
     move_later(move, 0);
 }
