@@ -704,16 +704,6 @@ bool config_is_given(const struct config *config, const char *name)
     return entry->source != CONFIG_SOURCE_DEFAULT && !entry->value.null;
 }
 
-const struct config_entry *config_first_given(const struct config *config, const char *const *names)
-{
-    for (; names[1] != NULL; names++) {
-        if (config_is_given(config, *names)) {
-            break;
-        }
-    }
-    return config_find(config, string_of(*names));
-}
-
 size_t config_count(const struct config *config)
 {
     return config->count;

@@ -99,8 +99,6 @@ const char *config_string(const struct config *config, const char *name); /* NUL
 const struct string *config_list(const struct config *config, const char *name, size_t *count);
 bool config_is_null(const struct config *config, const char *name);
 bool config_is_given(const struct config *config, const char *name); /* not by default */
-/* The first of `names` (NULL at the end) that was given, else the last: for log.roll.ms before log.roll.hours. */
-const struct config_entry *config_first_given(const struct config *config, const char *const *names);
 
 /* What holds for one listener: what was given as listener.name.NAME.KEY, else the key's own entry. */
 const struct config_entry *config_of_listener(const struct config *config, struct string listener, const char *name);

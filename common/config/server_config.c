@@ -92,20 +92,6 @@ struct config_address *server_config_controllers(const struct config *config, st
     return addresses;
 }
 
-/* The first given of some keys, in milliseconds whatever their units; negative stays -1, too much is INT64_MAX. */
-static int64_t first_given_ms(const struct config *config, const char *const *names)
-{
-    const struct config_entry *entry = config_first_given(config, names);
-    const enum config_unit unit = entry->definition->unit;
-    const int64_t factor = unit == CONFIG_UNIT_HOURS ? 3600000 : unit == CONFIG_UNIT_MINUTES ? 60000 : 1;
-    int64_t ms;
-
-    if (entry->value.integer < 0) {
-        return -1;
-    }
-    return __builtin_mul_overflow(entry->value.integer, factor, &ms) ? INT64_MAX : ms;
-}
-
 uint32_t server_config_connections_per_address(const struct config *config)
 {
     const int32_t limit = config_int32(config, "max.connections.per.ip");
@@ -120,27 +106,6 @@ struct listener_options server_config_sockets(const struct config *config)
         .receive_buffer_bytes = config_int32(config, "socket.receive.buffer.bytes"),
         .send_buffer_bytes = config_int32(config, "socket.send.buffer.bytes"),
     };
-}
-
-int64_t server_config_roll_ms(const struct config *config)
-{
-    static const char *const names[] = {"log.roll.ms", "log.roll.hours", NULL};
-
-    return first_given_ms(config, names);
-}
-
-int64_t server_config_roll_jitter_ms(const struct config *config)
-{
-    static const char *const names[] = {"log.roll.jitter.ms", "log.roll.jitter.hours", NULL};
-
-    return first_given_ms(config, names);
-}
-
-int64_t server_config_retention_ms(const struct config *config)
-{
-    static const char *const names[] = {"log.retention.ms", "log.retention.minutes", "log.retention.hours", NULL};
-
-    return first_given_ms(config, names);
 }
 
 /* process.roles may only name the program's own role: both in one process is Kafka's combined mode. */

@@ -37,12 +37,6 @@ uint32_t server_config_connections_per_address(const struct config *config);
 /* Where controllers answer: controller.quorum.bootstrap.servers, or else the voters' addresses. Never empty. */
 struct config_address *server_config_controllers(const struct config *config, struct arena *arena, size_t *count);
 
-/* Topic defaults that Kafka spreads over keys of several units. */
-int64_t server_config_roll_ms(const struct config *config);        /* log.roll.ms, log.roll.hours */
-int64_t server_config_roll_jitter_ms(const struct config *config); /* log.roll.jitter.ms, log.roll.jitter.hours */
-/* log.retention.ms, .minutes, .hours; -1: no limit */
-int64_t server_config_retention_ms(const struct config *config);
-
 /* protocols.c: the protocol that listener.security.protocol.map gives a listener of this process or of the
  * controllers. STATUS_INVALID with `problem` set if it gives none, or one that this version does not speak. */
 MUST_USE enum status server_config_protocol(const struct config *config, struct string listener,

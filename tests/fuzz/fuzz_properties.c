@@ -113,9 +113,6 @@ static void check_config(const struct config *config, bool node)
     (void)server_config_advertised(config, &arena, &count);
     (void)server_config_voters(config, &arena, &count);
     ASSERT(server_config_controllers(config, &arena, &count) != NULL && count > 0);
-    (void)server_config_roll_ms(config);
-    (void)server_config_roll_jitter_ms(config);
-    (void)server_config_retention_ms(config);
     (void)server_config_connections_per_address(config);
     (void)server_config_sockets(config);
     if (node) {

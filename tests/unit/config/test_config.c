@@ -394,33 +394,13 @@ static void directories_must_differ(void **state)
     assert_node_refused(*state, "log.dir=", "log.dirs: a path is empty or longer than 1024 bytes");
 }
 
-static void the_finer_unit_wins(void **state)
-{
-    struct fixture *fixture = *state;
-
-    assert_node(fixture, NODE_FILE);
-    assert_true(server_config_retention_ms(fixture->config) == INT64_C(604800000));
-    assert_true(server_config_roll_ms(fixture->config) == INT64_C(604800000));
-    assert_true(server_config_roll_jitter_ms(fixture->config) == 0);
-    assert_node(fixture, NODE_FILE "log.retention.hours=1\nlog.retention.minutes=2\nlog.roll.hours=3\n");
-    assert_true(server_config_retention_ms(fixture->config) == 120000);
-    assert_true(server_config_roll_ms(fixture->config) == 3 * 3600000);
-    assert_node(fixture,
-                NODE_FILE "log.retention.ms=5\nlog.retention.minutes=2\nlog.roll.ms=7\nlog.roll.jitter.ms=8\n");
-    assert_true(server_config_retention_ms(fixture->config) == 5);
-    assert_true(server_config_roll_ms(fixture->config) == 7);
-    assert_true(server_config_roll_jitter_ms(fixture->config) == 8);
-    assert_node(fixture, NODE_FILE "log.retention.hours=-1\n");
-    assert_true(server_config_retention_ms(fixture->config) == -1);
-}
-
 static void an_empty_value_of_a_key_without_default_is_none(void **state)
 {
     struct fixture *fixture = *state;
 
     assert_node(fixture, NODE_FILE "broker.rack=\nlog.retention.ms=\nlog.dirs=\n");
     assert_null(config_string(fixture->config, "broker.rack"));
-    assert_true(server_config_retention_ms(fixture->config) == INT64_C(604800000));
+    assert_true(config_is_null(fixture->config, "log.retention.ms"));
 }
 
 static void a_controller_must_be_one_of_the_voters(void **state)
@@ -567,7 +547,6 @@ int main(void)
         TEST(what_is_not_advertised_advertises_itself),
         TEST(roles_must_be_the_programs_own),
         TEST(directories_must_differ),
-        TEST(the_finer_unit_wins),
         TEST(an_empty_value_of_a_key_without_default_is_none),
         TEST(a_controller_must_be_one_of_the_voters),
         TEST(a_controllers_directory_has_three_names),
