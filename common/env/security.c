@@ -1,8 +1,6 @@
 /* Protocols by name. */
 #include "common/env/security.h"
 
-#include "common/base/assert.h"
-
 #include <strings.h>
 
 static const char *const names[SECURITY_PROTOCOLS] = {
@@ -11,12 +9,6 @@ static const char *const names[SECURITY_PROTOCOLS] = {
     [SECURITY_SASL_PLAINTEXT] = "SASL_PLAINTEXT",
     [SECURITY_SASL_SSL] = "SASL_SSL",
 };
-
-const char *security_protocol_text(enum security_protocol protocol)
-{
-    ASSERT(protocol < SECURITY_PROTOCOLS);
-    return names[protocol];
-}
 
 bool security_protocol_parse(struct string text, enum security_protocol *protocol)
 {

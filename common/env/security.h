@@ -14,8 +14,6 @@ enum security_protocol {
     SECURITY_PROTOCOLS,
 };
 
-/* "SASL_SSL", zero-terminated. */
-const char *security_protocol_text(enum security_protocol protocol);
 /* In capitals or not; false if `text` names none. */
 MUST_USE bool security_protocol_parse(struct string text, enum security_protocol *protocol);
 

@@ -39,18 +39,3 @@ uint64_t histogram_end_ns(size_t bucket)
     }
     return (octave == 0 ? place : (HISTOGRAM_OCTAVE + place) << (octave - 1)) * 1000;
 }
-
-uint64_t histogram_quantile_ns(const struct histogram *histogram, double share)
-{
-    const uint64_t count = histogram_count(histogram);
-    const double wanted = share * (double)count;
-    uint64_t below = 0;
-
-    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
-        below += histogram->counts[i];
-        if (below > 0 && (double)below >= wanted) {
-            return histogram_end_ns(i);
-        }
-    }
-    return 0;
-}

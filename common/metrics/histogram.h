@@ -43,7 +43,5 @@ uint64_t histogram_count(const struct histogram *histogram);
 uint64_t histogram_count_to(const struct histogram *histogram, unsigned bits);
 /* The end of a bucket in ns; of the last one UINT64_MAX. */
 uint64_t histogram_end_ns(size_t bucket);
-/* The end of the bucket that holds this share (0 to 1) of them; 0 if there are none. */
-uint64_t histogram_quantile_ns(const struct histogram *histogram, double share);
 
 #endif

@@ -103,7 +103,7 @@ struct uuid read_uuid(struct reader *reader)
     return uuid;
 }
 
-static uint64_t take_varint(struct reader *reader, unsigned bits_max)
+uint32_t read_uvarint(struct reader *reader)
 {
     uint64_t value = 0;
     size_t size;
@@ -111,28 +111,13 @@ static uint64_t take_varint(struct reader *reader, unsigned bits_max)
     if (LIKELY(reader->at < reader->end) && *reader->at < 0x80) {
         return *reader->at++; /* nearly all are one byte long */
     }
-    size = varint_read(reader->at, reader->end, bits_max, &value);
+    size = varint_read(reader->at, reader->end, 32, &value);
     if (UNLIKELY(size == 0)) {
         reader_fail(reader);
         return 0;
     }
     reader->at += size;
-    return value;
-}
-
-uint32_t read_uvarint(struct reader *reader)
-{
-    return (uint32_t)take_varint(reader, 32);
-}
-
-int32_t read_varint(struct reader *reader)
-{
-    return (int32_t)zigzag_decode(take_varint(reader, 32));
-}
-
-int64_t read_varlong(struct reader *reader)
-{
-    return zigzag_decode(take_varint(reader, 64));
+    return (uint32_t)value;
 }
 
 /* Turns the compact form's size + 1 into a size, null into -1. */

@@ -57,10 +57,8 @@ uint32_t read_uint32(struct reader *reader);
 int64_t read_int64(struct reader *reader);
 double read_float64(struct reader *reader);
 struct uuid read_uuid(struct reader *reader);
-/* Unsigned varint of at most 32 bits; zigzag varint and varlong. */
+/* Unsigned varint of at most 32 bits. */
 uint32_t read_uvarint(struct reader *reader);
-int32_t read_varint(struct reader *reader);
-int64_t read_varlong(struct reader *reader);
 
 /* `flexible` picks the compact form (uvarint of size + 1) over the classic one (int16, bytes int32). The non-nullable
  * forms fail on null. */

@@ -90,24 +90,9 @@ void write_uuid(struct writer *writer, struct uuid value)
     buffer_append(&writer->buffer, value.data, sizeof(value.data));
 }
 
-static void put_varint(struct writer *writer, uint64_t value)
-{
-    writer->buffer.size += varint_write(buffer_reserve(&writer->buffer, VARINT64_SIZE_MAX), value);
-}
-
 void write_uvarint(struct writer *writer, uint32_t value)
 {
-    put_varint(writer, value);
-}
-
-void write_varint(struct writer *writer, int32_t value)
-{
-    put_varint(writer, (uint32_t)zigzag_encode(value));
-}
-
-void write_varlong(struct writer *writer, int64_t value)
-{
-    put_varint(writer, zigzag_encode(value));
+    writer->buffer.size += varint_write(buffer_reserve(&writer->buffer, VARINT64_SIZE_MAX), value);
 }
 
 void write_string(struct writer *writer, struct string value, bool flexible)

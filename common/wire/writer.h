@@ -57,8 +57,6 @@ void write_int64(struct writer *writer, int64_t value);
 void write_float64(struct writer *writer, double value);
 void write_uuid(struct writer *writer, struct uuid value);
 void write_uvarint(struct writer *writer, uint32_t value);
-void write_varint(struct writer *writer, int32_t value);
-void write_varlong(struct writer *writer, int64_t value);
 /* Null is allowed in all four; whether the field may be null is the generated code's assertion. */
 void write_string(struct writer *writer, struct string value, bool flexible);
 void write_bytes(struct writer *writer, struct bytes value, bool flexible);

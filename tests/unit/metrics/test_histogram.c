@@ -89,19 +89,6 @@ static void powers_of_two_are_counted_exactly(void **state)
     }
 }
 
-static void quantiles_are_not_below_the_value(void **state)
-{
-    struct histogram histogram = {0};
-
-    (void)state;
-    assert_int_equal(histogram_quantile_ns(&histogram, 0.99), 0);
-    for (uint64_t ms = 1; ms <= 100; ms++) {
-        histogram_add(&histogram, ms * 1000000);
-    }
-    assert_in_range(histogram_quantile_ns(&histogram, 0.5), 50000000, 62500000);
-    assert_in_range(histogram_quantile_ns(&histogram, 0.99), 99000000, 123750000);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,7 +96,6 @@ int main(void)
         cmocka_unit_test(buckets_are_at_most_a_fourth_wide),
         cmocka_unit_test(parts_make_the_whole),
         cmocka_unit_test(powers_of_two_are_counted_exactly),
-        cmocka_unit_test(quantiles_are_not_below_the_value),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -91,15 +91,11 @@ static void uuids_are_sixteen_bytes(void **state)
 
 static void varints_take_as_many_bytes_as_they_need(void **state)
 {
-    struct reader *reader = READER_ON(state, 0x7f, 0x80, 0x01, 0xff, 0xff, 0xff, 0xff, 0x0f, 0x01, 0xff, 0xff, 0xff,
-                                      0xff, 0x0f, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01);
+    struct reader *reader = READER_ON(state, 0x7f, 0x80, 0x01, 0xff, 0xff, 0xff, 0xff, 0x0f);
 
     assert_int_equal(read_uvarint(reader), 127);
     assert_int_equal(read_uvarint(reader), 128);
     assert_true(read_uvarint(reader) == UINT32_MAX);
-    assert_int_equal(read_varint(reader), -1);
-    assert_true(read_varint(reader) == INT32_MIN);
-    assert_true(read_varlong(reader) == INT64_MIN);
     assert_true(reader_done(reader));
 }
 
@@ -111,10 +107,7 @@ static void varint_of_more_than_its_bits_fails(void **state)
     assert_false(reader_ok(reader));
     assert_int_equal(reader->failed_at, 0);
     reader = READER_ON(state, 0xff, 0xff, 0xff, 0xff, 0xff, 0x00);
-    assert_int_equal(read_varint(reader), 0);
-    assert_false(reader_ok(reader));
-    reader = READER_ON(state, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02);
-    assert_int_equal(read_varlong(reader), 0);
+    assert_int_equal(read_uvarint(reader), 0);
     assert_false(reader_ok(reader));
 }
 
