@@ -9,7 +9,6 @@
 #include "common/base/encoding.h"
 
 #include <inttypes.h>
-#include <math.h>
 #include <stdio.h>
 #include <time.h>
 
@@ -115,18 +114,6 @@ static bool line_put_key(struct trace_line *line, const char *key)
     return (line->first || line_put_text(line, " ")) && line_put_text(line, key) && line_put_text(line, "=");
 }
 
-static bool line_put_number(struct trace_line *line, double number)
-{
-    char text[40];
-
-    /* JSON has no word for these. */
-    if (!isfinite(number)) {
-        return line_put_text(line, "null");
-    }
-    snprintf(text, sizeof(text), "%.9g", number);
-    return line_put_text(line, text);
-}
-
 static bool line_put_value(struct trace_line *line, const struct trace_field *field)
 {
     char text[UUID_TEXT_SIZE + 1];
@@ -140,10 +127,6 @@ static bool line_put_value(struct trace_line *line, const struct trace_field *fi
     case TRACE_UNSIGNED:
         snprintf(text, sizeof(text), "%" PRIu64, field->value.natural);
         return line_put_text(line, text);
-    case TRACE_NUMBER:
-        return line_put_number(line, field->value.number);
-    case TRACE_TRUTH:
-        return line_put_text(line, field->value.truth ? "true" : "false");
     case TRACE_UUID:
         return line_put_string(line, string_of(uuid_format(field->value.uuid, text)));
     case TRACE_END:

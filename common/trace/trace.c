@@ -75,13 +75,6 @@ bool trace_flush(void)
     return trace == NULL || trace->options.flush == NULL || trace->options.flush(trace->options.context);
 }
 
-void trace_set_level(enum trace_level level)
-{
-    if (atomic_load(&trace_current) != NULL) {
-        atomic_store(&trace_level_current, (int)level);
-    }
-}
-
 bool trace_enabled(enum trace_level level)
 {
     return (int)level <= atomic_load_explicit(&trace_level_current, memory_order_relaxed);

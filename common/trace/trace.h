@@ -27,7 +27,7 @@
 enum trace_level { TRACE_ERROR, TRACE_WARN, TRACE_INFO, TRACE_DEBUG };
 enum trace_format { TRACE_LOGFMT, TRACE_JSON };
 
-enum trace_kind { TRACE_END, TRACE_TEXT, TRACE_INTEGER, TRACE_UNSIGNED, TRACE_NUMBER, TRACE_TRUTH, TRACE_UUID };
+enum trace_kind { TRACE_END, TRACE_TEXT, TRACE_INTEGER, TRACE_UNSIGNED, TRACE_UUID };
 
 struct trace_field {
     const char *key; /* a word: a-z 0-9 _ */
@@ -36,8 +36,6 @@ struct trace_field {
         struct string text;
         int64_t integer;
         uint64_t natural;
-        double number;
-        bool truth;
         struct uuid uuid;
     } value;
 };
@@ -49,8 +47,6 @@ struct trace_field {
 #define T_STATUS(key, status) trace_string(key, string_of(status_text(status)))
 #define T_INT(key, number) trace_integer(key, number)
 #define T_UINT(key, number) trace_unsigned(key, number)
-#define T_DOUBLE(key, number) trace_number(key, number)
-#define T_BOOL(key, truth) trace_truth(key, truth)
 #define T_UUID(key, uuid) trace_uuid(key, uuid)
 
 #define trace_error(...) TRACE_EVENT(TRACE_ERROR, __VA_ARGS__)
@@ -89,8 +85,7 @@ void trace_install(struct trace *trace);
 /* For who ends the process without more ado: waits until the current trace's lines have left, a second at most. False:
  * standard error takes nothing, so do not write to it either. */
 bool trace_flush(void);
-/* Of the current trace, at run time. */
-void trace_set_level(enum trace_level level);
+/* Whether the current trace writes lines of this level. */
 bool trace_enabled(enum trace_level level);
 /* "error", "warn", "info", "debug". */
 MUST_USE enum status trace_level_parse(struct string text, enum trace_level *level);
@@ -113,16 +108,6 @@ static inline struct trace_field trace_integer(const char *key, int64_t number)
 static inline struct trace_field trace_unsigned(const char *key, uint64_t number)
 {
     return (struct trace_field){.key = key, .kind = TRACE_UNSIGNED, .value.natural = number};
-}
-
-static inline struct trace_field trace_number(const char *key, double number)
-{
-    return (struct trace_field){.key = key, .kind = TRACE_NUMBER, .value.number = number};
-}
-
-static inline struct trace_field trace_truth(const char *key, bool truth)
-{
-    return (struct trace_field){.key = key, .kind = TRACE_TRUTH, .value.truth = truth};
 }
 
 static inline struct trace_field trace_uuid(const char *key, struct uuid uuid)

@@ -10,7 +10,6 @@
 #include "common/trace/trace.h"
 
 #include <fcntl.h>
-#include <math.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -102,9 +101,9 @@ static void a_line_in_logfmt_holds_time_level_event_and_fields(void **state)
     fixture_begin(fixture, &options);
     trace_info("partition_opened", T_STRING("topic", STRING("hello")), T_INT("partition", -3), T_UINT("bytes",
                                                                                                       UINT64_MAX),
-               T_BOOL("clean", true), T_DOUBLE("seconds", 0.25), T_UUID("id", id), T_STATUS("status", STATUS_NO_SPACE));
+               T_UUID("id", id), T_STATUS("status", STATUS_NO_SPACE));
     assert_lines(fixture, "time=2026-11-21T15:42:10.123Z level=info from=node-1 event=partition_opened topic=hello "
-                          "partition=-3 bytes=18446744073709551615 clean=true seconds=0.25 id=AAAAAAAAAAAAAAAAAAAAAQ "
+                          "partition=-3 bytes=18446744073709551615 id=AAAAAAAAAAAAAAAAAAAAAQ "
                           "status=\"no space left on device\"\n");
 }
 
@@ -114,9 +113,9 @@ static void a_line_in_json_is_one_object(void **state)
     struct trace_options options = fixture_options(fixture, TRACE_JSON);
 
     fixture_begin(fixture, &options);
-    trace_warn("peer_lost", T_TEXT("peer", "a \"b\""), T_TEXT("nothing", NULL), T_INT("n", 1), T_DOUBLE("x", NAN));
+    trace_warn("peer_lost", T_TEXT("peer", "a \"b\""), T_TEXT("nothing", NULL), T_INT("n", 1));
     assert_lines(fixture, "{\"time\":\"2026-11-21T15:42:10.123Z\",\"level\":\"warn\",\"event\":\"peer_lost\","
-                          "\"peer\":\"a \\\"b\\\"\",\"nothing\":null,\"n\":1,\"x\":null}\n");
+                          "\"peer\":\"a \\\"b\\\"\",\"nothing\":null,\"n\":1}\n");
 }
 
 static void an_event_may_have_no_fields(void **state)
@@ -210,18 +209,15 @@ static void a_line_whose_level_is_off_is_not_written_nor_evaluated(void **state)
     trace_debug("e", T_INT("n", ++evaluated));
     assert_int_equal(evaluated, 0);
     assert_int_equal(fixture->lines.size, 0);
-    trace_set_level(TRACE_DEBUG);
-    trace_debug("e", T_INT("n", ++evaluated));
+    trace_info("e", T_INT("n", ++evaluated));
     assert_int_equal(evaluated, 1);
     assert_true(fixture->lines.size > 0);
-    trace_set_level(TRACE_ERROR);
-    assert_false(trace_enabled(TRACE_WARN));
+    assert_false(trace_enabled(TRACE_DEBUG));
 }
 
 static void without_a_current_trace_nothing_happens(void **state)
 {
     (void)state;
-    trace_set_level(TRACE_DEBUG);
     assert_false(trace_enabled(TRACE_ERROR));
     trace_error("nobody_hears");
 }
