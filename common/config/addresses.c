@@ -48,8 +48,7 @@ static enum status split_address(struct string text, struct arena *arena, struct
         colon = text.data[i] == ':' ? text.data + i : colon;
     }
     if (colon == NULL) {
-        config_problem_set(problem, "\"%.*s\" has no port: expected host:port", STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "\"%.*s\" has no port: expected host:port", STRING_ARGS(text));
     }
     host = (struct string){text.data, (size_t)(colon - text.data)};
     if (bracketed && host.size >= 3 && host.data[host.size - 1] == ']') {
@@ -58,12 +57,11 @@ static enum status split_address(struct string text, struct arena *arena, struct
         host.size = CONFIG_HOST_MAX + 1; /* refused below */
     }
     if (host.size > CONFIG_HOST_MAX || !host_valid(host, bracketed)) {
-        config_problem_set(problem, "\"%.*s\" has no valid host: expected host:port or [IPv6]:port", STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "\"%.*s\" has no valid host: expected host:port or [IPv6]:port",
+                              STRING_ARGS(text));
     }
     if (!read_number((struct string){colon + 1, text.size - (size_t)(colon + 1 - text.data)}, UINT16_MAX, &port)) {
-        config_problem_set(problem, "\"%.*s\" has no valid port: expected a number up to 65535", STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "\"%.*s\" has no valid port: expected a number up to 65535", STRING_ARGS(text));
     }
     *address = (struct config_address){.host = arena_copy_string(arena, host), .port = (uint16_t)port};
     return STATUS_OK;
@@ -75,8 +73,8 @@ enum status config_address_parse(struct string text, struct arena *arena, struct
     const enum status status = split_address(text, arena, address, problem);
 
     if (status == STATUS_OK && (address->host.size == 0 || address->port == 0)) {
-        config_problem_set(problem, "\"%.*s\" needs a host and a port that clients can connect to", STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "\"%.*s\" needs a host and a port that clients can connect to",
+                              STRING_ARGS(text));
     }
     return status;
 }
@@ -90,16 +88,14 @@ static enum status parse_listener(struct string text, struct arena *arena, struc
     struct string address;
 
     if (separator == NULL || separator == text.data) {
-        config_problem_set(problem, "\"%.*s\" is not NAME://host:port", STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "\"%.*s\" is not NAME://host:port", STRING_ARGS(text));
     }
     name = (struct string){text.data, (size_t)(separator - text.data)};
     for (size_t i = 0; i < name.size; i++) {
         /* A dot would make listener.name.NAME.KEY ambiguous. */
         if (!host_character(name.data[i]) || name.data[i] == '.') {
-            config_problem_set(problem, "\"%.*s\" is not a valid listener name: use only letters, digits, _ and -",
-                               STRING_ARGS(name));
-            return STATUS_INVALID;
+            return config_invalid(problem, "\"%.*s\" is not a valid listener name: use only letters, digits, _ and -",
+                                  STRING_ARGS(name));
         }
     }
     address = (struct string){separator + 3, text.size - name.size - 3};
@@ -113,8 +109,7 @@ enum status config_listeners_parse(const struct config_value *list, struct arena
     *count = 0;
     *listeners = arena_need(arena, CONFIG_LISTENERS_MAX, sizeof(**listeners));
     if (list->item_count > CONFIG_LISTENERS_MAX) {
-        config_problem_set(problem, "more than %d listeners", CONFIG_LISTENERS_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "more than %d listeners", CONFIG_LISTENERS_MAX);
     }
     for (size_t i = 0; i < list->item_count; i++) {
         struct config_listener *listener = &(*listeners)[i];
@@ -127,13 +122,11 @@ enum status config_listeners_parse(const struct config_value *list, struct arena
             const struct config_listener *other = &(*listeners)[k];
 
             if (string_equal(other->name, listener->name)) {
-                config_problem_set(problem, "two listeners are named %.*s", STRING_ARGS(listener->name));
-                return STATUS_INVALID;
+                return config_invalid(problem, "two listeners are named %.*s", STRING_ARGS(listener->name));
             }
             if (listener->address.port != 0 && other->address.port == listener->address.port &&
                 string_equal(other->address.host, listener->address.host)) {
-                config_problem_set(problem, "two listeners have port %u", (unsigned)listener->address.port);
-                return STATUS_INVALID;
+                return config_invalid(problem, "two listeners have port %u", (unsigned)listener->address.port);
             }
         }
     }
@@ -147,8 +140,7 @@ enum status config_voters_parse(const struct config_value *list, struct arena *a
     *count = 0;
     *voters = arena_need(arena, CONFIG_VOTERS_MAX, sizeof(**voters));
     if (list->item_count > CONFIG_VOTERS_MAX) {
-        config_problem_set(problem, "more than %d voters", CONFIG_VOTERS_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "more than %d voters", CONFIG_VOTERS_MAX);
     }
     for (size_t i = 0; i < list->item_count; i++) {
         const struct string item = list->items[i];
@@ -158,8 +150,7 @@ enum status config_voters_parse(const struct config_value *list, struct arena *a
         enum status status;
 
         if (!read_number((struct string){item.data, id_size}, INT32_MAX, &id)) {
-            config_problem_set(problem, "\"%.*s\" is not id@host:port", STRING_ARGS(item));
-            return STATUS_INVALID;
+            return config_invalid(problem, "\"%.*s\" is not id@host:port", STRING_ARGS(item));
         }
         status = config_address_parse((struct string){at + 1, item.size - id_size - 1}, arena, &(*voters)[i].address,
                                       problem);
@@ -169,8 +160,7 @@ enum status config_voters_parse(const struct config_value *list, struct arena *a
         (*voters)[i].id = (int32_t)id;
         for (size_t k = 0; k < i; k++) {
             if ((*voters)[k].id == (int32_t)id) {
-                config_problem_set(problem, "two voters have id %d", (int)id);
-                return STATUS_INVALID;
+                return config_invalid(problem, "two voters have id %d", (int)id);
             }
         }
     }

@@ -285,8 +285,7 @@ static enum status config_set_foreign(struct config *config, struct string name,
         return config_refuse_unknown(config, name, problem);
     }
     if (foreign->why != NULL && !is_harmless(config->schema, name, text)) {
-        config_problem_set(problem, "%.*s: %s", STRING_ARGS(name), foreign->why);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%.*s: %s", STRING_ARGS(name), foreign->why);
     }
     config_note(config, WARNING_FOREIGN, name);
     return STATUS_OK;
@@ -333,9 +332,8 @@ static enum status config_set_of_listener(struct config *config, struct string n
         return config_set_foreign(config, key, text, problem);
     }
     if (entry == NULL || (entry->definition->flags & CONFIG_FLAG_LISTENER) == 0) {
-        config_problem_set(problem, "%.*s: not a key that can be set per listener (listener.name.NAME.KEY)",
-                           STRING_ARGS(name));
-        return STATUS_INVALID;
+        return config_invalid(problem, "%.*s: not a key that can be set per listener (listener.name.NAME.KEY)",
+                              STRING_ARGS(name));
     }
     status = config_value_parse(entry->definition, effective_text(entry->definition, text), &config->arena, &value,
                                 problem);
@@ -344,8 +342,7 @@ static enum status config_set_of_listener(struct config *config, struct string n
     }
     setting = find_listener_setting(config, listener, key);
     if (setting == NULL && config->listener_setting_count == LISTENER_SETTINGS_MAX) {
-        config_problem_set(problem, "more than %d per-listener settings", LISTENER_SETTINGS_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "more than %d per-listener settings", LISTENER_SETTINGS_MAX);
     }
     if (setting == NULL) {
         setting = &config->listener_settings[config->listener_setting_count++];

@@ -46,12 +46,21 @@ void config_problem_set(struct config_problem *problem, const char *format, ...)
     va_end(arguments);
 }
 
+enum status config_invalid(struct config_problem *problem, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    vsnprintf(problem->text, sizeof(problem->text), format, arguments);
+    va_end(arguments);
+    return STATUS_INVALID;
+}
+
 enum status config_check_gzip_level(const struct config_value *value, struct arena *arena UNUSED,
                                     struct config_problem *problem)
 {
     if (value->integer == 0) {
-        config_problem_set(problem, "expected -1 (the codec's default) or 1 to 9, not 0");
-        return STATUS_INVALID;
+        return config_invalid(problem, "expected -1 (the codec's default) or 1 to 9, not 0");
     }
     return STATUS_OK;
 }
@@ -159,24 +168,21 @@ static enum status parse_integer(const struct config_definition *definition, str
         int64_t smallest;
 
         if (definition->unit == CONFIG_UNIT_NONE) {
-            config_problem_set(problem, "%s: \"%.*s\" is not a plain number", definition->name, STRING_ARGS(text));
-            return STATUS_INVALID;
+            return config_invalid(problem, "%s: \"%.*s\" is not a plain number", definition->name, STRING_ARGS(text));
         }
         if (from == 0 || __builtin_mul_overflow(*integer, from, &smallest) || smallest % to != 0) {
-            config_problem_set(problem, "%s: \"%.*s\" is not a whole number of%s", definition->name, STRING_ARGS(text),
-                               unit_text(definition->unit));
-            return STATUS_INVALID;
+            return config_invalid(problem, "%s: \"%.*s\" is not a whole number of%s", definition->name,
+                                  STRING_ARGS(text), unit_text(definition->unit));
         }
         *integer = smallest / to;
     }
     if (digits == 0) {
-        config_problem_set(problem, "%s: \"%.*s\" is not a whole number", definition->name, STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: \"%.*s\" is not a whole number", definition->name, STRING_ARGS(text));
     }
     if (*integer < definition->min || *integer > definition->max) {
-        config_problem_set(problem, "%s: %" PRId64 " is out of range: %" PRId64 " to %" PRId64 "%s", definition->name,
-                           *integer, definition->min, definition->max, unit_text(definition->unit));
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: %" PRId64 " is out of range: %" PRId64 " to %" PRId64 "%s",
+                              definition->name, *integer, definition->min, definition->max,
+                              unit_text(definition->unit));
     }
     return STATUS_OK;
 }
@@ -193,14 +199,12 @@ static enum status parse_double(const struct config_definition *definition, stru
         *number = strtod(copy, &end);
     }
     if (end == copy || *end != '\0' || !isfinite(*number)) {
-        config_problem_set(problem, "%s: \"%.*s\" is not a number", definition->name, STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: \"%.*s\" is not a number", definition->name, STRING_ARGS(text));
     }
     if (*number < (double)definition->min ||
         (definition->max < INT64_MAX && *number > (double)definition->max)) {
-        config_problem_set(problem, "%s: %g is out of range: %" PRId64 " to %" PRId64, definition->name, *number,
-                           definition->min, definition->max);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: %g is out of range: %" PRId64 " to %" PRId64, definition->name, *number,
+                              definition->min, definition->max);
     }
     return STATUS_OK;
 }
@@ -246,8 +250,7 @@ static enum status check_word(const struct config_definition *definition, struct
         }
         snprintf(allowed + used, sizeof(allowed) - used, "%s%s", i == 0 ? "" : ", ", definition->words[i]);
     }
-    config_problem_set(problem, "%s: \"%.*s\" is not one of: %s", definition->name, STRING_ARGS(word), allowed);
-    return STATUS_INVALID;
+    return config_invalid(problem, "%s: \"%.*s\" is not one of: %s", definition->name, STRING_ARGS(word), allowed);
 }
 
 static enum status parse_list(const struct config_definition *definition, struct string text, struct arena *arena,
@@ -260,8 +263,7 @@ static enum status parse_list(const struct config_definition *definition, struct
         count += text.data[i] == ',' ? 1 : 0;
     }
     if (count > CONFIG_ITEMS_MAX) {
-        config_problem_set(problem, "%s: more than %d items", definition->name, CONFIG_ITEMS_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: more than %d items", definition->name, CONFIG_ITEMS_MAX);
     }
     items = arena_need(arena, count, sizeof(*items));
     for (size_t i = 0; i < count; i++) {
@@ -270,8 +272,7 @@ static enum status parse_list(const struct config_definition *definition, struct
         const struct string item = trim((struct string){text.data, size});
 
         if (item.size == 0) {
-            config_problem_set(problem, "%s: an item of the list is empty", definition->name);
-            return STATUS_INVALID;
+            return config_invalid(problem, "%s: an item of the list is empty", definition->name);
         }
         items[i] = copy_word(definition, item, arena);
         if (check_word(definition, items[i], problem) != STATUS_OK) {
@@ -294,8 +295,7 @@ static enum status parse_boolean(const struct config_definition *definition, str
         lower[i] = text.data[i] >= 'A' && text.data[i] <= 'Z' ? (char)(text.data[i] + 32) : text.data[i];
     }
     if (strcmp(lower, "true") != 0 && strcmp(lower, "false") != 0) {
-        config_problem_set(problem, "%s: \"%.*s\" is neither true nor false", definition->name, STRING_ARGS(text));
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: \"%.*s\" is neither true nor false", definition->name, STRING_ARGS(text));
     }
     value->integer = strcmp(lower, "true") == 0;
     return STATUS_OK;
@@ -344,13 +344,11 @@ enum status config_value_parse(const struct config_definition *definition, struc
         return STATUS_OK;
     }
     if (text.size > CONFIG_VALUE_MAX) {
-        config_problem_set(problem, "%s: the value is longer than %d bytes", definition->name, CONFIG_VALUE_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: the value is longer than %d bytes", definition->name, CONFIG_VALUE_MAX);
     }
     /* Texts may come from a client and the arena may be that of its request: nothing below runs out of it. */
     if (arena->limit - arena->total < 4 * text.size + VALUE_ARENA_NEED) {
-        config_problem_set(problem, "%s: out of memory", definition->name);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: out of memory", definition->name);
     }
     text = trim(text);
     status = parse_typed(definition, text, arena, value, problem);

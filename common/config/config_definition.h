@@ -53,6 +53,8 @@ struct config_problem {
 };
 
 void config_problem_set(struct config_problem *problem, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Sets `problem` and returns STATUS_INVALID. */
+MUST_USE enum status config_invalid(struct config_problem *problem, const char *format, ...) PRINTF_LIKE(2, 3);
 
 struct config_value {
     bool null;           /* no value and no default */

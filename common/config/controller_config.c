@@ -67,8 +67,7 @@ static enum status check_voters(const struct config *config, struct arena *arena
             return STATUS_OK;
         }
     }
-    config_problem_set(problem, "controller.quorum.voters: this controller (node.id %d) is not listed", (int)id);
-    return STATUS_INVALID;
+    return config_invalid(problem, "controller.quorum.voters: this controller (node.id %d) is not listed", (int)id);
 }
 
 static void controller_config_check(struct config *config, struct arena *arena)

@@ -126,16 +126,14 @@ enum status group_config_check(const struct config *config, struct config_proble
         const int32_t value = config_int32(config, RANGES[i].value);
 
         if (value < config_int32(config, RANGES[i].least) || value > config_int32(config, RANGES[i].most)) {
-            config_problem_set(problem, "%s: %d is not between %s (%d) and %s (%d)", RANGES[i].value, value,
-                               RANGES[i].least, config_int32(config, RANGES[i].least), RANGES[i].most,
-                               config_int32(config, RANGES[i].most));
-            return STATUS_INVALID;
+            return config_invalid(problem, "%s: %d is not between %s (%d) and %s (%d)", RANGES[i].value, value,
+                                  RANGES[i].least, config_int32(config, RANGES[i].least), RANGES[i].most,
+                                  config_int32(config, RANGES[i].most));
         }
     }
     for (size_t i = 0; i < ARRAY_COUNT(INTERVALS); i++) {
         if (config_int32(config, INTERVALS[i].interval) >= config_int32(config, INTERVALS[i].timeout)) {
-            config_problem_set(problem, "%s: must be less than %s", INTERVALS[i].interval, INTERVALS[i].timeout);
-            return STATUS_INVALID;
+            return config_invalid(problem, "%s: must be less than %s", INTERVALS[i].interval, INTERVALS[i].timeout);
         }
     }
     return STATUS_OK;

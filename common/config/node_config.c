@@ -107,19 +107,16 @@ static enum status check_directories(const struct config *config, struct config_
     const struct string *dirs = node_config_log_dirs(config, &count);
 
     if (count > NODE_LOG_DIRS_MAX) {
-        config_problem_set(problem, "log.dirs: %zu directories are listed; the maximum is %d",
-                           count, NODE_LOG_DIRS_MAX);
-        return STATUS_INVALID;
+        return config_invalid(problem, "log.dirs: %zu directories are listed; the maximum is %d", count,
+                              NODE_LOG_DIRS_MAX);
     }
     for (size_t i = 0; i < count; i++) {
         if (dirs[i].size == 0 || dirs[i].size > 1024) {
-            config_problem_set(problem, "log.dirs: a path is empty or longer than 1024 bytes");
-            return STATUS_INVALID;
+            return config_invalid(problem, "log.dirs: a path is empty or longer than 1024 bytes");
         }
         for (size_t k = 0; k < i; k++) {
             if (string_equal(dirs[i], dirs[k])) {
-                config_problem_set(problem, "log.dirs: %.*s is listed twice", STRING_ARGS(dirs[i]));
-                return STATUS_INVALID;
+                return config_invalid(problem, "log.dirs: %.*s is listed twice", STRING_ARGS(dirs[i]));
             }
         }
     }
@@ -138,9 +135,9 @@ static enum status check_listeners(const struct config *config, struct arena *ar
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; k < name_count; k++) {
             if (string_equal(listeners[i].name, names[k])) {
-                config_problem_set(problem, "listeners: %.*s is reserved for controllers (controller.listener.names)",
-                                   STRING_ARGS(names[k]));
-                return STATUS_INVALID;
+                return config_invalid(problem,
+                                      "listeners: %.*s is reserved for controllers (controller.listener.names)",
+                                      STRING_ARGS(names[k]));
             }
         }
     }
@@ -164,21 +161,19 @@ static enum status check_inter_broker(const struct config *config, struct arena 
         return STATUS_OK;
     }
     if (config_string(config, "inter.broker.listener.name") != NULL) {
-        config_problem_set(problem,
-                           "security.inter.broker.protocol: set either this key or inter.broker.listener.name, not "
-                           "both");
-        return STATUS_INVALID;
+        return config_invalid(problem,
+                              "security.inter.broker.protocol: set either this key or inter.broker.listener.name, not "
+                              "both");
     }
     for (size_t i = 0; i < count; i++) {
         if (string_is(listeners[i].name, protocol)) {
             return STATUS_OK;
         }
     }
-    config_problem_set(problem,
-                       "security.inter.broker.protocol: no listener is named %s; set inter.broker.listener.name "
-                       "instead",
-                       protocol);
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "security.inter.broker.protocol: no listener is named %s; set inter.broker.listener.name "
+                          "instead",
+                          protocol);
 }
 
 /* It is the cluster that has to know, from the moment on in which it is said. */
@@ -188,8 +183,8 @@ static enum status check_cordoned(const struct config *config, struct config_pro
 
     (void)config_list(config, "cordoned.log.dirs", &count);
     if (count > 0) {
-        config_problem_set(problem, "cordoned.log.dirs: can only be set while the node runs; use millrace node drain");
-        return STATUS_INVALID;
+        return config_invalid(problem,
+                              "cordoned.log.dirs: can only be set while the node runs; use millrace node drain");
     }
     return STATUS_OK;
 }

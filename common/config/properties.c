@@ -93,10 +93,9 @@ static enum status read_unicode(struct cursor *cursor, struct scratch *scratch)
         code = low >= 0xdc00 && low < 0xe000 ? 0x10000 + ((code - 0xd800) << 10) + (low - 0xdc00) : -1;
     }
     if (code <= 0 || (code >= 0xd800 && code < 0xe000)) {
-        config_problem_set(cursor->problem,
-                           "line %d: \\u must be followed by the four hexadecimal digits of a character",
-                           cursor->line);
-        return STATUS_INVALID;
+        return config_invalid(cursor->problem,
+                              "line %d: \\u must be followed by the four hexadecimal digits of a character",
+                              cursor->line);
     }
     scratch->size += utf8_encode((uint32_t)code, scratch->data + scratch->size);
     return STATUS_OK;
@@ -177,9 +176,8 @@ static enum status read_property(struct cursor *cursor, struct arena *arena, str
         return status;
     }
     if (property->key.size == 0 || property->key.size > PROPERTIES_KEY_MAX) {
-        config_problem_set(cursor->problem, "line %d: the key is %s", property->line,
-                           property->key.size == 0 ? "empty" : "too long");
-        return STATUS_INVALID;
+        return config_invalid(cursor->problem, "line %d: the key is %s", property->line,
+                              property->key.size == 0 ? "empty" : "too long");
     }
     skip_blanks(cursor);
     if (cursor->at < cursor->end && (*cursor->at == '=' || *cursor->at == ':')) {
@@ -196,9 +194,8 @@ static enum status check_duplicate(const struct properties *properties, const st
 {
     for (size_t i = 0; i < properties->count; i++) {
         if (string_equal(properties->items[i].key, property->key)) {
-            config_problem_set(problem, "line %d: %.*s is already set on line %d", property->line,
-                               STRING_ARGS(property->key), properties->items[i].line);
-            return STATUS_INVALID;
+            return config_invalid(problem, "line %d: %.*s is already set on line %d", property->line,
+                                  STRING_ARGS(property->key), properties->items[i].line);
         }
     }
     return STATUS_OK;
@@ -225,8 +222,7 @@ static enum status check_bytes(struct bytes text, struct config_problem *problem
             valid = (text.data[i + k] & 0xc0) == 0x80;
         }
         if (!valid) {
-            config_problem_set(problem, "line %d: byte 0x%02x is not valid in UTF-8 text", line, (unsigned)lead);
-            return STATUS_INVALID;
+            return config_invalid(problem, "line %d: byte 0x%02x is not valid in UTF-8 text", line, (unsigned)lead);
         }
         line += lead == '\n' ? 1 : 0;
         i += length;

@@ -74,16 +74,14 @@ enum status server_config_protocol(const struct config *config, struct string li
         return STATUS_OK;
     }
     if (mapped.data == NULL) {
-        config_problem_set(problem,
-                           "listeners: %.*s has no security protocol: add an entry such as %.*s:PLAINTEXT to " MAP,
-                           STRING_ARGS(listener), STRING_ARGS(listener));
-        return STATUS_INVALID;
+        return config_invalid(problem,
+                              "listeners: %.*s has no security protocol: add an entry such as %.*s:PLAINTEXT to " MAP,
+                              STRING_ARGS(listener), STRING_ARGS(listener));
     }
     if (!security_protocol_parse(mapped, protocol)) {
-        config_problem_set(problem,
-                           MAP ": %.*s:%.*s is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-                           STRING_ARGS(listener), STRING_ARGS(mapped));
-        return STATUS_INVALID;
+        return config_invalid(problem,
+                              MAP ": %.*s:%.*s is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+                              STRING_ARGS(listener), STRING_ARGS(mapped));
     }
     return STATUS_OK;
 }

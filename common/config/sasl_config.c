@@ -30,9 +30,8 @@ static enum status read_jaas(const struct config *config, struct string listener
     if (entry->value.null || jaas_read(entry->value.text, arena, jaas, &why) == STATUS_OK) {
         return STATUS_OK;
     }
-    config_problem_set(problem, "%s (listener %.*s): the value %s", entry->definition->name,
-                       STRING_ARGS(listener), why);
-    return STATUS_INVALID;
+    return config_invalid(problem, "%s (listener %.*s): the value %s", entry->definition->name, STRING_ARGS(listener),
+                          why);
 }
 
 static bool is_controllers(const struct config *config, struct string listener)
@@ -73,11 +72,9 @@ static enum status check_identity(const struct sasl_listener *login, struct conf
     if (login->identity.name.data != NULL) {
         return STATUS_OK;
     }
-    config_problem_set(problem,
-                       "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
-                       "authenticate to each other",
-                       STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "listener.name.%.*s.%s: required, with the username and password that cluster members use to "
+                          "authenticate to each other", STRING_ARGS(login->name), jaas_keys[login->identity.mechanism]);
 }
 
 enum status sasl_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)

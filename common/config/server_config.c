@@ -117,11 +117,9 @@ static enum status check_roles(const struct config *config, const char *role, st
     if (count == 0 || (count == 1 && string_is(roles[0], role))) {
         return STATUS_OK;
     }
-    config_problem_set(problem,
-                       "process.roles: this program is a %s only; run controllers as millrace-controller and storage "
-                       "nodes as millrace-node, each with its own configuration file",
-                       role);
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "process.roles: this program is a %s only; run controllers as millrace-controller and "
+                          "storage nodes as millrace-node, each with its own configuration file", role);
 }
 
 /* Every listener needs a protocol. */
@@ -173,17 +171,15 @@ static enum status check_advertised(const struct config *config, struct arena *a
             known = known || string_equal(listeners[k].name, advertised[i].name);
         }
         if (!known) {
-            config_problem_set(problem, "advertised.listeners: %.*s is not one of the listeners",
-                               STRING_ARGS(advertised[i].name));
-            return STATUS_INVALID;
+            return config_invalid(problem, "advertised.listeners: %.*s is not one of the listeners",
+                                  STRING_ARGS(advertised[i].name));
         }
         /* An empty host stands for the machine's name, as in Kafka. */
         if ((advertised[i].address.host.size > 0 && listens_everywhere(advertised[i].address.host)) ||
             advertised[i].address.port == 0) {
-            config_problem_set(problem,
-                               "advertised.listeners: %.*s needs a host and a port that clients can connect to",
-                               STRING_ARGS(advertised[i].name));
-            return STATUS_INVALID;
+            return config_invalid(problem,
+                                  "advertised.listeners: %.*s needs a host and a port that clients can connect to",
+                                  STRING_ARGS(advertised[i].name));
         }
     }
     return STATUS_OK;
@@ -198,10 +194,9 @@ static enum status check_controllers(const struct config *config, struct arena *
         config_is_refused(config, "controller.quorum.bootstrap.servers")) {
         return STATUS_OK;
     }
-    config_problem_set(problem,
-                       "controller.quorum.voters is required: list the controllers, for example "
-                       "1@host:9093,2@host:9093,3@host:9093");
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "controller.quorum.voters is required: list the controllers, for example "
+                          "1@host:9093,2@host:9093,3@host:9093");
 }
 
 static enum status check_cluster_id(const struct config *config, struct config_problem *problem)
@@ -212,8 +207,7 @@ static enum status check_cluster_id(const struct config *config, struct config_p
     if (cluster_id == NULL || uuid_parse(string_of(cluster_id), &parsed) == STATUS_OK) {
         return STATUS_OK;
     }
-    config_problem_set(problem, "cluster.id: \"%s\" is not 22 characters of URL-safe base64", cluster_id);
-    return STATUS_INVALID;
+    return config_invalid(problem, "cluster.id: \"%s\" is not 22 characters of URL-safe base64", cluster_id);
 }
 
 bool server_config_check(struct config *config, struct arena *arena, const char *role)

@@ -124,11 +124,9 @@ enum status tls_config_require_certificate(const struct config *config, const st
         !needs_client_certificate(config, &secured->listener) || membership_names(&members, STRING("ANONYMOUS"))) {
         return STATUS_OK;
     }
-    config_problem_set(problem,
-                       "%s is required: with the SSL protocol, controllers authenticate cluster members by their "
-                       "certificates (listener %.*s)",
-                       own.name, STRING_ARGS(secured->listener.name));
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "%s is required: with the SSL protocol, controllers authenticate cluster members by their "
+                          "certificates (listener %.*s)", own.name, STRING_ARGS(secured->listener.name));
 }
 
 /* tls_create, which also refuses a certificate that the controllers would refuse. */

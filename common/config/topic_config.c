@@ -40,9 +40,9 @@ static enum status check_replicas(const struct config_value *value, struct arena
         if (!(string_is(item, "*") && value->item_count == 1) &&
             (colon == NULL || !is_number((struct string){item.data, size}) ||
              !is_number((struct string){colon + 1, item.size - size - 1}))) {
-            config_problem_set(problem, "%.*s is not a valid replica: expected PARTITION:NODE, or a single * for all",
-                               (int)(item.size < 40 ? item.size : 40), item.data);
-            return STATUS_INVALID;
+            return config_invalid(problem,
+                                  "%.*s is not a valid replica: expected PARTITION:NODE, or a single * for all",
+                                  (int)(item.size < 40 ? item.size : 40), item.data);
         }
     }
     return STATUS_OK;
@@ -231,18 +231,16 @@ enum status topic_config_check(struct string name, struct string value, struct a
         return STATUS_INVALID;
     }
     if (value.data == NULL) {
-        config_problem_set(problem, "%s: a value is required; delete the config to restore the default",
-                           definition->definition.name);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: a value is required; delete the config to restore the default",
+                              definition->definition.name);
     }
     status = config_value_parse(&definition->definition, value, arena, &parsed, problem);
     if (status != STATUS_OK) {
         return status;
     }
     if (definition->only_default != NULL && !string_is(parsed.text, definition->definition.standard)) {
-        config_problem_set(problem, "%s: only the default \"%s\" is accepted, because %s", definition->definition.name,
-                           definition->definition.standard, definition->only_default);
-        return STATUS_INVALID;
+        return config_invalid(problem, "%s: only the default \"%s\" is accepted, because %s",
+                              definition->definition.name, definition->definition.standard, definition->only_default);
     }
     *canonical = parsed.text;
     return STATUS_OK;

@@ -279,10 +279,9 @@ enum status topic_config_agree(const struct topic_config_sources *sources, struc
     if (least <= most) {
         return STATUS_OK;
     }
-    config_problem_set(problem,
-                       "min.compaction.lag.ms (%" PRId64 ") is greater than max.compaction.lag.ms (%" PRId64 ")",
-                       least, most);
-    return STATUS_INVALID;
+    return config_invalid(problem,
+                          "min.compaction.lag.ms (%" PRId64 ") is greater than max.compaction.lag.ms (%" PRId64 ")",
+                          least, most);
 }
 
 enum topic_durability topic_config_durability(const struct topic_config_sources *sources)
