@@ -57,20 +57,12 @@ struct origin {
     int line;         /* in the file */
 };
 
-const char *config_source_text(enum config_source source)
-{
-    switch (source) {
-    case CONFIG_SOURCE_DEFAULT:
-        return "default";
-    case CONFIG_SOURCE_FILE:
-        return "file";
-    case CONFIG_SOURCE_ENVIRONMENT:
-        return "environment";
-    case CONFIG_SOURCE_FLAG:
-        return "flag";
-    }
-    UNREACHABLE();
-}
+static const char *const source_texts[] = {
+    [CONFIG_SOURCE_DEFAULT] = "default",
+    [CONFIG_SOURCE_FILE] = "file",
+    [CONFIG_SOURCE_ENVIRONMENT] = "environment",
+    [CONFIG_SOURCE_FLAG] = "flag",
+};
 
 static int entry_order(const void *a, const void *b)
 {
@@ -750,7 +742,7 @@ static void print_entry(const struct config_entry *entry, size_t begin, struct b
     buffer_append_format(into, "%s=", entry->definition->name);
     print_value(entry, into);
     padding = 56 - (int)(into->size - begin);
-    buffer_append_format(into, "%*s # %s", padding > 0 ? padding : 0, "", config_source_text(entry->source));
+    buffer_append_format(into, "%*s # %s", padding > 0 ? padding : 0, "", source_texts[entry->source]);
     if (entry->source == CONFIG_SOURCE_FILE) {
         buffer_append_format(into, ", line %d", entry->line);
     }

@@ -114,6 +114,5 @@ const char *config_warning_at(const struct config *config, size_t index);
 
 /* "key=value  # source", one line per key, for --check-config. */
 void config_print(const struct config *config, struct buffer *into);
-const char *config_source_text(enum config_source source);
 
 #endif

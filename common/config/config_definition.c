@@ -1,8 +1,6 @@
 /* Reading values: text, unit and limits in, a typed value with its canonical text out. */
 #include "common/config/config_definition.h"
 
-#include "common/base/assert.h"
-
 #include <inttypes.h>
 #include <math.h>
 #include <stdarg.h>
@@ -35,6 +33,18 @@ static const struct unit_suffix time_suffixes[] = {
     {"us", 1},           {"ms", 1000},         {"s", 1000000},
     {"m", 60000000},     {"min", 60000000},    {"h", INT64_C(3600000000)},
     {"d", INT64_C(86400000000)},
+};
+
+static const struct {
+    int64_t factor;   /* one of the unit in bytes or microseconds */
+    const char *text; /* follows a number in messages */
+} units[] = {
+    [CONFIG_UNIT_NONE] = {1, ""},
+    [CONFIG_UNIT_BYTES] = {1, " bytes"},
+    [CONFIG_UNIT_US] = {1, " microseconds"},
+    [CONFIG_UNIT_MS] = {1000, " milliseconds"},
+    [CONFIG_UNIT_MINUTES] = {60000000, " minutes"},
+    [CONFIG_UNIT_HOURS] = {INT64_C(3600000000), " hours"},
 };
 
 void config_problem_set(struct config_problem *problem, const char *format, ...)
@@ -82,43 +92,6 @@ static struct string trim(struct string text)
     return text;
 }
 
-/* One of the unit in bytes or microseconds. */
-static int64_t unit_factor(enum config_unit unit)
-{
-    switch (unit) {
-    case CONFIG_UNIT_NONE:
-    case CONFIG_UNIT_BYTES:
-    case CONFIG_UNIT_US:
-        return 1;
-    case CONFIG_UNIT_MS:
-        return 1000;
-    case CONFIG_UNIT_MINUTES:
-        return 60000000;
-    case CONFIG_UNIT_HOURS:
-        return INT64_C(3600000000);
-    }
-    UNREACHABLE();
-}
-
-static const char *unit_text(enum config_unit unit)
-{
-    switch (unit) {
-    case CONFIG_UNIT_NONE:
-        return "";
-    case CONFIG_UNIT_BYTES:
-        return " bytes";
-    case CONFIG_UNIT_US:
-        return " microseconds";
-    case CONFIG_UNIT_MS:
-        return " milliseconds";
-    case CONFIG_UNIT_MINUTES:
-        return " minutes";
-    case CONFIG_UNIT_HOURS:
-        return " hours";
-    }
-    UNREACHABLE();
-}
-
 /* The factor of a suffix that fits the unit, or 0. */
 static int64_t suffix_factor(enum config_unit unit, struct string suffix)
 {
@@ -161,7 +134,7 @@ static enum status parse_integer(const struct config_definition *definition, str
 {
     const size_t digits = read_integer(text, integer);
     const struct string suffix = trim((struct string){text.data + digits, text.size - digits});
-    const int64_t to = unit_factor(definition->unit);
+    const int64_t to = units[definition->unit].factor;
 
     if (digits > 0 && suffix.size > 0) {
         const int64_t from = suffix_factor(definition->unit, suffix);
@@ -172,7 +145,7 @@ static enum status parse_integer(const struct config_definition *definition, str
         }
         if (from == 0 || __builtin_mul_overflow(*integer, from, &smallest) || smallest % to != 0) {
             return config_invalid(problem, "%s: \"%.*s\" is not a whole number of%s", definition->name,
-                                  STRING_ARGS(text), unit_text(definition->unit));
+                                  STRING_ARGS(text), units[definition->unit].text);
         }
         *integer = smallest / to;
     }
@@ -182,7 +155,7 @@ static enum status parse_integer(const struct config_definition *definition, str
     if (*integer < definition->min || *integer > definition->max) {
         return config_invalid(problem, "%s: %" PRId64 " is out of range: %" PRId64 " to %" PRId64 "%s",
                               definition->name, *integer, definition->min, definition->max,
-                              unit_text(definition->unit));
+                              units[definition->unit].text);
     }
     return STATUS_OK;
 }
