@@ -19,8 +19,7 @@ static bool host_valid(struct string host, bool bracketed)
     return host.size <= CONFIG_HOST_MAX;
 }
 
-/* Decimal digits only, at most `max`; false otherwise. */
-static bool read_number(struct string text, int64_t max, int64_t *number)
+bool config_read_number(struct string text, int64_t max, int64_t *number)
 {
     *number = 0;
     for (size_t i = 0; i < text.size; i++) {
@@ -60,7 +59,8 @@ static enum status split_address(struct string text, struct arena *arena, struct
         return config_invalid(problem, "\"%.*s\" has no valid host: expected host:port or [IPv6]:port",
                               STRING_ARGS(text));
     }
-    if (!read_number((struct string){colon + 1, text.size - (size_t)(colon + 1 - text.data)}, UINT16_MAX, &port)) {
+    if (!config_read_number((struct string){colon + 1, text.size - (size_t)(colon + 1 - text.data)}, UINT16_MAX,
+                            &port)) {
         return config_invalid(problem, "\"%.*s\" has no valid port: expected a number up to 65535", STRING_ARGS(text));
     }
     *address = (struct config_address){.host = arena_copy_string(arena, host), .port = (uint16_t)port};
@@ -149,7 +149,7 @@ enum status config_voters_parse(const struct config_value *list, struct arena *a
         int64_t id = 0;
         enum status status;
 
-        if (!read_number((struct string){item.data, id_size}, INT32_MAX, &id)) {
+        if (!config_read_number((struct string){item.data, id_size}, INT32_MAX, &id)) {
             return config_invalid(problem, "\"%.*s\" is not id@host:port", STRING_ARGS(item));
         }
         status = config_address_parse((struct string){at + 1, item.size - id_size - 1}, arena, &(*voters)[i].address,

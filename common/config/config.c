@@ -108,25 +108,15 @@ static void config_fill_defaults(struct config *config)
     }
 }
 
+static int name_order(const void *name, const void *entry)
+{
+    return string_compare(*(const struct string *)name,
+                          string_of(((const struct config_entry *)entry)->definition->name));
+}
+
 const struct config_entry *config_find(const struct config *config, struct string name)
 {
-    size_t low = 0;
-    size_t high = config->count;
-
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        const int order = string_compare(string_of(config->entries[middle].definition->name), name);
-
-        if (order == 0) {
-            return &config->entries[middle];
-        }
-        if (order < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return NULL;
+    return bsearch(&name, config->entries, config->count, sizeof(*config->entries), name_order);
 }
 
 bool config_passes(struct config *config, enum status status, const struct config_problem *problem)

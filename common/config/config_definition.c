@@ -334,6 +334,16 @@ enum status config_value_parse(const struct config_definition *definition, struc
     return status;
 }
 
+bool config_value_has(const struct config_value *list, struct string item)
+{
+    for (size_t i = 0; i < list->item_count; i++) {
+        if (string_equal(list->items[i], item)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 const struct config_definition *config_definition_find(const struct config_definition *rows, size_t count,
                                                        struct string name)
 {

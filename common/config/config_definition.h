@@ -114,6 +114,9 @@ MUST_USE enum status config_value_parse(const struct config_definition *definiti
                                         struct arena *arena, struct config_value *value,
                                         struct config_problem *problem);
 
+/* Whether `item` is one of the items of a list value. */
+bool config_value_has(const struct config_value *list, struct string item);
+
 /* A copy of `text` in `arena` with its ASCII letters in capitals, as Kafka normalizes listener names. */
 struct string config_capitals(struct string text, struct arena *arena);
 

@@ -188,16 +188,7 @@ static int32_t resource_broker(struct string name)
     if (name.size > 1 && name.data[0] == '0') {
         return -2; /* a node has one name: what is named twice is told once */
     }
-    for (size_t i = 0; i < name.size; i++) {
-        if (name.data[i] < '0' || name.data[i] > '9') {
-            return -2;
-        }
-        id = id * 10 + (name.data[i] - '0');
-        if (id > INT32_MAX) {
-            return -2;
-        }
-    }
-    return (int32_t)id;
+    return config_read_number(name, INT32_MAX, &id) ? (int32_t)id : -2;
 }
 
 /* What was set for `resource`, the node or all, of Kafka's settings that have no counterpart here. */

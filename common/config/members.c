@@ -1,7 +1,7 @@
 /* See members.h. */
 #include "common/config/members.h"
 
-#include "common/config/server_config.h"
+#include "common/config/node_config.h"
 #include "common/config/tls_config.h"
 #include "common/env/security.h"
 
@@ -14,10 +14,9 @@ static bool is_controller(const struct config *config)
 /* Without an explicit choice each peer picks a listener by its own configuration and release, so any may be used. */
 static bool may_carry_replication(const struct config *config, struct string name)
 {
-    const char *protocol = config_string(config, "security.inter.broker.protocol");
-    const char *chosen = protocol != NULL ? protocol : config_string(config, "inter.broker.listener.name");
+    const struct string chosen = node_config_inter_broker(config);
 
-    return chosen == NULL || string_is(name, chosen);
+    return chosen.data == NULL || string_equal(name, chosen);
 }
 
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,

@@ -128,17 +128,13 @@ static enum status check_directories(const struct config *config, struct config_
 static enum status check_listeners(const struct config *config, struct arena *arena, struct config_problem *problem)
 {
     size_t count;
-    size_t name_count;
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
-    const struct string *names = config_list(config, "controller.listener.names", &name_count);
+    const struct config_value *names = &config_find(config, STRING("controller.listener.names"))->value;
 
     for (size_t i = 0; i < count; i++) {
-        for (size_t k = 0; k < name_count; k++) {
-            if (string_equal(listeners[i].name, names[k])) {
-                return config_invalid(problem,
-                                      "listeners: %.*s is reserved for controllers (controller.listener.names)",
-                                      STRING_ARGS(names[k]));
-            }
+        if (config_value_has(names, listeners[i].name)) {
+            return config_invalid(problem, "listeners: %.*s is reserved for controllers (controller.listener.names)",
+                                  STRING_ARGS(listeners[i].name));
         }
     }
     return STATUS_OK;

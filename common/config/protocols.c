@@ -53,14 +53,8 @@ static bool any_is_secured(const struct config *config)
 
 static bool is_controllers(const struct config *config, struct string name)
 {
-    size_t count;
-    const struct string *names = config_list(config, "controller.listener.names", &count);
-    bool found = string_is(name, "CONTROLLER");
-
-    for (size_t i = 0; i < count; i++) {
-        found = found || string_equal(names[i], name);
-    }
-    return found;
+    return string_is(name, "CONTROLLER") ||
+           config_value_has(&config_find(config, STRING("controller.listener.names"))->value, name);
 }
 
 enum status server_config_protocol(const struct config *config, struct string listener,

@@ -34,16 +34,11 @@ static enum status read_jaas(const struct config *config, struct string listener
                           why);
 }
 
-static bool is_controllers(const struct config *config, struct string listener)
-{
-    return string_equal(listener, server_config_controller_listener(config));
-}
-
 /* The mechanism by which members sign in at a listener of this name. */
 static enum sasl_mechanism mechanism_of(const struct config *config, struct string listener)
 {
-    const char *key = is_controllers(config, listener) ? "sasl.mechanism.controller.protocol"
-                                                       : "sasl.mechanism.inter.broker.protocol";
+    const bool controllers = string_equal(listener, server_config_controller_listener(config));
+    const char *key = controllers ? "sasl.mechanism.controller.protocol" : "sasl.mechanism.inter.broker.protocol";
     enum sasl_mechanism mechanism;
     const bool known = sasl_mechanism_find(string_of(config_string(config, key)), &mechanism);
 

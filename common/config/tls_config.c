@@ -19,16 +19,6 @@ static struct tls_source source_of(const struct config *config, struct string li
                               : (struct tls_source){.path = path, .name = file, .password = secret};
 }
 
-static bool has_word(const struct config_value *list, const char *word)
-{
-    for (size_t i = 0; i < list->item_count; i++) {
-        if (string_is(list->items[i], word)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool is_controllers(const struct config *config, const struct config_listener *listener)
 {
     return string_equal(listener->name, server_config_controller_listener(config));
@@ -96,8 +86,8 @@ static struct tls_settings settings_of(const struct config *config, const struct
         .client_auth = tls_config_client_auth(config, &secured->listener),
         .accepts = secured->accepts,
         .any_host = config_of_listener(config, name, "ssl.endpoint.identification.algorithm")->value.text.size == 0,
-        .old_version = versions->item_count == 0 || has_word(versions, "TLSv1.2"),
-        .new_version = versions->item_count == 0 || has_word(versions, "TLSv1.3"),
+        .old_version = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2")),
+        .new_version = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3")),
         .no_kernel = config_of_listener(config, name, "ssl.kernel.enable")->value.integer == 0,
         .ciphers = ciphers->items,
         .cipher_count = ciphers->item_count,

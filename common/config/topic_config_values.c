@@ -185,16 +185,6 @@ static bool effective_boolean(struct value_reader *reader, const char *name)
     return effective(reader, name)->integer != 0;
 }
 
-static bool list_has(const struct config_value *value, const char *item)
-{
-    for (size_t i = 0; i < value->item_count; i++) {
-        if (string_is(value->items[i], item)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum topic_durability effective_durability(struct value_reader *reader)
 {
     const struct string text = effective(reader, "durability")->text;
@@ -229,8 +219,8 @@ void topic_config_effective(const struct topic_config_sources *sources, struct t
 
     arena_init(&reader.arena, VALUE_ARENA_LIMIT);
     config->durability = effective_durability(&reader);
-    config->cleanup_delete = list_has(effective(&reader, "cleanup.policy"), "delete");
-    config->cleanup_compact = list_has(effective(&reader, "cleanup.policy"), "compact");
+    config->cleanup_delete = config_value_has(effective(&reader, "cleanup.policy"), STRING("delete"));
+    config->cleanup_compact = config_value_has(effective(&reader, "cleanup.policy"), STRING("compact"));
     config->compression_type = effective_compression(&reader);
     config->compression_gzip_level = effective_int32(&reader, "compression.gzip.level");
     config->compression_lz4_level = effective_int32(&reader, "compression.lz4.level");
