@@ -89,6 +89,25 @@ static const struct config_definition rows[] = {
 
 const struct config_table node_keys = {rows, ARRAY_COUNT(rows)};
 
+/* What a storage node does as the coordinator of transactions. Names, ranges and defaults are Kafka's. */
+static const struct config_definition transaction_rows[] = {
+    CONFIG_INT32("transaction.max.timeout.ms", MS, NONE, "900000", 1, INT32_MAX,
+                 "Maximum transaction timeout that a producer may request."),
+    CONFIG_INT64("transactional.id.expiration.ms", MS, NONE, "604800000", 1, INT64_MAX / 1000000,
+                 "Idle time after which a transactional ID expires."),
+    CONFIG_INT32("transaction.state.log.num.partitions", PLAIN, NONE, "50", 1, 100000,
+                 "Number of partitions of __transaction_state, which is created when the first transactional producer "
+                 "needs it."),
+    CONFIG_INT16("transaction.state.log.replication.factor", NONE, "3", 1, 32,
+                 "Replication factor of __transaction_state. With fewer nodes, replicas are added as nodes join."),
+    CONFIG_INT32("transaction.state.log.min.isr", PLAIN, NONE, "2", 1, 32,
+                 "min.insync.replicas of __transaction_state, capped at its number of replicas."),
+    CONFIG_INT32("transaction.state.log.segment.bytes", BYTES, NONE, "104857600", 1, INT32_MAX,
+                 "Segment size of __transaction_state."),
+};
+
+const struct config_table transaction_keys = {transaction_rows, ARRAY_COUNT(transaction_rows)};
+
 const struct string *node_config_log_dirs(const struct config *config, size_t *count)
 {
     const struct string *dirs = config_list(config, "log.dirs", count);
