@@ -1,11 +1,20 @@
-/* See control_groups.h. */
-#include "common/runtime/control_groups.h"
+/* How many processors and how much memory the process may use: those of the machine, or what its control groups leave
+ * of them, in both versions of their files. A group is also limited by those above it. */
+#include "common/runtime/loop.h"
+#include "common/runtime/runtime.h"
 
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
-bool control_group_line(const char *directory, const char *name, char line[CONTROL_GROUP_LINE_SIZE])
+#define CONTROL_GROUPS_FILE "/proc/self/cgroup"
+#define CONTROL_GROUPS_MOUNT "/sys/fs/cgroup"
+#define CONTROL_GROUP_LINE_SIZE 4096
+
+/* The first line of a file without its end; false if there is none. */
+static bool control_group_line(const char *directory, const char *name, char line[CONTROL_GROUP_LINE_SIZE])
 {
     char path[PATH_MAX];
     FILE *file = NULL;
@@ -61,8 +70,10 @@ static bool has_word(const char *list, size_t size, const char *word)
     return false;
 }
 
-uint64_t control_groups_least(const char *groups, const char *mount, const char *controller,
-                              uint64_t (*limit)(const char *directory, bool first_version))
+/* The least that `limit` finds in the directories of the groups that the file `groups` names, as CONTROL_GROUPS_FILE
+ * does, below `mount`; UINT64_MAX: nothing limits. In version 1 `controller` is the one that counts. */
+static uint64_t control_groups_least(const char *groups, const char *mount, const char *controller,
+                                     uint64_t (*limit)(const char *directory, bool first_version))
 {
     FILE *file = fopen(groups, "re");
     char line[CONTROL_GROUP_LINE_SIZE];
@@ -92,4 +103,71 @@ uint64_t control_groups_least(const char *groups, const char *mount, const char 
         (void)fclose(file);
     }
     return least;
+}
+
+/* Processors for which `quota` in each `period` suffices; UINT64_MAX: there is no quota ("max", -1). */
+static uint64_t quota_processors(const char *quota, const char *period)
+{
+    const long long of = strtoll(quota, NULL, 10);
+    const long long in = strtoll(period, NULL, 10);
+
+    return of <= 0 || in <= 0 ? UINT64_MAX : (uint64_t)of / (uint64_t)in + (of % in != 0);
+}
+
+/* What one group allows. Version 2 has both numbers in one file. */
+static uint64_t group_processors(const char *directory, bool first_version)
+{
+    char quota[CONTROL_GROUP_LINE_SIZE];
+    char period[CONTROL_GROUP_LINE_SIZE];
+    const char *blank;
+
+    if (first_version) {
+        return control_group_line(directory, "cpu.cfs_quota_us", quota) &&
+                       control_group_line(directory, "cpu.cfs_period_us", period)
+                   ? quota_processors(quota, period)
+                   : UINT64_MAX;
+    }
+    blank = control_group_line(directory, "cpu.max", quota) ? strchr(quota, ' ') : NULL;
+    return blank != NULL ? quota_processors(quota, blank + 1) : UINT64_MAX;
+}
+
+unsigned processors_of_groups(const char *groups, const char *mount)
+{
+    const uint64_t allowed = control_groups_least(groups, mount, "cpu", group_processors);
+
+    return allowed < UINT_MAX ? (unsigned)allowed : UINT_MAX;
+}
+
+/* More processors exist than an affinity mask allows (taskset, cpusets), and a control group's quota allows only some
+ * of their time: a process with a loop for each of them is stopped for most of every period, all loops at once. */
+unsigned runtime_processors(void)
+{
+    const unsigned mask = uv_available_parallelism();
+    const unsigned quota = processors_of_groups(CONTROL_GROUPS_FILE, CONTROL_GROUPS_MOUNT);
+
+    return quota < mask ? quota : mask;
+}
+
+/* Without a limit version 2 says "max", and version 1 more than any machine has. */
+static uint64_t group_memory(const char *directory, bool first_version)
+{
+    char line[CONTROL_GROUP_LINE_SIZE];
+
+    return control_group_line(directory, first_version ? "memory.limit_in_bytes" : "memory.max", line) &&
+                   line[0] >= '0' && line[0] <= '9'
+               ? strtoull(line, NULL, 10)
+               : UINT64_MAX;
+}
+
+uint64_t memory_of_groups(const char *groups, const char *mount)
+{
+    return control_groups_least(groups, mount, "memory", group_memory);
+}
+
+uint64_t runtime_memory_limit(void)
+{
+    const uint64_t machine = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t groups = memory_of_groups(CONTROL_GROUPS_FILE, CONTROL_GROUPS_MOUNT);
+
+    return groups < machine ? groups : machine;
 }

@@ -141,11 +141,9 @@ extern const struct disk_ops runtime_disk_ops;
 /* The descriptor of a file that this folder opened. */
 int disk_file_descriptor(const struct file *file);
 
-/* processors.c */
+/* control_groups.c */
 /* By the quota of the groups that the file `groups` names, as /proc/self/cgroup does, below `mount`; UINT_MAX: all. */
 unsigned processors_of_groups(const char *groups, const char *mount);
-
-/* memory_limit.c */
 /* Likewise, in bytes; UINT64_MAX: all. */
 uint64_t memory_of_groups(const char *groups, const char *mount);
 
