@@ -70,11 +70,8 @@ static bool page_cache_look(int descriptor, _Atomic(enum page_source) *source, u
 
 static enum status page_cache_pread(int descriptor, uint64_t offset, void *into, size_t size, size_t *got)
 {
-    ssize_t count;
+    const ssize_t count = TEMP_FAILURE_RETRY(pread(descriptor, into, size, (off_t)offset));
 
-    do {
-        count = pread(descriptor, into, size, (off_t)offset);
-    } while (count < 0 && errno == EINTR);
     *got = count > 0 ? (size_t)count : 0;
     return count >= 0 ? STATUS_OK : status_from_errno(errno);
 }

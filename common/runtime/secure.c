@@ -482,12 +482,10 @@ static enum status secure_gather(struct secure *secure, uint8_t *plain, struct b
 static enum write_result secure_hand_over(const struct tcp_stream *stream, const uint8_t *data, size_t size,
                                           size_t *taken)
 {
-    ssize_t count;
+    const int flags = MSG_NOSIGNAL | (stream->unsent > 0 ? MSG_MORE : 0);
+    const ssize_t count = TEMP_FAILURE_RETRY(send(stream->descriptor, data, size, flags));
 
     *taken = 0;
-    do {
-        count = send(stream->descriptor, data, size, MSG_NOSIGNAL | (stream->unsent > 0 ? MSG_MORE : 0));
-    } while (count < 0 && errno == EINTR);
     if (count < 0) {
         return errno == EAGAIN ? WRITE_WAITS : WRITE_FAILED;
     }

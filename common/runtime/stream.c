@@ -376,9 +376,7 @@ static enum write_result stream_write_memory(struct tcp_stream *stream, struct l
     ssize_t count;
 
     message.msg_iovlen = stream_gather(stream, vectors, &size, &more);
-    do {
-        count = sendmsg(stream->descriptor, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0));
-    } while (count < 0 && errno == EINTR);
+    count = TEMP_FAILURE_RETRY(sendmsg(stream->descriptor, &message, MSG_NOSIGNAL | (more ? MSG_MORE : 0)));
     if (count < 0) {
         return errno == EAGAIN ? WRITE_WAITS : WRITE_FAILED;
     }
@@ -394,9 +392,7 @@ static enum write_result stream_write_file(struct tcp_stream *stream, struct sen
     off_t offset = (off_t)part->offset;
     ssize_t count;
 
-    do {
-        count = sendfile(stream->descriptor, disk_file_descriptor(part->file), &offset, size);
-    } while (count < 0 && errno == EINTR);
+    count = TEMP_FAILURE_RETRY(sendfile(stream->descriptor, disk_file_descriptor(part->file), &offset, size));
     if (count < 0) {
         return errno == EAGAIN ? WRITE_WAITS : WRITE_FAILED;
     }
