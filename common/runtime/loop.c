@@ -12,7 +12,6 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/runtime/runtime.h"
-#include "common/runtime/secure.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -27,14 +26,6 @@
 #define LIVELY_GAP_NS NS_PER_MS
 /* libuv sleeps in whole milliseconds; closer deadlines are waited for with ppoll. */
 #define FINE_SLEEP_NS (2 * NS_PER_MS)
-
-static uint64_t clock_ns(void)
-{
-    struct timespec now;
-
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    return (uint64_t)now.tv_sec * NS_PER_SECOND + (uint64_t)now.tv_nsec;
-}
 
 static uint64_t loop_now_ns(struct env *env)
 {
@@ -72,7 +63,7 @@ static void loop_stop(struct env *env)
 static uint64_t loop_clock_ns(struct env *env)
 {
     (void)env;
-    return clock_ns();
+    return uv_hrtime();
 }
 
 static uint64_t loop_idle_ns(struct env *env)
@@ -124,7 +115,7 @@ static bool loop_has_work(struct runtime_loop *loop)
 static void loop_poll(struct runtime_loop *loop)
 {
     uv_run(&loop->uv, UV_RUN_NOWAIT);
-    loop->now_ns = clock_ns();
+    loop->now_ns = uv_hrtime();
 }
 
 /* Polls without sleeping for as long as busy_poll_us says; true if there is something to do. */
@@ -151,7 +142,7 @@ static void loop_sleep(struct runtime_loop *loop, uint64_t deadline_ns)
 {
     uint64_t left_ns;
 
-    loop->now_ns = clock_ns();
+    loop->now_ns = uv_hrtime();
     left_ns = deadline_ns > loop->now_ns ? deadline_ns - loop->now_ns : 0;
     if (left_ns >= FINE_SLEEP_NS) {
         if (deadline_ns == UINT64_MAX) {
@@ -192,11 +183,11 @@ static void loop_wait(struct runtime_loop *loop)
         loop_sleep(loop, deadline_ns);
         inbox_sleep_end(loop);
         begun_ns = loop->now_ns;
-        loop->now_ns = clock_ns();
+        loop->now_ns = uv_hrtime();
         loop->idle_ns += loop->now_ns - begun_ns;
     } else {
         uv_run(&loop->uv, UV_RUN_NOWAIT);
-        loop->now_ns = clock_ns();
+        loop->now_ns = uv_hrtime();
     }
 }
 
@@ -243,7 +234,7 @@ void runtime_loop_run(struct runtime_loop *loop)
     ASSERT(!loop->running);
     loop->running = true;
     loop->owner = pthread_self();
-    loop->now_ns = clock_ns();
+    loop->now_ns = uv_hrtime();
     while (!loop->stopping) {
         loop_wait(loop);
         loop->wall_known = false;
@@ -330,7 +321,7 @@ struct runtime_loop *runtime_loop_create(const struct runtime_options *options)
     loop->net.ops = &runtime_net_ops;
     loop->disk.ops = &runtime_disk_ops;
     env_init(&loop->env, &loop_env_ops, &loop->disk, &loop->net);
-    loop->now_ns = clock_ns();
+    loop->now_ns = uv_hrtime();
     prng_init(&loop->prng, runtime_seed());
     list_init(&loop->ready);
     list_init(&loop->flush);
@@ -361,7 +352,7 @@ void runtime_loop_destroy(struct runtime_loop *loop)
     ASSERT(uv_loop_close(&loop->uv) == 0);
     close(loop->wake_descriptor);
     env_deinit(&loop->env);
-    secure_desk_free(loop->desk);
+    memory_free(loop->desk);
     memory_free(loop);
 }
 

@@ -119,8 +119,8 @@ void inbox_init(struct inbox *inbox);
 /* Any thread. Wakes `loop` if it sleeps. */
 void inbox_push(struct runtime_loop *loop, struct inbox *inbox, struct list *link);
 bool inbox_empty(struct inbox *inbox);
-/* Moves all that was pushed, oldest first, to the end of `to`. */
-void inbox_take(struct inbox *inbox, struct list *to);
+/* Makes `batch` a list of all that was pushed, oldest first. */
+void inbox_take(struct inbox *inbox, struct list *batch);
 /* Announces sleep; false if there is mail, then the loop must not sleep. */
 bool inbox_sleep_begin(struct runtime_loop *loop);
 void inbox_sleep_end(struct runtime_loop *loop);

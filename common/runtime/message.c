@@ -41,19 +41,17 @@ bool inbox_empty(struct inbox *inbox)
     return atomic_load(&inbox->last) == NULL;
 }
 
-void inbox_take(struct inbox *inbox, struct list *to)
+void inbox_take(struct inbox *inbox, struct list *batch)
 {
     struct list *link = atomic_exchange(&inbox->last, NULL);
-    struct list batch;
 
-    list_init(&batch);
+    list_init(batch);
     while (link != NULL) {
         struct list *before = link->next;
 
-        list_prepend(&batch, link);
+        list_prepend(batch, link);
         link = before;
     }
-    list_move_all(to, &batch);
 }
 
 bool inbox_sleep_begin(struct runtime_loop *loop)
@@ -87,7 +85,6 @@ bool message_deliver_all(struct runtime_loop *loop)
     if (inbox_empty(&loop->messages)) {
         return false;
     }
-    list_init(&batch);
     inbox_take(&loop->messages, &batch);
     while ((link = list_take_first(&batch)) != NULL) {
         struct env_message *message = LIST_ENTRY(link, struct env_message, link);

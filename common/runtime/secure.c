@@ -69,11 +69,6 @@ struct secure {
     char host[];                 /* empty: accepted */
 };
 
-void secure_desk_free(struct secure_desk *desk)
-{
-    memory_free(desk);
-}
-
 static struct secure_desk *secure_desk(struct runtime_loop *loop)
 {
     if (loop->desk == NULL) {
@@ -161,14 +156,6 @@ static void secure_step(struct env_job *job)
     secure->progress = secure->session != NULL ? tls_session_shake(secure->session) : TLS_FAILED;
 }
 
-static void secure_open(struct secure *secure)
-{
-    struct tcp_stream *stream = secure->stream;
-
-    env_timer_stop(&stream->loop->env, &secure->patience);
-    stream_open(stream, secure->host[0] != '\0');
-}
-
 static void secure_stepped(struct env_job *job)
 {
     struct secure *secure = CONTAINER_OF(job, struct secure, job);
@@ -182,7 +169,8 @@ static void secure_stepped(struct env_job *job)
     }
     switch (secure->progress) {
     case TLS_DONE:
-        secure_open(secure);
+        env_timer_stop(&stream->loop->env, &secure->patience);
+        stream_open(stream, secure->host[0] != '\0');
         break;
     case TLS_WANTS_READ:
         stream->reading = true;
@@ -307,12 +295,8 @@ void secure_end(struct tcp_stream *stream)
 
 void secure_give_back(struct tcp_stream *stream)
 {
-    struct list all;
-
-    list_init(&all);
-    list_move_all(&all, &stream->secure->sent);
-    list_move_all(&all, &stream->sends);
-    list_move_all(&stream->sends, &all);
+    list_move_all(&stream->secure->sent, &stream->sends);
+    list_move_all(&stream->sends, &stream->secure->sent);
 }
 
 void secure_detach(struct tcp_stream *stream)

@@ -10,9 +10,6 @@
 
 #include "common/runtime/stream.h"
 
-/* Frees what the secure streams of a loop have worked in; NULL is allowed. */
-void secure_desk_free(struct secure_desk *desk);
-
 /* The stream will have TLS. `host`: whom it connects to; NULL: it was accepted. */
 void secure_attach(struct tcp_stream *stream, struct tls *tls, const char *host);
 /* The socket is there: the stream begins to be SHAKING, then OPEN. */

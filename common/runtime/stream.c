@@ -555,11 +555,10 @@ static struct stream *stream_adopt(struct net *net, struct net_accepted *accepte
     if (accepted->tls != NULL) {
         secure_attach(stream, accepted->tls, NULL);
         secure_begin(stream);
-        memory_free(accepted);
-        return &stream->base;
+    } else {
+        stream_open(stream, false);
     }
     memory_free(accepted);
-    stream_open(stream, false);
     return &stream->base;
 }
 
