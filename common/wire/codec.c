@@ -3,17 +3,6 @@
 
 #include "common/base/assert.h"
 
-uint32_t read_tag_count(struct reader *reader)
-{
-    const uint32_t count = read_uvarint(reader);
-
-    if (count > READER_TAGGED_FIELDS_MAX) {
-        reader_fail(reader);
-        return 0;
-    }
-    return count;
-}
-
 uint32_t read_tag_begin(struct reader *reader, const uint8_t **outer_end)
 {
     const uint32_t tag = read_uvarint(reader);

@@ -6,8 +6,6 @@
 #include "common/wire/reader.h"
 #include "common/wire/writer.h"
 
-/* The number of tagged fields that follow. */
-uint32_t read_tag_count(struct reader *reader);
 /* Enters the next tagged field: returns its tag and narrows the reader to its bytes; *outer_end remembers the end. */
 uint32_t read_tag_begin(struct reader *reader, const uint8_t **outer_end);
 /* Leaves it. Bytes that the field's decoder did not want are an error. */

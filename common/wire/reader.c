@@ -225,14 +225,21 @@ void *read_array_alloc(struct reader *reader, int32_t count, size_t size)
     return elements;
 }
 
-void read_tagged_fields(struct reader *reader)
+uint32_t read_tag_count(struct reader *reader)
 {
     const uint32_t count = read_uvarint(reader);
 
     if (count > READER_TAGGED_FIELDS_MAX) {
         reader_fail(reader);
-        return;
+        return 0;
     }
+    return count;
+}
+
+void read_tagged_fields(struct reader *reader)
+{
+    const uint32_t count = read_tag_count(reader);
+
     for (uint32_t i = 0; i < count && reader_ok(reader); i++) {
         (void)read_uvarint(reader); /* the tag */
         (void)read_raw(reader, read_uvarint(reader));

@@ -75,6 +75,8 @@ int32_t read_array_count(struct reader *reader, bool flexible, bool nullable, si
 /* Zeroed memory for `count` elements from the arena; fails the reader and returns NULL if the arena is full. */
 void *read_array_alloc(struct reader *reader, int32_t count, size_t size);
 
+/* The number of tagged fields that follow. */
+uint32_t read_tag_count(struct reader *reader);
 /* Skips a section of tagged fields of which none is known. */
 void read_tagged_fields(struct reader *reader);
 
