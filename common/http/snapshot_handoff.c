@@ -25,7 +25,7 @@ void handoffs_add(struct handoffs *handoffs, struct handoff *handoff)
     ASSERT(handoffs->count < HANDOFFS_MAX);
     handoff->given_any = &handoffs->given_any;
     handoff->taken = true;
-    atomic_init(&handoff->away, false);
+    atomic_init(&handoff->pending, false);
     handoffs->each[handoffs->count++] = handoff;
 }
 
@@ -34,7 +34,7 @@ void handoffs_deinit(struct handoffs *handoffs)
     sem_destroy(&handoffs->given_any);
 }
 
-static void handoff_asked(struct env_message *message)
+static void handoff_requested(struct env_message *message)
 {
     struct handoff *handoff = CONTAINER_OF(message, struct handoff, message);
 
@@ -45,13 +45,13 @@ void handoff_give(struct handoff *handoff)
 {
     sem_t *given_any = handoff->given_any;
 
-    atomic_store(&handoff->away, false);
+    atomic_store(&handoff->pending, false);
     sem_post(given_any);
 }
 
 static bool handoff_has(const struct handoff *handoff)
 {
-    return !atomic_load(&handoff->away);
+    return !atomic_load(&handoff->pending);
 }
 
 bool handoff_take(struct handoff *handoff)
@@ -80,10 +80,10 @@ static bool handoffs_have_all(const struct handoffs *handoffs)
     return true;
 }
 
-void handoffs_request(struct handoffs *handoffs, uint64_t patience_ns)
+void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns)
 {
     const uint64_t now_ns = clock_ns();
-    const uint64_t end_ns = now_ns + patience_ns;
+    const uint64_t end_ns = now_ns + timeout_ns;
     const struct timespec end = {.tv_sec = (time_t)(end_ns / NS_PER_SECOND), .tv_nsec = (long)(end_ns % NS_PER_SECOND)};
 
     for (uint32_t i = 0; i < handoffs->count; i++) {
@@ -92,8 +92,8 @@ void handoffs_request(struct handoffs *handoffs, uint64_t patience_ns)
         if (handoff_has(handoff)) {
             handoff->asked_ns = now_ns;
             handoff->taken = false;
-            handoff->message = (struct env_message){.deliver = handoff_asked};
-            atomic_store(&handoff->away, true);
+            handoff->message = (struct env_message){.deliver = handoff_requested};
+            atomic_store(&handoff->pending, true);
             env_post(handoff->env, &handoff->message);
         }
     }

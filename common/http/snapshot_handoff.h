@@ -22,7 +22,7 @@ struct handoff {
     sem_t *given_any;
     uint64_t asked_ns; /* monotonic */
     bool taken;        /* the asker has seen what was given last */
-    atomic_bool away;
+    atomic_bool pending;
 };
 
 #define HANDOFFS_MAX 65 /* a node's loops, and one beside them */
@@ -39,9 +39,9 @@ void handoffs_add(struct handoffs *handoffs, struct handoff *handoff);
 /* When the loops have ended and delivered their messages. */
 void handoffs_deinit(struct handoffs *handoffs);
 
-/* For the asker's thread. Asks all that have no question, then waits until every one has given, `patience_ns` at
+/* For the asker's thread. Asks all that have no question, then waits until every one has given, `timeout_ns` at
  * most. */
-void handoffs_request(struct handoffs *handoffs, uint64_t patience_ns);
+void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns);
 /* Whether something was given since the last call that is the asker's now. */
 bool handoff_take(struct handoff *handoff);
 /* For how long it has owed an answer; 0: it does not. */

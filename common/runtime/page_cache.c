@@ -16,9 +16,9 @@
 /* After a refusal. What is swapped out of a file system in memory counts as there. */
 static enum page_source page_source_find(int descriptor)
 {
-    struct statfs facts;
+    struct statfs info;
 
-    return fstatfs(descriptor, &facts) == 0 && (facts.f_type == TMPFS_MAGIC || facts.f_type == RAMFS_MAGIC)
+    return fstatfs(descriptor, &info) == 0 && (info.f_type == TMPFS_MAGIC || info.f_type == RAMFS_MAGIC)
                ? PAGES_THERE
                : PAGES_MAPPED;
 }
@@ -30,7 +30,7 @@ static size_t page_cache_count(int descriptor, _Atomic(enum page_source) *source
     const size_t before = (size_t)(offset % page);
     const size_t wanted = (before + size + page - 1) / page;
     const size_t pages = wanted < PAGES_MAX ? wanted : PAGES_MAX;
-    unsigned char there[PAGES_MAX];
+    unsigned char resident[PAGES_MAX];
     size_t count = 0;
     void *map = mmap(NULL, pages * page, PROT_READ, MAP_SHARED, descriptor, (off_t)(offset - before));
 
@@ -38,12 +38,12 @@ static size_t page_cache_count(int descriptor, _Atomic(enum page_source) *source
         atomic_store_explicit(source, PAGES_THERE, memory_order_relaxed);
         return size;
     }
-    if (mincore(map, pages * page, there) != 0) {
+    if (mincore(map, pages * page, resident) != 0) {
         /* A system call filter may refuse mincore. Reporting the pages as cold would never let a read succeed. */
         atomic_store_explicit(source, PAGES_THERE, memory_order_relaxed);
-        memset(there, 1, pages);
+        memset(resident, 1, pages);
     }
-    while (count < pages && (there[count] & 1) != 0) {
+    while (count < pages && (resident[count] & 1) != 0) {
         count++;
     }
     (void)munmap(map, pages * page);
@@ -54,15 +54,15 @@ static size_t page_cache_count(int descriptor, _Atomic(enum page_source) *source
 }
 
 /* The same, held within the file. False: the file ends at or before `offset`. */
-static bool page_cache_look(int descriptor, _Atomic(enum page_source) *source, uint64_t offset, size_t *size)
+static bool page_cache_probe(int descriptor, _Atomic(enum page_source) *source, uint64_t offset, size_t *size)
 {
-    struct stat facts;
+    struct stat info;
 
-    if (fstat(descriptor, &facts) != 0 || offset >= (uint64_t)facts.st_size) {
+    if (fstat(descriptor, &info) != 0 || offset >= (uint64_t)info.st_size) {
         return false;
     }
-    if (*size > (uint64_t)facts.st_size - offset) {
-        *size = (size_t)((uint64_t)facts.st_size - offset);
+    if (*size > (uint64_t)info.st_size - offset) {
+        *size = (size_t)((uint64_t)info.st_size - offset);
     }
     *size = page_cache_count(descriptor, source, offset, *size);
     return true;
@@ -98,7 +98,7 @@ enum status page_cache_read(int descriptor, _Atomic(enum page_source) *source, u
             atomic_store_explicit(source, from, memory_order_relaxed);
         }
     }
-    if (from == PAGES_MAPPED && page_cache_look(descriptor, source, offset, &size) && size == 0) {
+    if (from == PAGES_MAPPED && page_cache_probe(descriptor, source, offset, &size) && size == 0) {
         return STATUS_COLD;
     }
     return page_cache_pread(descriptor, offset, into, size, got);
@@ -114,5 +114,5 @@ bool page_cache_has(int descriptor, _Atomic(enum page_source) *source, uint64_t 
         return page_cache_read(descriptor, source, offset, &byte, 1, &got) != STATUS_COLD;
     }
     return atomic_load_explicit(source, memory_order_relaxed) == PAGES_THERE ||
-           !page_cache_look(descriptor, source, offset, &size) || size > 0;
+           !page_cache_probe(descriptor, source, offset, &size) || size > 0;
 }

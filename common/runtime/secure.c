@@ -25,14 +25,14 @@
 /* Answers of the protocol itself that a peer has us keep without reading them. */
 #define LEFT_BYTES_MAX (2 * PIECE_BYTES)
 /* What a worker brings into memory. */
-#define WARM_BYTES ((size_t)1024 * 1024)
+#define PREFETCH_BYTES ((size_t)1024 * 1024)
 /* For a handshake, from the first byte to the last. */
-#define SHAKE_PATIENCE_NS (10 * NS_PER_SECOND)
+#define HANDSHAKE_TIMEOUT_NS (10 * NS_PER_SECOND)
 /* While fewer steps of a loop's handshakes are under way, each lets others have the processor first: the loop would
  * else wait for a run of them. Not when more are: beside a loop that never sleeps, giving way costs a whole slice. */
-#define SHAKE_STEPS_POLITE 128
+#define YIELDING_STEPS_MAX 128
 /* So long a client that was refused may take to read why. */
-#define PART_PATIENCE_NS NS_PER_SECOND
+#define LINGER_NS NS_PER_SECOND
 /* The first byte of every client that speaks TLS. */
 #define TLS_HANDSHAKE_RECORD 0x16
 
@@ -41,8 +41,8 @@ struct secure_desk {
     uint8_t encrypted[TLS_ENCRYPTED_MAX(PIECE_BYTES)];
 };
 
-/* A worker's errand; left behind by a stream that closes. */
-struct secure_warming {
+/* A worker's read into the page cache; left behind by a stream that closes. */
+struct secure_prefetch {
     struct env_job job;
     struct tcp_stream *stream; /* NULL: it is gone */
     struct file *file;
@@ -56,16 +56,16 @@ struct secure {
     struct tls_session *session; /* NULL before the handshake */
     struct env_job job;          /* the handshake's next step */
     bool busy;                   /* a worker has the socket */
-    bool polite;                 /* ... and gives way first */
+    bool yields;                 /* ... and gives way first */
     enum tls_progress progress;
-    struct env_timer patience;
-    enum status parting;         /* not OK: why the client is refused, who has not gone yet */
+    struct env_timer timer;
+    enum status refusal;         /* not OK: why the client is refused, who has not gone yet */
     bool more;                   /* the session may have bytes that the socket does not tell of */
     struct list sent;            /* encrypted, but the last byte is not taken */
     uint8_t *left;               /* encrypted bytes that the system did not take; NULL: none */
     size_t left_at;
     size_t left_size;
-    struct secure_warming *warming; /* NULL: nothing is waited for */
+    struct secure_prefetch *prefetch; /* NULL: nothing is waited for */
     char host[];                 /* empty: accepted */
 };
 
@@ -85,7 +85,7 @@ static struct tls_output secure_output(struct secure_desk *desk)
 /* --- the handshake --- */
 
 /* Who calls is told by the stream's end; who is called has only the log. */
-static void secure_complain(const struct secure *secure, const char *why)
+static void secure_log_refusal(const struct secure *secure, const char *why)
 {
     struct address own = {.size = sizeof(own.as)};
     char text[ADDRESS_TEXT_MAX] = "";
@@ -101,42 +101,42 @@ static void secure_complain(const struct secure *secure, const char *why)
 
 /* Refuses a client. What he has sent already is read and thrown away until he goes: closing at once would have the
  * system take back the alert that tells him why. */
-static void secure_part(struct secure *secure, enum status why, const char *text)
+static void secure_refuse(struct secure *secure, enum status why, const char *text)
 {
     struct tcp_stream *stream = secure->stream;
 
-    secure_complain(secure, text);
+    secure_log_refusal(secure, text);
     if (secure->host[0] != '\0') {
         stream_shut(stream, why);
         return;
     }
-    secure->parting = why;
+    secure->refusal = why;
     (void)shutdown(stream->descriptor, SHUT_WR);
-    env_timer_start(&stream->loop->env, &secure->patience, PART_PATIENCE_NS);
+    env_timer_start(&stream->loop->env, &secure->timer, LINGER_NS);
     stream->reading = true;
     stream_watch(stream);
 }
 
-static void secure_listen_no_more(struct secure *secure)
+static void secure_discard_input(struct secure *secure)
 {
     struct tcp_stream *stream = secure->stream;
     struct secure_desk *desk = secure_desk(stream->loop);
     const ssize_t got = recv(stream->descriptor, desk->plain, sizeof(desk->plain), 0);
 
     if (got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR)) {
-        stream_shut(stream, secure->parting);
+        stream_shut(stream, secure->refusal);
     }
 }
 
-static void secure_lose_patience(void *context)
+static void secure_timed_out(void *context)
 {
     struct secure *secure = context;
 
-    if (secure->parting != STATUS_OK) {
-        stream_shut(secure->stream, secure->parting);
+    if (secure->refusal != STATUS_OK) {
+        stream_shut(secure->stream, secure->refusal);
         return;
     }
-    secure_complain(secure, "the TLS handshake timed out");
+    secure_log_refusal(secure, "the TLS handshake timed out");
     stream_shut(secure->stream, STATUS_TIMEOUT);
 }
 
@@ -146,7 +146,7 @@ static void secure_step(struct env_job *job)
     struct secure *secure = CONTAINER_OF(job, struct secure, job);
     const int descriptor = secure->stream->descriptor;
 
-    if (secure->polite) {
+    if (secure->yields) {
         env_give_way(job->env);
     }
     if (secure->session == NULL) {
@@ -169,7 +169,7 @@ static void secure_stepped(struct env_job *job)
     }
     switch (secure->progress) {
     case TLS_DONE:
-        env_timer_stop(&stream->loop->env, &secure->patience);
+        env_timer_stop(&stream->loop->env, &secure->timer);
         stream_open(stream, secure->host[0] != '\0');
         break;
     case TLS_WANTS_READ:
@@ -181,8 +181,8 @@ static void secure_stepped(struct env_job *job)
         stream_watch(stream);
         break;
     case TLS_FAILED:
-        secure_part(secure, secure->session != NULL ? tls_session_why(secure->session) : STATUS_TLS_FAILED,
-                    secure->session != NULL ? tls_session_problem(secure->session) : "out of memory");
+        secure_refuse(secure, secure->session != NULL ? tls_session_why(secure->session) : STATUS_TLS_FAILED,
+                      secure->session != NULL ? tls_session_problem(secure->session) : "out of memory");
         break;
     }
 }
@@ -192,7 +192,7 @@ static void secure_submit(struct secure *secure)
     struct tcp_stream *stream = secure->stream;
 
     secure->busy = true;
-    secure->polite = stream->loop->shake_steps++ < SHAKE_STEPS_POLITE;
+    secure->yields = stream->loop->shake_steps++ < YIELDING_STEPS_MAX;
     stream->reading = false;
     stream->waiting = false;
     stream_watch(stream);
@@ -209,7 +209,7 @@ void secure_attach(struct tcp_stream *stream, struct tls *tls, const char *host)
     secure->stream = stream;
     secure->tls = tls;
     memcpy(secure->host, host != NULL ? host : "", size);
-    env_timer_init(&secure->patience, secure_lose_patience, secure);
+    env_timer_init(&secure->timer, secure_timed_out, secure);
     list_init(&secure->sent);
     stream->secure = secure;
 }
@@ -219,7 +219,7 @@ void secure_begin(struct tcp_stream *stream)
     struct secure *secure = stream->secure;
 
     stream->state = STREAM_SHAKING;
-    env_timer_start(&stream->loop->env, &secure->patience, SHAKE_PATIENCE_NS);
+    env_timer_start(&stream->loop->env, &secure->timer, HANDSHAKE_TIMEOUT_NS);
     if (secure->host[0] != '\0') {
         secure_submit(secure);
         return;
@@ -230,7 +230,7 @@ void secure_begin(struct tcp_stream *stream)
 
 /* Whoever speaks no TLS is not answered in TLS, which he would take for the size of a frame. False: the stream has
  * ended, or there is nothing yet. */
-static bool secure_greeted(struct secure *secure)
+static bool secure_peek_hello(struct secure *secure)
 {
     struct tcp_stream *stream = secure->stream;
     uint8_t first;
@@ -247,8 +247,8 @@ static bool secure_greeted(struct secure *secure)
         return false;
     }
     if (first != TLS_HANDSHAKE_RECORD) {
-        secure_part(secure, STATUS_NO_TLS,
-                    "the listener requires TLS but the client does not use it: check security.protocol");
+        secure_refuse(secure, STATUS_NO_TLS,
+                      "the listener requires TLS but the client does not use it: check security.protocol");
         return false;
     }
     return true;
@@ -258,9 +258,9 @@ void secure_handle(struct tcp_stream *stream)
 {
     struct secure *secure = stream->secure;
 
-    if (secure->parting != STATUS_OK) {
-        secure_listen_no_more(secure);
-    } else if (!secure->busy && (secure->host[0] != '\0' || secure->session != NULL || secure_greeted(secure))) {
+    if (secure->refusal != STATUS_OK) {
+        secure_discard_input(secure);
+    } else if (!secure->busy && (secure->host[0] != '\0' || secure->session != NULL || secure_peek_hello(secure))) {
         secure_submit(secure);
     }
 }
@@ -271,7 +271,7 @@ void secure_stop(struct tcp_stream *stream)
 {
     struct secure *secure = stream->secure;
 
-    env_timer_stop(&stream->loop->env, &secure->patience);
+    env_timer_stop(&stream->loop->env, &secure->timer);
     if (secure->busy) {
         turn_event_cancel(&stream->event);
         (void)shutdown(stream->descriptor, SHUT_RDWR);
@@ -303,8 +303,8 @@ void secure_detach(struct tcp_stream *stream)
 {
     struct secure *secure = stream->secure;
 
-    if (secure->warming != NULL) {
-        secure->warming->stream = NULL;
+    if (secure->prefetch != NULL) {
+        secure->prefetch->stream = NULL;
     }
     tls_session_free(secure->session);
     memory_free(secure->left);
@@ -315,7 +315,7 @@ void secure_detach(struct tcp_stream *stream)
 /* --- receiving --- */
 
 /* The protocol's own answers leave before what is encrypted next. */
-static void secure_answer(struct secure *secure, const struct tls_output *output)
+static void secure_queue_output(struct secure *secure, const struct tls_output *output)
 {
     struct tcp_stream *stream = secure->stream;
 
@@ -343,17 +343,17 @@ ssize_t secure_receive(struct tcp_stream *stream, void *into, size_t size)
 
     secure->more = progress == TLS_DONE || (progress == TLS_FAILED && got > 0);
     if (got > 0) {
-        secure_answer(secure, &output);
+        secure_queue_output(secure, &output);
         return (ssize_t)got;
     }
     if (progress == TLS_FAILED && tls_session_why(secure->session) == STATUS_END) {
         return 0;
     }
     if (progress == TLS_FAILED) {
-        secure_complain(secure, tls_session_problem(secure->session));
+        secure_log_refusal(secure, tls_session_problem(secure->session));
         stream_shut(stream, tls_session_why(secure->session));
     } else {
-        secure_answer(secure, &output);
+        secure_queue_output(secure, &output);
     }
     errno = EAGAIN;
     return -1;
@@ -369,42 +369,42 @@ void secure_go_on(struct tcp_stream *stream)
 
 /* --- sending --- */
 
-static void secure_warm(struct env_job *job)
+static void prefetch_work(struct env_job *job)
 {
-    const struct secure_warming *warming = CONTAINER_OF(job, struct secure_warming, job);
+    const struct secure_prefetch *prefetch = CONTAINER_OF(job, struct secure_prefetch, job);
 
-    file_warm(warming->file, warming->offset, warming->size);
+    file_warm(prefetch->file, prefetch->offset, prefetch->size);
 }
 
-static void secure_warmed(struct env_job *job)
+static void prefetch_done(struct env_job *job)
 {
-    struct secure_warming *warming = CONTAINER_OF(job, struct secure_warming, job);
-    struct tcp_stream *stream = warming->stream;
+    struct secure_prefetch *prefetch = CONTAINER_OF(job, struct secure_prefetch, job);
+    struct tcp_stream *stream = prefetch->stream;
 
-    file_unref(warming->file);
-    memory_free(warming);
+    file_unref(prefetch->file);
+    memory_free(prefetch);
     if (stream == NULL) {
         return;
     }
-    stream->secure->warming = NULL;
+    stream->secure->prefetch = NULL;
     if (stream->state == STREAM_OPEN && !stream->waiting) {
         turn_event_queue(&stream->loop->flush, &stream->flush);
     }
 }
 
-static void secure_wait_for(struct secure *secure, const struct send_part *part)
+static void prefetch_start(struct secure *secure, const struct send_part *part)
 {
-    struct secure_warming *warming = memory_alloc_zero(1, sizeof(*warming));
+    struct secure_prefetch *prefetch = memory_alloc_zero(1, sizeof(*prefetch));
 
-    *warming = (struct secure_warming){
-        .job = {.work = secure_warm, .done = secure_warmed},
+    *prefetch = (struct secure_prefetch){
+        .job = {.work = prefetch_work, .done = prefetch_done},
         .stream = secure->stream,
         .file = file_ref(part->file),
         .offset = part->offset,
-        .size = part->size < WARM_BYTES ? part->size : WARM_BYTES,
+        .size = part->size < PREFETCH_BYTES ? part->size : PREFETCH_BYTES,
     };
-    secure->warming = warming;
-    env_submit_to(&secure->stream->loop->env, ENV_LANE_READ, part->file->drive, &warming->job);
+    secure->prefetch = prefetch;
+    env_submit_to(&secure->stream->loop->env, ENV_LANE_READ, part->file->drive, &prefetch->job);
 }
 
 /* Adds bytes of `part` to the piece that is being gathered in `plain`. OK: all that fit, or all there is. */
@@ -449,7 +449,7 @@ static enum status secure_gather(struct secure *secure, uint8_t *plain, struct b
             }
             status = part->size > 0 ? secure_take(part, plain, &size) : STATUS_OK;
             if (status == STATUS_COLD && size == 0) {
-                secure_wait_for(secure, part);
+                prefetch_start(secure, part);
             }
             *piece = bytes_of(plain, size);
             if (status != STATUS_OK || size == PIECE_BYTES) {
@@ -505,7 +505,7 @@ static enum write_result secure_write_piece(struct secure *secure, struct bytes 
     size_t taken;
 
     if (!tls_session_write(secure->session, piece.data, piece.size, &output)) {
-        secure_complain(secure, tls_session_problem(secure->session));
+        secure_log_refusal(secure, tls_session_problem(secure->session));
         errno = EIO;
         return WRITE_FAILED;
     }
@@ -526,7 +526,7 @@ enum write_result secure_write(struct tcp_stream *stream, struct list *taken)
     enum write_result result = secure_write_left(secure);
     size_t written = 0;
 
-    while (result == WRITE_GOES_ON && secure->warming == NULL && written < WRITE_BYTES_PER_TURN) {
+    while (result == WRITE_GOES_ON && secure->prefetch == NULL && written < WRITE_BYTES_PER_TURN) {
         struct bytes piece = BYTES_NULL;
         const enum status status = secure_gather(secure, desk->plain, &piece);
 
@@ -536,7 +536,7 @@ enum write_result secure_write(struct tcp_stream *stream, struct list *taken)
         }
         if (piece.size == 0) {
             /* Nothing is left, but perhaps parts without bytes. */
-            if (secure->warming == NULL) {
+            if (secure->prefetch == NULL) {
                 stream_consume(stream, 0, &secure->sent);
             }
             break;
@@ -547,7 +547,7 @@ enum write_result secure_write(struct tcp_stream *stream, struct list *taken)
     if (result == WRITE_GOES_ON) {
         list_move_all(taken, &secure->sent);
     }
-    return result == WRITE_GOES_ON && secure->warming != NULL ? WRITE_RESTS : result;
+    return result == WRITE_GOES_ON && secure->prefetch != NULL ? WRITE_RESTS : result;
 }
 
 size_t secure_unsent(const struct tcp_stream *stream)

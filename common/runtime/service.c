@@ -29,11 +29,11 @@ struct service_watch {
     struct service_report (*report)(void *context);
     void *context;
     int socket;
-    struct service_report told; /* `doing` is in `text` */
+    struct service_report sent; /* `doing` is in `text` */
     char text[TEXT_MAX];
     uint64_t interval_ns; /* between signs of life; 0: none are wanted */
     uint64_t next_ns;     /* when the next one is due */
-    uint32_t away;        /* beats that are not back */
+    uint32_t pending;     /* beats that are not back */
     uint32_t beat_count;
     struct service_beat beats[]; /* of all loops but the first */
 };
@@ -67,12 +67,12 @@ static bool service_send(const struct service_watch *watch, const char *text)
     return send(watch->socket, text, strlen(text), MSG_NOSIGNAL) >= 0;
 }
 
-static void service_tell(struct service_watch *watch)
+static void service_send_status(struct service_watch *watch)
 {
     static const char *const words[] = {
         [SERVICE_STARTING] = "", [SERVICE_READY] = "READY=1\n", [SERVICE_STOPPING] = "STOPPING=1\n"};
     const struct service_report report = watch->report(watch->context);
-    const bool same_phase = report.phase == watch->told.phase;
+    const bool same_phase = report.phase == watch->sent.phase;
     char text[TEXT_MAX + 32];
 
     if (same_phase && strcmp(report.doing, watch->text) == 0) {
@@ -81,7 +81,7 @@ static void service_tell(struct service_watch *watch)
     snprintf(text, sizeof(text), "%sSTATUS=%.*s", same_phase ? "" : words[report.phase], TEXT_MAX - 1, report.doing);
     /* What did not get through is tried again at the next turn. */
     if (service_send(watch, text)) {
-        watch->told = report;
+        watch->sent = report;
         snprintf(watch->text, sizeof(watch->text), "%s", report.doing);
     }
 }
@@ -90,7 +90,7 @@ static void beat_back(struct env_message *message)
 {
     struct service_beat *beat = CONTAINER_OF(message, struct service_beat, message);
 
-    beat->watch->away--;
+    beat->watch->pending--;
 }
 
 static void beat_arrived(struct env_message *message)
@@ -101,16 +101,16 @@ static void beat_arrived(struct env_message *message)
     env_post(beat->watch->env, message);
 }
 
-static void service_live(struct service_watch *watch)
+static void service_send_watchdog(struct service_watch *watch)
 {
     const uint64_t now = env_now_ns(watch->env);
 
-    if (watch->interval_ns == 0 || now < watch->next_ns || watch->away > 0) {
+    if (watch->interval_ns == 0 || now < watch->next_ns || watch->pending > 0) {
         return;
     }
     (void)service_send(watch, "WATCHDOG=1");
     watch->next_ns = now + watch->interval_ns;
-    watch->away = watch->beat_count;
+    watch->pending = watch->beat_count;
     for (uint32_t i = 0; i < watch->beat_count; i++) {
         watch->beats[i].message.deliver = beat_arrived;
         env_post(watch->beats[i].env, &watch->beats[i].message);
@@ -121,9 +121,9 @@ static void service_tick(void *context)
 {
     struct service_watch *watch = context;
 
-    service_tell(watch);
-    service_live(watch);
-    env_timer_start(watch->env, &watch->timer, watch->told.phase == SERVICE_STARTING ? START_NS : SECOND_NS);
+    service_send_status(watch);
+    service_send_watchdog(watch);
+    env_timer_start(watch->env, &watch->timer, watch->sent.phase == SERVICE_STARTING ? START_NS : SECOND_NS);
 }
 
 /* How often to say that the process lives: three times before the manager loses patience. */
