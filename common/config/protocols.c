@@ -68,14 +68,16 @@ enum status server_config_protocol(const struct config *config, struct string li
         return STATUS_OK;
     }
     if (mapped.data == NULL) {
-        return config_invalid(problem,
-                              "listeners: %.*s has no security protocol: add an entry such as %.*s:PLAINTEXT to " MAP,
-                              STRING_ARGS(listener), STRING_ARGS(listener));
+        config_problem_set(problem,
+                           "listeners: %.*s has no security protocol: add an entry such as %.*s:PLAINTEXT to " MAP,
+                           STRING_ARGS(listener), STRING_ARGS(listener));
+        return STATUS_INVALID;
     }
     if (!security_protocol_parse(mapped, protocol)) {
-        return config_invalid(problem,
-                              MAP ": %.*s:%.*s is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-                              STRING_ARGS(listener), STRING_ARGS(mapped));
+        config_problem_set(problem,
+                           MAP ": %.*s:%.*s is invalid: expected PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+                           STRING_ARGS(listener), STRING_ARGS(mapped));
+        return STATUS_INVALID;
     }
     return STATUS_OK;
 }
