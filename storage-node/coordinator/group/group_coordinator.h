@@ -119,10 +119,11 @@ void group_coordinator_sync(struct group_coordinator *groups, const struct sync_
                             struct group_wait *wait);
 void group_coordinator_leave(struct group_coordinator *groups, const struct leave_group_request *request,
                              struct group_wait *wait);
-/* OffsetCommit. The response must have an entry for each requested partition; entries that already have an error are
- * skipped. The caller has resolved both the name and the id of each topic. */
+/* OffsetCommit, or TxnOffsetCommit if `producer_id` is not negative: the offsets then take effect when the producer's
+ * transaction commits. The response must have an entry for each requested partition; entries that already have an error
+ * are skipped. The caller has resolved both the name and the id of each topic. */
 void group_coordinator_commit(struct group_coordinator *groups, const struct offset_commit_request *request,
-                              struct group_wait *wait);
+                              int64_t producer_id, int16_t producer_epoch, struct group_wait *wait);
 /* ConsumerGroupHeartbeat. `wait` completes once the heartbeat's changes are committed to the log. */
 void group_coordinator_consumer_heartbeat(struct group_coordinator *groups,
                                           const struct consumer_group_heartbeat_request *request,
@@ -134,10 +135,6 @@ const struct streams_plan *group_coordinator_streams_heartbeat(struct group_coor
                                                                const struct streams_group_heartbeat_request *request,
                                                                const struct group_client *client,
                                                                struct group_wait *wait);
-/* TxnOffsetCommit: group_coordinator_commit within a producer's transaction. The offsets take effect when the
- * transaction commits. */
-void group_coordinator_commit_in(struct group_coordinator *groups, const struct offset_commit_request *request,
-                                 int64_t producer_id, int16_t producer_epoch, struct group_wait *wait);
 /* Appends the marker that commits or aborts a producer's transaction. `done` is called as for
  * coordinator_write_commit. */
 void group_coordinator_end_transaction(struct group_coordinator *groups, const struct transaction_marker *marker,

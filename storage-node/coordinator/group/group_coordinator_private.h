@@ -86,7 +86,7 @@ void group_expiry_start(struct group_coordinator *groups);
 void group_expiry_stop(struct group_coordinator *groups);
 /* transactional_offsets.c: the `replay_pending` and `replay_end` callbacks of struct coordinator_kind. */
 void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record);
-void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live);
+void groups_replay_end(void *machine, int64_t producer_id, bool commit);
 /* Takes all requests from `answered` and completes them at the end of the loop iteration. */
 void group_respond_later(struct group_service *service, struct list *answered);
 /* Completes one request, which is in no list, at the end of the loop iteration. */

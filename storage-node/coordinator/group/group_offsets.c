@@ -49,14 +49,14 @@ void group_offsets_deinit(struct group_offsets *offsets)
     map_deinit(&offsets->topics);
 }
 
-static struct committed_topic *topic_find(const struct group_offsets *offsets, struct string name)
+struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string name)
 {
     return map_find(&offsets->topics, hash_string(name), topic_has_name, &name);
 }
 
 static struct committed_topic *topic_make(struct group_offsets *offsets, struct string name)
 {
-    struct committed_topic *topic = topic_find(offsets, name);
+    struct committed_topic *topic = group_offsets_topic(offsets, name);
 
     if (topic == NULL) {
         topic = memory_alloc_zero(1, sizeof(*topic));
@@ -96,7 +96,7 @@ void group_offsets_put(struct group_offsets *offsets, struct string topic, struc
 
 void group_offsets_remove(struct group_offsets *offsets, struct string topic, int32_t partition)
 {
-    struct committed_topic *row = topic_find(offsets, topic);
+    struct committed_topic *row = group_offsets_topic(offsets, topic);
     struct committed_offset *old =
         row != NULL ? map_find(&row->partitions, partition_hash(partition), offset_is_of, &partition) : NULL;
 
@@ -110,11 +110,6 @@ void group_offsets_remove(struct group_offsets *offsets, struct string topic, in
         map_remove(&offsets->topics, hash_string(topic), row);
         topic_free(offsets, row);
     }
-}
-
-const struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string topic)
-{
-    return topic_find(offsets, topic);
 }
 
 const struct committed_offset *committed_topic_find(const struct committed_topic *topic, int32_t partition)

@@ -39,7 +39,7 @@ void group_offsets_put(struct group_offsets *offsets, struct string topic, struc
                        const struct committed_offset *value, struct string metadata);
 void group_offsets_remove(struct group_offsets *offsets, struct string topic, int32_t partition);
 /* The offsets committed under a topic name, whatever their topic ids. Borrowed; NULL if there are none. */
-const struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string topic);
+struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string topic);
 const struct committed_offset *committed_topic_find(const struct committed_topic *topic, int32_t partition);
 
 /* False if the offset was committed for another topic of the same name. */

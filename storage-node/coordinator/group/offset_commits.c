@@ -200,13 +200,7 @@ static void commit_written(void *context, int16_t error)
 }
 
 void group_coordinator_commit(struct group_coordinator *groups, const struct offset_commit_request *request,
-                              struct group_wait *wait)
-{
-    group_coordinator_commit_in(groups, request, -1, -1, wait);
-}
-
-void group_coordinator_commit_in(struct group_coordinator *groups, const struct offset_commit_request *request,
-                                 int64_t producer_id, int16_t producer_epoch, struct group_wait *wait)
+                              int64_t producer_id, int16_t producer_epoch, struct group_wait *wait)
 {
     struct offsets_write *commit;
     struct group_step step;

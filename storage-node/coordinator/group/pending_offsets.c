@@ -116,7 +116,6 @@ static struct pending_place *place_make(struct pending_offsets *pending, const s
     place->topic = (struct string){memcpy(place + 1, wanted->topic.data, wanted->topic.size), wanted->topic.size};
     place->partition = wanted->partition;
     list_init(&place->records);
-    list_init(&place->link);
     list_append(&group->places, &place->link);
     map_insert(&pending->places, hash, place);
     return place;
@@ -163,7 +162,6 @@ static void record_keep(struct pending_offsets *pending, int64_t producer_id, co
     struct pending_record *record = memory_alloc(sizeof(*record) + from->key.size + from->value.size);
 
     record->place = place_make(pending, place);
-    list_init(&record->same_place);
     list_append(&record->place->records, &record->same_place);
     record->offset = from->offset;
     record->timestamp = from->timestamp;
@@ -171,7 +169,6 @@ static void record_keep(struct pending_offsets *pending, int64_t producer_id, co
     record->value_size = from->value.size;
     memcpy(record->bytes, from->key.data, from->key.size);
     memcpy(record->bytes + from->key.size, from->value.data, from->value.size);
-    list_init(&record->link);
     list_append(&producer_make(pending, producer_id)->records, &record->link);
 }
 

@@ -24,7 +24,6 @@ struct pattern_job {
     struct env_job job;
     struct group_service *service;
     uint64_t coordinator; /* its serial number: the coordinator may be destroyed while the job runs */
-    struct string group_id; /* owned */
     struct image *image;
     int32_t count;
     struct matched_pattern *patterns;
@@ -56,9 +55,7 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
         }
         matched->topics[matched->count++] = name;
     }
-    if (pattern != NULL) {
-        topic_pattern_destroy(pattern);
-    }
+    topic_pattern_destroy(pattern);
 }
 
 static void job_work(struct env_job *job)
@@ -141,7 +138,6 @@ static void job_free(struct pattern_job *job)
         memory_free(job->patterns[i].topics);
     }
     memory_free(job->patterns);
-    free_string(job->group_id);
     image_unref(job->image);
     memory_free(job);
 }
@@ -162,14 +158,13 @@ static void job_done(struct env_job *done)
     job_free(job);
 }
 
-static struct pattern_job *job_make(struct group_coordinator *groups, struct string group_id, int32_t room)
+static struct pattern_job *job_make(struct group_coordinator *groups, int32_t room)
 {
     struct pattern_job *job = memory_alloc_zero(1, sizeof(*job));
 
     job->job = (struct env_job){.work = job_work, .done = job_done};
     job->service = groups->service;
     job->coordinator = groups->serial;
-    job->group_id = own_string(group_id);
     job->image = image_ref(*groups->service->image);
     job->patterns = memory_alloc_zero((size_t)room, sizeof(*job->patterns));
     return job;
@@ -226,7 +221,7 @@ bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group 
          link = link->next) {
         room++;
     }
-    job = job_make(groups, request->group_id, room);
+    job = job_make(groups, room);
     job->fresh = fresh;
     if (fresh) {
         job->patterns[job->count++].text = own_string(text);

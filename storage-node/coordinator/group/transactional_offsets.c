@@ -8,16 +8,16 @@ void groups_replay_pending(void *machine, int64_t producer_id, const struct reco
     pending_offsets_add(&((struct group_coordinator *)machine)->pending, producer_id, record);
 }
 
+/* Transactions hold only offsets, which are replayed alike during and after loading. */
 static void replay_now(void *context, const struct record *record)
 {
     group_table_replay(context, record, false);
 }
 
-void groups_replay_end(void *machine, int64_t producer_id, bool commit, bool live)
+void groups_replay_end(void *machine, int64_t producer_id, bool commit)
 {
     struct group_coordinator *groups = machine;
 
-    (void)live; /* transactions hold only offsets, which are replayed alike during and after loading */
     pending_offsets_end(&groups->pending, producer_id, commit ? replay_now : NULL, &groups->table);
 }
 

@@ -74,11 +74,21 @@ static void write_end(struct coordinator_write *write, int16_t error)
     }
 }
 
-static void write_free(struct coordinator_write *write)
+void coordinator_write_drop(struct coordinator_write *write)
 {
     list_remove(&write->link);
     batch_builder_deinit(&write->builder);
     memory_free(write);
+}
+
+/* Completes and frees a write that was passed to coordinator_write_commit. This may free its coordinator. */
+static void write_finish(struct coordinator_write *write, int16_t error)
+{
+    struct coordinator *coordinator = write->coordinator;
+
+    write_end(write, error);
+    coordinator_write_drop(write);
+    coordinator_release(coordinator);
 }
 
 void coordinator_release(struct coordinator *coordinator)
@@ -110,11 +120,7 @@ static void coordinator_end(struct coordinator *coordinator)
         write_end(LIST_ENTRY(link, struct coordinator_write, link), ERROR_NOT_COORDINATOR);
     }
     while (!list_empty(&coordinator->failed)) {
-        struct coordinator_write *write = LIST_ENTRY(coordinator->failed.next, struct coordinator_write, link);
-
-        write_end(write, ERROR_NOT_COORDINATOR);
-        write_free(write);
-        coordinator_release(coordinator);
+        write_finish(LIST_ENTRY(coordinator->failed.next, struct coordinator_write, link), ERROR_NOT_COORDINATOR);
     }
     env_hook_cancel(&coordinator->failed_hook);
     coordinator_release(coordinator);
@@ -168,7 +174,8 @@ static void coordinator_woken(struct fetch_watch *watch)
 static void coordinator_fail_writes(void *context);
 static void coordinator_time(void *context);
 
-void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t index)
+/* Starts loading the partition's coordinator if this node leads the partition, it is online and it has none yet. */
+static void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t index)
 {
     struct partition *partition = replica_set_find(set->replicas, topic_id, index);
     struct coordinator *coordinator;
@@ -240,11 +247,6 @@ void *coordinators_next(const struct coordinators *set, size_t *at, bool *loadin
     return NULL;
 }
 
-struct env *coordinator_env(const struct coordinator *coordinator)
-{
-    return coordinator->set->env;
-}
-
 int32_t coordinator_epoch(const struct coordinator *coordinator)
 {
     return coordinator->partition->role.leader_epoch;
@@ -304,11 +306,6 @@ void coordinator_write_add(struct coordinator_write *write, struct bytes key, st
     }
 }
 
-void coordinator_write_drop(struct coordinator_write *write)
-{
-    write_free(write);
-}
-
 /* Maps the outcome of an append to the error that the coordinator's client gets. */
 static int16_t write_error_of(enum status status)
 {
@@ -339,14 +336,11 @@ static void write_replay(const struct coordinator_write *write)
 static void write_appended(struct append_wait *wait, enum status status)
 {
     struct coordinator_write *write = CONTAINER_OF(wait, struct coordinator_write, wait);
-    struct coordinator *coordinator = write->coordinator;
 
-    if (status == STATUS_OK && coordinator->state == COORDINATOR_SERVING) {
+    if (status == STATUS_OK && write->coordinator->state == COORDINATOR_SERVING) {
         write_replay(write);
     }
-    write_end(write, write_error_of(status));
-    write_free(write);
-    coordinator_release(coordinator);
+    write_finish(write, write_error_of(status));
 }
 
 static void coordinator_fail_writes(void *context)
@@ -359,9 +353,7 @@ static void coordinator_fail_writes(void *context)
     while (!list_empty(&failed)) {
         struct coordinator_write *write = LIST_ENTRY(failed.next, struct coordinator_write, link);
 
-        write_end(write, write->error);
-        write_free(write);
-        coordinator_release(coordinator);
+        write_finish(write, write->error);
     }
 }
 

@@ -28,7 +28,7 @@ struct coordinator_kind {
     /* replay_pending applies a transactional record, which takes effect only if the transaction commits; replay_end
      * applies the transaction's marker. Both are NULL if the kind has no transactional records. */
     void (*replay_pending)(void *machine, int64_t producer_id, const struct record *record);
-    void (*replay_end)(void *machine, int64_t producer_id, bool commit, bool live);
+    void (*replay_end)(void *machine, int64_t producer_id, bool commit);
     /* Called on a worker after the log has been replayed; not called for an empty log. `now_ns` is a recent reading of
      * the loop's clock. */
     void (*loaded)(void *machine, uint64_t now_ns);
@@ -58,8 +58,6 @@ void coordinators_init(struct coordinators *set, const struct coordinator_kind *
 void coordinators_deinit(struct coordinators *set);
 /* Ends all coordinators at shutdown. Waiting writes fail with NOT_COORDINATOR. */
 void coordinators_stop(struct coordinators *set);
-/* Starts loading the partition's coordinator if this node leads the partition, it is online and it has none yet. */
-void coordinators_try_load(struct coordinators *set, struct uuid topic_id, int32_t partition);
 /* Call when any partition comes online or changes its role. Starts loading if it belongs to the kind's topic and this
  * node leads it. */
 void coordinators_on_role_change(struct coordinators *set, const struct partition *partition);
@@ -93,7 +91,6 @@ void coordinator_write_commit(struct coordinator_write *write, void (*done)(void
 
 void coordinator_write_drop(struct coordinator_write *write);
 
-struct env *coordinator_env(const struct coordinator *coordinator);
 /* The coordinator epoch, which is the leader epoch of the partition. */
 int32_t coordinator_epoch(const struct coordinator *coordinator);
 

@@ -29,13 +29,13 @@ struct load_job {
 };
 
 static void replay_marker(const struct coordinator_kind *kind, void *machine, const struct batch_header *header,
-                          const struct record *record, bool live)
+                          const struct record *record)
 {
     struct control_record control;
 
     if (kind->replay_end != NULL && control_record_read(record, &control) == STATUS_OK &&
         (control.type == CONTROL_COMMIT || control.type == CONTROL_ABORT)) {
-        kind->replay_end(machine, header->producer_id, control.type == CONTROL_COMMIT, live);
+        kind->replay_end(machine, header->producer_id, control.type == CONTROL_COMMIT);
     }
 }
 
@@ -52,7 +52,7 @@ enum status coordinator_replay(const struct coordinator_kind *kind, void *machin
             continue;
         }
         if (header->control) {
-            replay_marker(kind, machine, header, &record, live);
+            replay_marker(kind, machine, header, &record);
         } else if (header->transactional && kind->replay_pending != NULL) {
             kind->replay_pending(machine, header->producer_id, &record);
         } else {

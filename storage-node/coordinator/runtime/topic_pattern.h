@@ -15,7 +15,7 @@ struct topic_pattern;
 /* Returns NULL if `text` is not a valid expression or is too large; the reason is then written to `problem`, a buffer
  * of `problem_size` bytes. */
 struct topic_pattern *topic_pattern_create(const char *text, size_t size, char *problem, size_t problem_size);
-void topic_pattern_destroy(struct topic_pattern *pattern);
+void topic_pattern_destroy(struct topic_pattern *pattern); /* NULL is allowed */
 /* Whether the whole name matches. */
 bool topic_pattern_matches(const struct topic_pattern *pattern, const char *name, size_t size);
 

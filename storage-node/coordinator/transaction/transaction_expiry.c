@@ -1,5 +1,4 @@
 /* Expires transactional ids that were unused for transactional.id.expiration.ms, by writing tombstones. */
-#include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
@@ -11,32 +10,26 @@
 #define LOOKS_PER_TURN THRESHOLD("transactions.expiry_looks", 1000, 1, 3)
 #define ERASED_PER_TURN THRESHOLD("transactions.erased_per_turn", 64, 1, 2)
 
-struct expiry {
-    struct transaction *transaction; /* freed when the tombstone is replayed */
-};
-
+/* After a successful write the transaction is gone: replaying the tombstone has freed it. */
 static void expiry_written(void *context, int16_t error)
 {
-    struct expiry *expiry = context;
+    struct transaction *transaction = context;
 
     if (error != ERROR_NONE) {
-        expiry->transaction->view.busy = false; /* the id remains, and the next sweep retries */
+        transaction->view.busy = false; /* the id remains, and the next sweep retries */
     }
-    memory_free(expiry);
 }
 
 static void expire(struct transaction_coordinator *transactions, struct transaction *transaction)
 {
     struct coordinator_write *write = coordinator_write_begin(transactions->coordinator);
-    struct expiry *expiry = memory_alloc(sizeof(*expiry));
     struct buffer key;
 
-    expiry->transaction = transaction;
     transaction->view.busy = true;
     buffer_init(&key);
     transaction_record_key(transaction->id, &key);
     coordinator_write_add(write, buffer_bytes(&key), BYTES_NULL);
-    coordinator_write_commit(write, expiry_written, expiry);
+    coordinator_write_commit(write, expiry_written, transaction);
     buffer_deinit(&key);
 }
 

@@ -23,7 +23,7 @@ static void commit_run(struct group_request *group, int16_t error)
         commit_refuse(group->request, error);
         return;
     }
-    group_coordinator_commit(group->coordinator, group->request->body, &group->wait);
+    group_coordinator_commit(group->coordinator, group->request->body, -1, -1, &group->wait);
 }
 
 void offset_commit_prepare(struct arena *arena, const struct image *image, bool by_id,

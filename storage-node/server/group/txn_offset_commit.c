@@ -113,8 +113,8 @@ static void commit_passed(struct verification *visitor, int16_t error)
         return;
     }
     transaction_verifier_admit(partition, visitor);
-    group_coordinator_commit_in(group->coordinator, &offsets->commit, visitor->producer_id, visitor->producer_epoch,
-                                &group->wait);
+    group_coordinator_commit(group->coordinator, &offsets->commit, visitor->producer_id, visitor->producer_epoch,
+                             &group->wait);
 }
 
 static void commit_run(struct group_request *group, int16_t error)

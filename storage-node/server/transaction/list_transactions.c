@@ -42,9 +42,7 @@ static void list_finish(struct coordinator_listing *listing, struct rpc_request 
             response->unknown_state_filters[response->unknown_state_filters_count++] = body->state_filters[i];
         }
     }
-    if (walk->pattern != NULL) {
-        topic_pattern_destroy(walk->pattern);
-    }
+    topic_pattern_destroy(walk->pattern);
     rpc_request_complete(request);
 }
 

@@ -71,19 +71,15 @@ static bool epochs_same(const struct member_assignment *a, const struct member_a
     return true;
 }
 
-static struct member_assignment *pile_take(struct reconcile *reconcile, const struct pile *pile)
-{
-    return assignment_make_sorted(pile->topics, pile->count, &reconcile->arena);
-}
-
 /* Applies the new state and marks the member dirty, unless nothing changes. Returns whether its assigned partitions
  * changed. */
 static bool member_become(struct reconcile *reconcile, enum member_state state, int32_t epoch,
                           const struct pile *assigned, const struct pile *revoking, const struct group_step *step)
 {
     struct consumer_member *member = reconcile->member;
-    struct member_assignment *now = pile_take(reconcile, assigned);
-    struct member_assignment *leaving = revoking != NULL ? pile_take(reconcile, revoking) : NULL;
+    struct member_assignment *now = assignment_make_sorted(assigned->topics, assigned->count, &reconcile->arena);
+    struct member_assignment *leaving =
+        revoking != NULL ? assignment_make_sorted(revoking->topics, revoking->count, &reconcile->arena) : NULL;
     const bool moved = !assignment_same(now, member->assigned);
 
     if (!moved && member->base.state == state && member->base.epoch == epoch && member->base.previous_epoch == epoch &&
@@ -216,10 +212,9 @@ static bool member_shrink(struct reconcile *reconcile, const struct group_step *
 static bool member_holds_back(const struct reconcile *reconcile)
 {
     const struct member_assignment *revoking = reconcile->member->revoking;
-    const struct pile pile = {.topics = revoking != NULL ? (struct assigned_topic *)(uintptr_t)revoking->topics : NULL,
-                              .count = assignment_topic_count(revoking)};
 
-    return still_owned(reconcile->owned, &pile);
+    return reconcile->owned == NULL ||
+           (revoking != NULL && assignment_overlaps(reconcile->owned, revoking->topics, revoking->count));
 }
 
 bool consumer_member_reconcile(struct consumer_group *group, struct consumer_member *member,

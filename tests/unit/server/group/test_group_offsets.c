@@ -249,7 +249,7 @@ static int16_t commit_in_transaction(struct fixture *fixture, struct offset_comm
     topic.partitions = arena_need(&fixture->arena, (size_t)topic.partitions_count, sizeof(*topic.partitions));
     request->topics[0].topic_id = maker_topic_id(fixture->topic);
     list_init(&wait.link);
-    group_coordinator_commit_in(coordinator(fixture), request, PRODUCER, 0, &wait);
+    group_coordinator_commit(coordinator(fixture), request, PRODUCER, 0, &wait);
     world_run(&fixture->box.world);
     return topic.partitions[0].error_code;
 }
