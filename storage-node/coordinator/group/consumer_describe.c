@@ -2,6 +2,7 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
+#include "storage-node/coordinator/runtime/names.h"
 
 /* Values of the response's MemberType field. */
 #define MEMBER_TYPE_CLASSIC 0
@@ -80,10 +81,7 @@ static void show_member(const struct description *description, const struct cons
     row->client_id = arena_copy_string(arena, member->base.client_id);
     row->client_host = arena_copy_string(arena, member->base.client_host);
     row->subscribed_topic_names_count = member->topic_count;
-    row->subscribed_topic_names = arena_need(arena, (size_t)member->topic_count, sizeof(struct string));
-    for (int32_t i = 0; i < member->topic_count; i++) {
-        row->subscribed_topic_names[i] = arena_copy_string(arena, member->topics[i]);
-    }
+    row->subscribed_topic_names = names_copy(member->topics, member->topic_count, arena);
     row->subscribed_topic_regex = arena_copy_string(arena, member->pattern);
     show_current(description, member, &row->assignment);
     show_target(description, member, &row->target_assignment);

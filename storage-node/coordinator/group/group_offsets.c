@@ -2,11 +2,8 @@
 #include "storage-node/coordinator/group/group_offsets.h"
 
 #include "common/base/memory.h"
-
-static bool topic_has_name(const void *value, const void *key)
-{
-    return string_equal(((const struct committed_topic *)value)->name, *(const struct string *)key);
-}
+#include "storage-node/coordinator/runtime/names.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
 
 static bool offset_is_of(const void *value, const void *key)
 {
@@ -34,7 +31,7 @@ static void topic_free(struct group_offsets *offsets, struct committed_topic *to
         memory_free(offset);
     }
     map_deinit(&topic->partitions);
-    memory_free((char *)(uintptr_t)topic->name.data);
+    free_string(topic->name);
     memory_free(topic);
 }
 
@@ -51,7 +48,7 @@ void group_offsets_deinit(struct group_offsets *offsets)
 
 struct committed_topic *group_offsets_topic(const struct group_offsets *offsets, struct string name)
 {
-    return map_find(&offsets->topics, hash_string(name), topic_has_name, &name);
+    return map_find(&offsets->topics, hash_string(name), has_name, &name);
 }
 
 static struct committed_topic *topic_make(struct group_offsets *offsets, struct string name)
@@ -60,7 +57,7 @@ static struct committed_topic *topic_make(struct group_offsets *offsets, struct 
 
     if (topic == NULL) {
         topic = memory_alloc_zero(1, sizeof(*topic));
-        topic->name = (struct string){memory_copy_text(name.data, name.size), name.size};
+        topic->name = own_string(name);
         map_init(&topic->partitions);
         map_insert(&offsets->topics, hash_string(name), topic);
     }

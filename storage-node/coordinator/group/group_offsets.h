@@ -20,7 +20,7 @@ struct committed_offset {
 };
 
 struct committed_topic {
-    struct string name; /* owned */
+    struct string name; /* owned; first, for has_name */
     struct map partitions; /* of struct committed_offset; never empty */
 };
 

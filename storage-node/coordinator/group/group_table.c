@@ -7,16 +7,13 @@
 #include "common/base/memory.h"
 #include "common/env/env.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/runtime/names.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
 
 /* The most memory for decoding one record. A group's metadata is at most as large as a batch. */
 #define RECORD_ARENA_MAX ((size_t)256 * 1024 * 1024)
 
 static const struct group_ops *const EPOCH_KINDS[] = {&CONSUMER_GROUP_OPS, &STREAMS_GROUP_OPS};
-
-static bool group_has_id(const void *value, const void *key)
-{
-    return string_equal(((const struct group *)value)->id, *(const struct string *)key);
-}
 
 void group_table_init(struct group_table *table, const struct classic_limits *limits)
 {
@@ -36,7 +33,7 @@ static void group_free(struct group *group)
     map_deinit(&group->owed_tombstones);
     group->ops->destroy(group->state);
     group_offsets_deinit(&group->offsets);
-    memory_free((char *)(uintptr_t)group->id.data);
+    free_string(group->id);
     memory_free(group);
 }
 
@@ -54,7 +51,7 @@ void group_table_deinit(struct group_table *table)
 
 struct group *group_table_find(const struct group_table *table, struct string id)
 {
-    return map_find(&table->groups, hash_keyed(id.data, id.size), group_has_id, &id);
+    return name_map_find(&table->groups, id);
 }
 
 struct group *group_table_make(struct group_table *table, struct string id, int64_t wall_ms)
@@ -63,14 +60,14 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
 
     if (group == NULL) {
         group = memory_alloc_zero(1, sizeof(*group));
-        group->id = (struct string){memory_copy_text(id.data, id.size), id.size};
+        group->id = own_string(id);
         group->due.place = HEAP_NOWHERE;
         group->membership_ms = -1;
         group->ops = &CLASSIC_GROUP_OPS;
         group->state = classic_group_create(table->limits, wall_ms);
         map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
-        map_insert(&table->groups, hash_keyed(id.data, id.size), group);
+        map_insert(&table->groups, name_hash(id), group);
     }
     return group;
 }
@@ -80,7 +77,7 @@ void group_table_remove(struct group_table *table, struct group *group)
     if (group->due.place != HEAP_NOWHERE) {
         heap_remove(&table->due, &group->due);
     }
-    map_remove(&table->groups, hash_keyed(group->id.data, group->id.size), group);
+    map_remove(&table->groups, name_hash(group->id), group);
     group_free(group);
 }
 

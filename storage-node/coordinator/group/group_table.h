@@ -18,7 +18,7 @@ struct pending_write;
 /* A group of any kind. It starts as an empty classic group, which is also what holds the offsets of clients that do not
  * use group membership. */
 struct group {
-    struct string id; /* owned */
+    struct string id; /* owned; first, for has_name */
     struct heap_node due; /* key: the group's next deadline, in monotonic ms */
     const struct group_ops *ops; /* its kind */
     void *state;                 /* owned: the members and assignments, in the structure of its kind */

@@ -4,11 +4,12 @@
 #include "common/base/memory.h"
 #include "common/wire/reader.h"
 #include "storage-node/coordinator/group/group_table.h"
+#include "storage-node/coordinator/runtime/names.h"
 
 #define KEY_ARENA_MAX 65536
 
 struct pending_group {
-    struct string id;   /* stored in the structure's allocation */
+    struct string id;   /* stored in the structure's allocation; first, for has_name */
     struct list places; /* of struct pending_place; never empty */
 };
 
@@ -42,16 +43,6 @@ static bool producer_is(const void *value, const void *key)
     return ((const struct pending_producer *)value)->id == *(const int64_t *)key;
 }
 
-static bool group_is(const void *value, const void *key)
-{
-    return string_equal(((const struct pending_group *)value)->id, *(const struct string *)key);
-}
-
-static struct pending_group *group_find(const struct pending_offsets *pending, struct string id)
-{
-    return map_find(&pending->groups, hash_keyed(id.data, id.size), group_is, &id);
-}
-
 static bool place_is(const void *value, const void *key)
 {
     const struct pending_place *place = value;
@@ -63,7 +54,7 @@ static bool place_is(const void *value, const void *key)
 
 static uint64_t place_hash(const struct pending_place *place)
 {
-    return hash_keyed(place->group.data, place->group.size) + 31 * hash_keyed(place->topic.data, place->topic.size) +
+    return name_hash(place->group) + 31 * name_hash(place->topic) +
            hash_u64((uint64_t)(uint32_t)place->partition);
 }
 
@@ -90,13 +81,13 @@ void pending_offsets_deinit(struct pending_offsets *pending)
 
 static struct pending_group *group_make(struct pending_offsets *pending, struct string id)
 {
-    struct pending_group *group = group_find(pending, id);
+    struct pending_group *group = name_map_find(&pending->groups, id);
 
     if (group == NULL) {
         group = memory_alloc(sizeof(*group) + id.size);
         group->id = (struct string){memcpy(group + 1, id.data, id.size), id.size};
         list_init(&group->places);
-        map_insert(&pending->groups, hash_keyed(id.data, id.size), group);
+        map_insert(&pending->groups, name_hash(id), group);
     }
     return group;
 }
@@ -133,12 +124,12 @@ static void record_drop(struct pending_offsets *pending, struct pending_record *
     if (!list_empty(&place->records)) {
         return;
     }
-    group = group_find(pending, place->group);
+    group = name_map_find(&pending->groups, place->group);
     map_remove(&pending->places, place_hash(place), place);
     list_remove(&place->link);
     memory_free(place);
     if (list_empty(&group->places)) {
-        map_remove(&pending->groups, hash_keyed(group->id.data, group->id.size), group);
+        map_remove(&pending->groups, name_hash(group->id), group);
         memory_free(group);
     }
 }
@@ -246,13 +237,13 @@ bool pending_offsets_has(const struct pending_offsets *pending, struct string gr
 
 bool pending_offsets_has_group(const struct pending_offsets *pending, struct string group)
 {
-    return group_find(pending, group) != NULL;
+    return name_map_find(&pending->groups, group) != NULL;
 }
 
 bool pending_offsets_each(const struct pending_offsets *pending, struct string group, size_t count_max,
                           void (*each)(void *context, struct string topic, int32_t partition), void *context)
 {
-    const struct pending_group *found = group_find(pending, group);
+    const struct pending_group *found = name_map_find(&pending->groups, group);
     size_t count = 0;
 
     if (found == NULL) {

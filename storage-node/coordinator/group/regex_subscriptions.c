@@ -6,6 +6,7 @@
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
+#include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 #include "storage-node/coordinator/runtime/topic_pattern.h"
 
@@ -16,7 +17,7 @@
 struct matched_pattern {
     struct string text; /* owned */
     int32_t count;
-    struct string *topics; /* the array is owned; the names are borrowed from the job's image */
+    struct string *topics; /* sorted; the array is owned, the names are borrowed from the job's image */
     char problem[PROBLEM_MAX]; /* the compile error; empty if the pattern is valid */
 };
 
@@ -69,16 +70,6 @@ static void job_work(struct env_job *job)
 
 /* --- on the loop --- */
 
-static bool same_topics(const struct consumer_pattern *pattern, const struct matched_pattern *matched)
-{
-    bool same = pattern->resolved && pattern->topic_count == matched->count;
-
-    for (int32_t i = 0; same && i < matched->count; i++) {
-        same = string_equal(pattern->topics[i], matched->topics[i]); /* both are sorted */
-    }
-    return same;
-}
-
 bool group_patterns_take(const struct pattern_job *job, struct consumer_group *group, int64_t wall_ms)
 {
     bool changed = false;
@@ -95,7 +86,7 @@ bool group_patterns_take(const struct pattern_job *job, struct consumer_group *g
         if (matched->problem[0] != '\0') {
             continue;
         }
-        if (!same_topics(pattern, matched)) {
+        if (!pattern->resolved || !names_same(pattern->topics, pattern->topic_count, matched->topics, matched->count)) {
             consumer_pattern_set_topics(group, pattern, matched->topics, matched->count);
             changed = changed || pattern->members > 0;
             pattern->changed = true;

@@ -1,18 +1,9 @@
 /* StreamsGroupDescribe at the coordinator: a streams group's topology, members and tasks. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
+#include "storage-node/coordinator/runtime/names.h"
 
 #include "wire/streams_group_describe.h"
-
-static struct string *copy_names(const struct string *names, int32_t count, struct arena *arena)
-{
-    struct string *copy = arena_need(arena, (size_t)count, sizeof(*copy));
-
-    for (int32_t i = 0; i < count; i++) {
-        copy[i] = arena_copy_string(arena, names[i]);
-    }
-    return copy;
-}
 
 static struct streams_group_describe_response_groups_topology_subtopologies_state_changelog_topics *
 show_topics(const struct streams_group_topology_value_subtopologies_state_changelog_topics *topics, int32_t count,
@@ -50,10 +41,10 @@ show_topology(const struct streams_group_topology_value *topology, struct arena 
 
         row->subtopology_id = arena_copy_string(arena, part->subtopology_id);
         row->source_topics_count = part->source_topics_count;
-        row->source_topics = copy_names(part->source_topics, part->source_topics_count, arena);
+        row->source_topics = names_copy(part->source_topics, part->source_topics_count, arena);
         row->repartition_sink_topics_count = part->repartition_sink_topics_count;
         row->repartition_sink_topics =
-            copy_names(part->repartition_sink_topics, part->repartition_sink_topics_count, arena);
+            names_copy(part->repartition_sink_topics, part->repartition_sink_topics_count, arena);
         row->state_changelog_topics_count = part->state_changelog_topics_count;
         row->state_changelog_topics =
             show_topics(part->state_changelog_topics, part->state_changelog_topics_count, arena);

@@ -1,6 +1,6 @@
 # Runs a coordinator's state machine on a partition of an internal topic.
 millrace_library(coordinator_runtime
-    SOURCES coordinator.c coordinator_load.c owned_string.c
+    SOURCES coordinator.c coordinator_load.c names.c owned_string.c
     LINK replica wire batch env trace base)
 target_link_libraries(coordinator_runtime PUBLIC topic_pattern)
 

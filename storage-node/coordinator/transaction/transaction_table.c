@@ -5,16 +5,12 @@
 #include "common/env/env.h"
 #include "common/wire/reader.h"
 #include "common/wire/writer.h"
+#include "storage-node/coordinator/runtime/names.h"
 
 /* Memory limit for decoding one record. A transaction may have a hundred thousand partitions. */
 #define RECORD_ARENA_MAX ((size_t)64 * 1024 * 1024)
 #define KEY_VERSION 0
 #define VALUE_VERSION 1
-
-static bool transaction_has_id(const void *value, const void *key)
-{
-    return string_equal(((const struct transaction *)value)->id, *(const struct string *)key);
-}
 
 void transaction_table_init(struct transaction_table *table, int64_t wall_ms)
 {
@@ -26,7 +22,7 @@ void transaction_table_init(struct transaction_table *table, int64_t wall_ms)
 
 static void transaction_free(struct transaction *transaction)
 {
-    memory_free((char *)(uintptr_t)transaction->id.data);
+    free_string(transaction->id);
     memory_free(transaction->memory);
     free_string(transaction->client);
     memory_free(transaction);
@@ -46,21 +42,21 @@ void transaction_table_deinit(struct transaction_table *table)
 
 struct transaction *transaction_table_find(const struct transaction_table *table, struct string id)
 {
-    return map_find(&table->transactions, hash_keyed(id.data, id.size), transaction_has_id, &id);
+    return name_map_find(&table->transactions, id);
 }
 
 struct transaction *transaction_table_make(struct transaction_table *table, struct string id)
 {
     struct transaction *transaction = memory_alloc_zero(1, sizeof(*transaction));
 
-    transaction->id = (struct string){memory_copy_text(id.data, id.size), id.size};
+    transaction->id = own_string(id);
     transaction->due.place = HEAP_NOWHERE;
     transaction->view.busy = true;
     transaction->view.last_epoch = -1;
     transaction_log_value_init(&transaction->view.value);
     transaction->view.value.producer_id = -1; /* until its first record is replayed */
     list_init(&transaction->ending);
-    map_insert(&table->transactions, hash_keyed(id.data, id.size), transaction);
+    map_insert(&table->transactions, name_hash(id), transaction);
     return transaction;
 }
 
@@ -70,7 +66,7 @@ void transaction_table_remove(struct transaction_table *table, struct transactio
         heap_remove(&table->due, &transaction->due);
     }
     list_remove(&transaction->ending);
-    map_remove(&table->transactions, hash_keyed(transaction->id.data, transaction->id.size), transaction);
+    map_remove(&table->transactions, name_hash(transaction->id), transaction);
     transaction_free(transaction);
 }
 

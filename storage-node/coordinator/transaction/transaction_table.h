@@ -12,7 +12,7 @@
 #include "storage-node/coordinator/transaction/transaction_rules.h"
 
 struct transaction {
-    struct string id; /* owned */
+    struct string id; /* owned; first, for has_name */
     struct transaction_view view;
     int64_t offset;       /* of the record that view.value comes from */
     void *memory;         /* holds the partitions that view.value points to */

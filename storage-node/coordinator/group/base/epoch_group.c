@@ -1,9 +1,9 @@
 /* The members, epochs and timeouts of an epoch-based group. See epoch_group.h. */
 #include "storage-node/coordinator/group/base/epoch_group.h"
 
-#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 void epoch_group_init(struct epoch_group *group, const struct epoch_kind *kind)
@@ -67,17 +67,16 @@ static bool member_has_id(const void *value, const void *key)
     return string_equal(((const struct epoch_member *)value)->id, *(const struct string *)key);
 }
 
-/* The hash is keyed because clients choose ids, and could otherwise force collisions. */
 void *epoch_member_find(const struct epoch_group *group, struct string id)
 {
-    return map_find(&group->by_id, hash_keyed(id.data, id.size), member_has_id, &id);
+    return map_find(&group->by_id, name_hash(id), member_has_id, &id);
 }
 
 static void member_link(struct epoch_member *member, struct string id)
 {
     member->id = own_string(id);
     list_append(&member->group->members, &member->link);
-    map_insert(&member->group->by_id, hash_keyed(id.data, id.size), member);
+    map_insert(&member->group->by_id, name_hash(id), member);
     member->group->member_count++;
 }
 
@@ -86,7 +85,7 @@ static void member_unlink(struct epoch_member *member)
 {
     struct departed_member *departed = memory_alloc(sizeof(*departed));
 
-    map_remove(&member->group->by_id, hash_keyed(member->id.data, member->id.size), member);
+    map_remove(&member->group->by_id, name_hash(member->id), member);
     list_remove(&member->link);
     member->group->member_count--;
     departed->id = member->id;

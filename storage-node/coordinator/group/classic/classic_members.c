@@ -3,21 +3,16 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 /* Counts the members that support a protocol. */
 struct protocol_support {
-    struct string name; /* owned */
+    struct string name; /* owned; first, for has_name */
     int32_t count;
     int32_t votes;                     /* scratch for classic_group_choose_protocol */
     const struct classic_member *last; /* the member counted last, so that a name it repeats counts once */
 };
-
-/* The hash is keyed because clients choose ids and names, and could otherwise force collisions. */
-static uint64_t name_hash(struct string name)
-{
-    return hash_keyed(name.data, name.size);
-}
 
 static bool member_has_id(const void *value, const void *key)
 {
@@ -27,11 +22,6 @@ static bool member_has_id(const void *value, const void *key)
 static bool member_has_instance(const void *value, const void *key)
 {
     return string_equal(((const struct classic_member *)value)->instance_id, *(const struct string *)key);
-}
-
-static bool support_has_name(const void *value, const void *key)
-{
-    return string_equal(((const struct protocol_support *)value)->name, *(const struct string *)key);
 }
 
 struct classic_member *classic_member_find(const struct classic_group *group, struct string id)
@@ -46,15 +36,10 @@ struct classic_member *classic_member_find_static(const struct classic_group *gr
 
 /* --- protocols --- */
 
-static struct protocol_support *support_find(const struct classic_group *group, struct string name)
-{
-    return map_find(&group->support, name_hash(name), support_has_name, &name);
-}
-
 /* Returns false if the member has already listed the protocol. */
 static bool support_add(struct classic_group *group, const struct classic_member *member, struct string name)
 {
-    struct protocol_support *support = support_find(group, name);
+    struct protocol_support *support = name_map_find(&group->support, name);
 
     if (support == NULL) {
         support = memory_alloc_zero(1, sizeof(*support));
@@ -72,7 +57,7 @@ static bool support_add(struct classic_group *group, const struct classic_member
 static void member_drop_protocols(struct classic_group *group, struct classic_member *member)
 {
     for (int32_t i = 0; i < member->protocol_count; i++) {
-        struct protocol_support *support = support_find(group, member->protocols[i].name);
+        struct protocol_support *support = name_map_find(&group->support, member->protocols[i].name);
 
         ASSERT(support != NULL);
         support->last = NULL;
@@ -128,7 +113,7 @@ bool classic_group_supports(const struct classic_group *group, const struct join
         return false;
     }
     for (int32_t i = 0; i < request->protocols_count; i++) {
-        const struct protocol_support *support = support_find(group, request->protocols[i].name);
+        const struct protocol_support *support = name_map_find(&group->support, request->protocols[i].name);
 
         if ((support != NULL ? support->count : 0) == group->member_count) {
             return true;
@@ -151,7 +136,7 @@ struct string classic_group_choose_protocol(const struct classic_group *group)
         const struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
 
         for (int32_t i = 0; i < member->protocol_count; i++) {
-            support = support_find(group, member->protocols[i].name);
+            support = name_map_find(&group->support, member->protocols[i].name);
             if (support->count == group->member_count) {
                 support->votes++;
                 best = best == NULL || support->votes > best->votes ? support : best;

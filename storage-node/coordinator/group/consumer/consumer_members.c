@@ -5,29 +5,18 @@
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
+#include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
-
-#include <stdlib.h>
-
-/* The hash is keyed because clients choose ids and names, and could otherwise force collisions. */
-static uint64_t name_hash(struct string name)
-{
-    return hash_keyed(name.data, name.size);
-}
 
 /* --- names --- */
 
-static int name_compare(const void *left, const void *right)
-{
-    return string_compare(*(const struct string *)left, *(const struct string *)right);
-}
-
-struct string *consumer_names_make(const struct string *names, int32_t *count)
+/* Copies the names, sorted and distinct, into one allocation for memory_free, and updates `*count`. NULL if there are
+ * none. */
+static struct string *consumer_names_make(const struct string *names, int32_t *count)
 {
     size_t size = (size_t)*count * sizeof(*names);
     struct string *copy;
     char *at;
-    int32_t kept = 0;
 
     if (*count <= 0) {
         *count = 0;
@@ -45,44 +34,15 @@ struct string *consumer_names_make(const struct string *names, int32_t *count)
         copy[i] = (struct string){at, names[i].size};
         at += names[i].size;
     }
-    qsort(copy, (size_t)*count, sizeof(*copy), name_compare);
-    for (int32_t i = 0; i < *count; i++) {
-        if (kept == 0 || !string_equal(copy[kept - 1], copy[i])) {
-            copy[kept++] = copy[i];
-        }
-    }
-    *count = kept;
+    *count = names_sort(copy, *count);
     return copy;
-}
-
-static bool names_same(const struct string *a, int32_t a_count, const struct string *b, int32_t b_count)
-{
-    if (a_count != b_count) {
-        return false;
-    }
-    for (int32_t i = 0; i < a_count; i++) {
-        if (!string_equal(a[i], b[i])) {
-            return false;
-        }
-    }
-    return true;
-}
-
-static bool names_have(const struct string *names, int32_t count, struct string name)
-{
-    return count > 0 && bsearch(&name, names, (size_t)count, sizeof(*names), name_compare) != NULL;
 }
 
 /* --- subscriptions --- */
 
-static bool read_topic_is(const void *value, const void *key)
-{
-    return string_equal(((const struct read_topic *)value)->name, *(const struct string *)key);
-}
-
 static void reads_count(struct consumer_group *group, struct string name, int32_t by_name, int32_t by_pattern)
 {
-    struct read_topic *topic = map_find(&group->reads, name_hash(name), read_topic_is, &name);
+    struct read_topic *topic = name_map_find(&group->reads, name);
 
     if (topic == NULL) {
         topic = memory_alloc_zero(1, sizeof(*topic));
@@ -102,7 +62,7 @@ bool consumer_group_reads(const void *state, struct string topic)
 {
     const struct consumer_group *group = state;
 
-    return map_find(&group->reads, name_hash(topic), read_topic_is, &topic) != NULL;
+    return name_map_find(&group->reads, topic) != NULL;
 }
 
 /* The first pattern that a member uses, or NULL. */

@@ -7,7 +7,7 @@
 #include "storage-node/coordinator/group/consumer/consumer_group.h"
 
 struct read_topic {
-    struct string name;  /* owned */
+    struct string name;  /* owned; first, for has_name */
     int32_t by_name;     /* members that subscribe to it by name */
     int32_t by_pattern;  /* patterns in use that match it */
 };
@@ -71,9 +71,5 @@ bool consumer_member_reconcile(struct consumer_group *group, struct consumer_mem
  * target if needed, then reconciles the member. Returns whether its assigned partitions changed. */
 bool consumer_group_advance(struct consumer_group *group, struct consumer_member *member, bool fresh, bool replaced,
                             bool reads_other, const struct member_assignment *owned, const struct group_step *step);
-
-/* Copies the names, sorted and distinct, into one allocation for memory_free, and updates `*count`. NULL if there are
- * none. */
-struct string *consumer_names_make(const struct string *names, int32_t *count);
 
 #endif

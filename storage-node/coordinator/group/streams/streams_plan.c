@@ -5,13 +5,14 @@
 #include "common/base/map.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/runtime/names.h"
 
 /* The most topic names in a status message. */
 #define NAMES_SHOWN 3
 
 /* A repartition topic. */
 struct planned {
-    struct string name;
+    struct string name; /* first, for has_name */
     int32_t partitions; /* 0: not known yet */
     bool fixed;         /* the application specified the partition count */
 };
@@ -23,14 +24,9 @@ struct planning {
     struct map topics; /* of struct planned */
 };
 
-static bool planned_is(const void *value, const void *key)
-{
-    return string_equal(((const struct planned *)value)->name, *(const struct string *)key);
-}
-
 static struct planned *planned_find(const struct planning *planning, struct string name)
 {
-    return map_find(&planning->topics, hash_keyed(name.data, name.size), planned_is, &name);
+    return name_map_find(&planning->topics, name);
 }
 
 /* Records why tasks cannot be assigned. Always returns false, for the caller to pass on. */
@@ -89,7 +85,7 @@ static void gather_topics(struct planning *planning)
                 *planned = (struct planned){.name = name,
                                             .partitions = part->repartition_source_topics[k].partitions,
                                             .fixed = part->repartition_source_topics[k].partitions > 0};
-                map_insert(&planning->topics, hash_keyed(name.data, name.size), planned);
+                map_insert(&planning->topics, name_hash(name), planned);
             }
         }
     }
