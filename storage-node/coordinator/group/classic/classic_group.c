@@ -357,16 +357,8 @@ static bool classic_subscribes(const void *state, struct string topic)
     LIST_EACH(link, &group->members)
     {
         const struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
-        struct bytes rest = classic_member_metadata(member, group->protocol);
-        struct string name;
-        int32_t left = -1;
 
-        while (subscription_next(&rest, &left, &name)) {
-            if (string_equal(name, topic)) {
-                return true;
-            }
-        }
-        if (left < 0) {
+        if (subscription_has_topic(classic_member_metadata(member, group->protocol), topic)) {
             return true;
         }
     }

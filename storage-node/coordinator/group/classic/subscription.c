@@ -2,97 +2,57 @@
  * their names, each prefixed with its length (int16). */
 #include "storage-node/coordinator/group/classic/subscription.h"
 
-#include "common/base/endian.h"
 #include "common/base/memory.h"
+#include "common/wire/reader.h"
+#include "storage-node/coordinator/runtime/names.h"
 
-#include <stdlib.h>
-
-static bool take(struct bytes *rest, size_t size, const uint8_t **at)
+/* Positions `reader` at the first topic, and returns the number of topics. */
+static int32_t read_topic_count(struct reader *reader, struct bytes metadata)
 {
-    if (rest->size < size) {
-        return false;
-    }
-    *at = rest->data;
-    rest->data += size;
-    rest->size -= size;
-    return true;
+    reader_init(reader, metadata, NULL);
+    (void)read_int16(reader);
+    return read_array_count(reader, false, false, sizeof(int16_t), INT32_MAX);
 }
 
-bool subscription_next(struct bytes *rest, int32_t *left, struct string *topic)
+bool subscription_has_topic(struct bytes metadata, struct string topic)
 {
-    const uint8_t *at;
-    int16_t size;
+    struct reader reader;
+    const int32_t count = read_topic_count(&reader, metadata);
 
-    if (*left < 0) {
-        if (!take(rest, 6, &at) || load_i32(at + 2) < 0) {
-            return false;
+    for (int32_t i = 0; i < count && reader_ok(&reader); i++) {
+        if (string_equal(read_string(&reader, false), topic)) {
+            return true;
         }
-        *left = load_i32(at + 2);
     }
-    if (*left == 0) {
-        return false;
-    }
-    if (!take(rest, 2, &at)) {
-        *left = -1;
-        return false;
-    }
-    size = (int16_t)(at[0] << 8 | at[1]);
-    if (size < 0 || !take(rest, (size_t)size, &at)) {
-        *left = -1;
-        return false;
-    }
-    *topic = (struct string){(const char *)at, (size_t)size};
-    (*left)--;
-    return true;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return string_compare(*(const struct string *)a, *(const struct string *)b);
+    return !reader_ok(&reader);
 }
 
 /* The distinct topics in ascending order; free with memory_free. NULL if the metadata is malformed. */
-static struct string *sorted_topics(struct bytes metadata, size_t *count)
+static struct string *sorted_topics(struct bytes metadata, int32_t *count)
 {
-    struct bytes rest = metadata;
-    struct string *topics;
-    struct string topic;
-    int32_t left = -1;
-    size_t all = 0;
+    struct reader reader;
+    const int32_t listed = read_topic_count(&reader, metadata);
+    struct string *topics = memory_alloc_zero((size_t)listed + 1, sizeof(*topics));
 
-    while (subscription_next(&rest, &left, &topic)) {
-        all++;
+    for (int32_t i = 0; i < listed && reader_ok(&reader); i++) {
+        topics[i] = read_string(&reader, false);
     }
-    if (left < 0) {
+    if (!reader_ok(&reader)) {
+        memory_free(topics);
         return NULL;
     }
-    topics = memory_alloc_zero(all + 1, sizeof(*topics));
-    left = -1;
-    for (size_t i = 0; i < all; i++) {
-        (void)subscription_next(&metadata, &left, &topics[i]);
-    }
-    qsort(topics, all, sizeof(*topics), compare_names);
-    *count = 0;
-    for (size_t i = 0; i < all; i++) {
-        if (i == 0 || !string_equal(topics[i], topics[*count - 1])) {
-            topics[(*count)++] = topics[i];
-        }
-    }
+    *count = names_sort(topics, listed);
     return topics;
 }
 
 bool subscription_same_topics(struct bytes a, struct bytes b)
 {
-    size_t a_count = 0;
-    size_t b_count = 0;
+    int32_t a_count = 0;
+    int32_t b_count = 0;
     struct string *a_topics = sorted_topics(a, &a_count);
     struct string *b_topics = sorted_topics(b, &b_count);
-    const bool understood = a_topics != NULL && b_topics != NULL;
-    bool same = !understood || a_count == b_count;
+    const bool same = a_topics == NULL || b_topics == NULL || names_same(a_topics, a_count, b_topics, b_count);
 
-    for (size_t i = 0; understood && same && i < a_count; i++) {
-        same = string_equal(a_topics[i], b_topics[i]);
-    }
     memory_free(a_topics);
     memory_free(b_topics);
     return same;

@@ -8,9 +8,8 @@
 /* The protocol type of consumers. */
 #define SUBSCRIPTION_CONSUMER "consumer"
 
-/* Iterates over the topics. Start with `*rest` set to the member's metadata and `*left` to -1. `*topic` is borrowed
- * from the metadata. Returns false at the end, with `*left` 0, or if the metadata is malformed, with `*left` -1. */
-bool subscription_next(struct bytes *rest, int32_t *left, struct string *topic);
+/* Whether a member's metadata names the topic. True if it is malformed. */
+bool subscription_has_topic(struct bytes metadata, struct string topic);
 /* Whether two members' metadata name the same set of topics, in any order. True if either is malformed. */
 bool subscription_same_topics(struct bytes a, struct bytes b);
 
