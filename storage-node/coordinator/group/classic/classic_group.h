@@ -49,11 +49,6 @@ struct classic_limits {
     int32_t session_timeout_max_ms;
 };
 
-struct classic_protocol {
-    struct string name;
-    struct bytes metadata;
-};
-
 struct classic_member {
     struct list link;          /* in the group's `members`, in join order, or in its `pending` */
     struct string id;          /* owned, like all strings here */
@@ -63,7 +58,7 @@ struct classic_member {
     int32_t session_timeout_ms;
     int32_t rebalance_timeout_ms;
     int32_t protocol_count;
-    struct classic_protocol *protocols; /* in order of preference; one allocation with the names and metadata */
+    struct join_group_request_protocols *protocols; /* in order of preference; from classic_protocols_copy */
     struct bytes assignment;            /* owned */
     struct bytes proposed;              /* owned: the leader's new assignment, until its write is committed */
     struct group_wait *joining;         /* the waiting JoinGroup, or NULL; `syncing` is the waiting SyncGroup */

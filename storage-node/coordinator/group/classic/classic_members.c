@@ -73,34 +73,43 @@ static void member_drop_protocols(struct classic_group *group, struct classic_me
     member->protocol_count = 0;
 }
 
-static void member_take_protocols(struct classic_group *group, struct classic_member *member,
-                                  const struct join_group_request *request)
+struct join_group_request_protocols *classic_protocols_copy(const struct join_group_request_protocols *protocols,
+                                                            int32_t count)
 {
-    size_t size = (size_t)request->protocols_count * sizeof(*member->protocols);
+    size_t size = (size_t)count * sizeof(*protocols);
+    struct join_group_request_protocols *copy;
     uint8_t *at;
 
-    member_drop_protocols(group, member);
-    for (int32_t i = 0; i < request->protocols_count; i++) {
-        size += request->protocols[i].name.size + request->protocols[i].metadata.size;
+    for (int32_t i = 0; i < count; i++) {
+        size += protocols[i].name.size + protocols[i].metadata.size;
     }
-    member->protocols = memory_alloc(size);
-    at = (uint8_t *)(member->protocols + request->protocols_count);
-    for (int32_t i = 0; i < request->protocols_count; i++) {
-        const struct join_group_request_protocols *protocol = &request->protocols[i];
+    copy = memory_alloc(size);
+    at = (uint8_t *)(copy + count);
+    for (int32_t i = 0; i < count; i++) {
+        const struct join_group_request_protocols *protocol = &protocols[i];
 
-        if (!support_add(group, member, protocol->name)) {
-            continue;
-        }
         if (protocol->name.size > 0) {
             memcpy(at, protocol->name.data, protocol->name.size);
         }
         if (protocol->metadata.size > 0) {
             memcpy(at + protocol->name.size, protocol->metadata.data, protocol->metadata.size);
         }
-        member->protocols[member->protocol_count++] =
-            (struct classic_protocol){.name = {(const char *)at, protocol->name.size},
-                                      .metadata = {at + protocol->name.size, protocol->metadata.size}};
+        copy[i].name = (struct string){(const char *)at, protocol->name.size};
+        copy[i].metadata = bytes_of(at + protocol->name.size, protocol->metadata.size);
         at += protocol->name.size + protocol->metadata.size;
+    }
+    return copy;
+}
+
+static void member_take_protocols(struct classic_group *group, struct classic_member *member,
+                                  const struct join_group_request *request)
+{
+    member_drop_protocols(group, member);
+    member->protocols = classic_protocols_copy(request->protocols, request->protocols_count);
+    for (int32_t i = 0; i < request->protocols_count; i++) {
+        if (support_add(group, member, request->protocols[i].name)) {
+            member->protocols[member->protocol_count++] = member->protocols[i];
+        }
     }
 }
 
@@ -164,7 +173,7 @@ bool classic_member_matches(const struct classic_member *member, const struct jo
         return false;
     }
     for (int32_t i = 0; i < member->protocol_count; i++) {
-        const struct classic_protocol *own = &member->protocols[i];
+        const struct join_group_request_protocols *own = &member->protocols[i];
         const struct join_group_request_protocols *other = &request->protocols[i];
 
         if (!string_equal(own->name, other->name) || own->metadata.size != other->metadata.size ||

@@ -24,6 +24,9 @@ void classic_member_rename(struct classic_group *group, struct classic_member *m
 void classic_member_remove(struct classic_group *group, struct classic_member *member);
 void classic_member_set_assignment(struct bytes *assignment, struct bytes value);
 
+/* Copies the protocols, with their names and metadata, into one allocation for memory_free. */
+struct join_group_request_protocols *classic_protocols_copy(const struct join_group_request_protocols *protocols,
+                                                            int32_t count);
 /* Whether the request lists the member's protocols, in the same order and with the same metadata. */
 bool classic_member_matches(const struct classic_member *member, const struct join_group_request *request);
 /* The member's metadata for the protocol, borrowed; empty if it does not support the protocol. */

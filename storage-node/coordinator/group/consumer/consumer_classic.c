@@ -1,7 +1,6 @@
 /* The classic protocol's requests in a consumer group, and the conversion between the two kinds of group. */
 #include "storage-node/coordinator/group/consumer/consumer_classic.h"
 
-#include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/classic/consumer_protocol.h"
@@ -10,36 +9,9 @@
 /* From this version of JoinGroup on, a new dynamic member first gets an id and rejoins with it (KIP-394). */
 #define ID_FIRST_VERSION 4
 
-struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
-                                               int32_t count)
-{
-    size_t size = sizeof(struct classic_metadata) + (size_t)count * sizeof(*protocols);
-    struct classic_metadata *words;
-    char *at;
-
-    for (int32_t i = 0; i < count; i++) {
-        size += protocols[i].name.size + protocols[i].metadata.size;
-    }
-    words = memory_alloc(size);
-    words->session_timeout_ms = session_timeout_ms;
-    words->protocol_count = count;
-    at = (char *)(words->protocols + count);
-    for (int32_t i = 0; i < count; i++) {
-        const struct classic_protocol *from = &protocols[i];
-
-        words->protocols[i] = (struct classic_protocol){
-            .name = {at, from->name.size}, .metadata = {(uint8_t *)at + from->name.size, from->metadata.size}};
-        memcpy(at, from->name.size > 0 ? from->name.data : "", from->name.size);
-        memcpy(at + from->name.size, from->metadata.size > 0 ? (const char *)from->metadata.data : "",
-               from->metadata.size);
-        at += from->name.size + from->metadata.size;
-    }
-    return words;
-}
-
 static void renew_session(struct consumer_member *member, const struct group_step *step)
 {
-    epoch_member_renew_session(&member->base, member->classic->session_timeout_ms, step->now_ms);
+    epoch_member_renew_session(&member->base, member->classic_session_timeout_ms, step->now_ms);
 }
 
 /* --- JoinGroup --- */
@@ -80,16 +52,12 @@ static struct consumer_member *find_joining(struct consumer_group *group, const 
 
 static bool update_joining(struct consumer_group *group, struct consumer_member *member,
                            const struct join_group_request *request, const struct group_client *client,
-                           const struct classic_subscription *subscription, struct arena *arena)
+                           const struct classic_subscription *subscription)
 {
-    struct classic_protocol *protocols = arena_need(arena, (size_t)request->protocols_count, sizeof(*protocols));
     bool reads_other;
 
-    for (int32_t i = 0; i < request->protocols_count; i++) {
-        protocols[i] = (struct classic_protocol){request->protocols[i].name, request->protocols[i].metadata};
-    }
-    consumer_member_set_classic(group, member,
-                     classic_metadata_make(request->session_timeout_ms, protocols, request->protocols_count));
+    consumer_member_set_classic(group, member, request->protocols, request->protocols_count,
+                                request->session_timeout_ms);
     (void)consumer_member_set_instance(group, member, request->group_instance_id);
     (void)epoch_member_set_client(&member->base, subscription->rack_id, client->id, client->host);
     member->base.rebalance_timeout_ms =
@@ -131,7 +99,7 @@ void consumer_group_join_classic(void *state, const struct join_group_request *r
         classic_refuse_join(wait, request->member_id, error, step);
         return;
     }
-    reads_other = update_joining(group, member, request, client, &subscription, wait->arena);
+    reads_other = update_joining(group, member, request, client, &subscription);
     (void)consumer_group_advance(group, member, fresh, false, reads_other, subscription.owned, step);
     renew_session(member, step);
     epoch_member_start_rebalance_timeout(&member->base, step->now_ms); /* SyncGroup must follow */
@@ -176,10 +144,9 @@ void consumer_group_sync_classic(void *state, const struct sync_group_request *r
         response->error_code = ERROR_REBALANCE_IN_PROGRESS;
     }
     if (response->error_code == ERROR_NONE) {
-        (void)classic_subscription_read(member->classic->protocols[0].metadata, step->image, wait->arena,
-                                        &subscription);
+        (void)classic_subscription_read(member->classic[0].metadata, step->image, wait->arena, &subscription);
         response->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
-        response->protocol_name = arena_copy_string(wait->arena, member->classic->protocols[0].name);
+        response->protocol_name = arena_copy_string(wait->arena, member->classic[0].name);
         response->assignment =
             classic_assignment_write(member->assigned, subscription.version, step->image, wait->arena);
         member->base.revoke_ms = GROUP_NEVER;
@@ -278,16 +245,12 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
         return false;
     }
     for (int32_t i = 0; i < assigned->count; i++) {
-        int32_t *epochs = arena_need(arena, (size_t)assigned->topics[i].count, sizeof(*epochs));
+        struct assigned_topic *topic = (struct assigned_topic *)(uintptr_t)&assigned->topics[i];
 
-        for (int32_t k = 0; k < assigned->topics[i].count; k++) {
-            epochs[k] = classic->generation;
-        }
-        ((struct assigned_topic *)(uintptr_t)&assigned->topics[i])->epochs = epochs;
+        assigned_topic_complete(topic, 0, classic->generation, arena);
     }
     member = epoch_member_need(&group->base, from->id);
-    consumer_member_set_classic(group, member,
-                     classic_metadata_make(from->session_timeout_ms, from->protocols, from->protocol_count));
+    consumer_member_set_classic(group, member, from->protocols, from->protocol_count, from->session_timeout_ms);
     (void)consumer_member_set_instance(group, member, from->instance_id);
     (void)epoch_member_set_client(&member->base, subscription.rack_id, from->client_id, from->client_host);
     (void)consumer_member_set_topics(group, member, subscription.topics, subscription.topic_count);
@@ -333,7 +296,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
     group_metadata_value_init(value);
     value->protocol_type = STRING(SUBSCRIPTION_CONSUMER);
     value->generation = group->base.assignment_epoch; /* the epoch of reconciled members, so they can still commit */
-    value->protocol = arena_copy_string(arena, first->classic->protocols[0].name);
+    value->protocol = arena_copy_string(arena, first->classic[0].name);
     /* The group needs a rebalance: the partitions of the member that left have no owner, and no member knows that it
      * leads and must watch the topics. A record without a leader makes a coordinator that loads it rebalance too. */
     value->leader = STRING_NULL;
@@ -342,7 +305,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
     LIST_EACH(link, &group->base.members)
     {
         const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
-        const struct classic_protocol *protocol = &member->classic->protocols[0];
+        const struct join_group_request_protocols *protocol = &member->classic[0];
         const struct string words = {(const char *)protocol->metadata.data, protocol->metadata.size};
         struct classic_subscription subscription;
 
@@ -353,7 +316,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
             .client_id = arena_copy_string(arena, member->base.client_id),
             .client_host = arena_copy_string(arena, member->base.client_host),
             .rebalance_timeout = member->base.rebalance_timeout_ms,
-            .session_timeout = member->classic->session_timeout_ms,
+            .session_timeout = member->classic_session_timeout_ms,
             .subscription = bytes_of_string(arena_copy_string(arena, words)),
             .assignment = classic_assignment_write(member->assigned, subscription.version, step->image, arena),
         };

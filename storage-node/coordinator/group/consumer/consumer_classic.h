@@ -6,16 +6,6 @@
 
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 
-/* What a classic member sent in its JoinGroup. classic_metadata_make copies it; free with memory_free. */
-struct classic_metadata {
-    int32_t session_timeout_ms;
-    int32_t protocol_count;
-    struct classic_protocol protocols[]; /* the names and metadata follow in the same allocation */
-};
-
-struct classic_metadata *classic_metadata_make(int32_t session_timeout_ms, const struct classic_protocol *protocols,
-                                               int32_t count);
-
 /* Operations of struct group_ops; `state` is a struct consumer_group. `wait` is always added to step->answered. */
 void consumer_group_join_classic(void *state, const struct join_group_request *request,
                                  const struct group_client *client, struct group_wait *wait, struct group_step *step);

@@ -194,7 +194,7 @@ static bool beat_update_member(const struct beat *beat, bool *reads_other)
         changed |= consumer_member_set_assignor(group, member, request->server_assignor);
     }
     if (member->classic != NULL) {
-        consumer_member_set_classic(group, member, NULL);
+        consumer_member_set_classic(group, member, NULL, 0, 0);
         changed = true;
     }
     *reads_other = false;
@@ -354,7 +354,7 @@ static void begin(void *state, const struct group_step *step)
     {
         struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
         const int32_t timeout_ms =
-            member->classic != NULL ? member->classic->session_timeout_ms : step->consumer->session_timeout_ms;
+            member->classic != NULL ? member->classic_session_timeout_ms : step->consumer->session_timeout_ms;
 
         epoch_member_renew_session(&member->base, timeout_ms, step->now_ms);
     }

@@ -35,8 +35,6 @@ struct consumer_limits {
     enum consumer_assignor assignor; /* the default, used if no member requests one */
 };
 
-struct classic_metadata;
-
 struct consumer_member {
     struct epoch_member base;
     struct string instance_id; /* owned, like all strings and assignments here; null: a dynamic member */
@@ -44,7 +42,9 @@ struct consumer_member {
     struct string *topics; /* subscribed by name; sorted and distinct; one allocation */
     struct string pattern; /* the subscribed regular expression; null or empty: none */
     struct string assignor;
-    struct classic_metadata *classic; /* owned; NULL: the member uses the consumer protocol */
+    struct join_group_request_protocols *classic; /* from its JoinGroup; NULL: the member uses the consumer protocol */
+    int32_t classic_protocol_count;
+    int32_t classic_session_timeout_ms;
     struct member_assignment *assigned; /* sorted, like `revoking` */
     struct member_assignment *revoking;
     struct member_assignment *target;   /* not sorted: in the order of Kafka's record */

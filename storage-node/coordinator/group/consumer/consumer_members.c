@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
+#include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 #include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
@@ -331,11 +332,16 @@ bool consumer_member_set_instance(struct consumer_group *group, struct consumer_
 }
 
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
-                                 struct classic_metadata *classic)
+                                 const struct join_group_request_protocols *protocols, int32_t count,
+                                 int32_t session_timeout_ms)
 {
+    struct join_group_request_protocols *classic = count > 0 ? classic_protocols_copy(protocols, count) : NULL;
+
     group->classic_count += (classic != NULL ? 1 : 0) - (member->classic != NULL ? 1 : 0);
     memory_free(member->classic);
     member->classic = classic;
+    member->classic_protocol_count = count;
+    member->classic_session_timeout_ms = session_timeout_ms;
     member->base.stale_error = classic != NULL ? ERROR_ILLEGAL_GENERATION : ERROR_STALE_MEMBER_EPOCH;
 }
 
@@ -348,7 +354,7 @@ static void release_member(struct epoch_member *base)
     (void)consumer_member_set_pattern(group, member, STRING_NULL);
     (void)consumer_member_set_assignor(group, member, STRING_NULL);
     (void)consumer_member_set_instance(group, member, STRING_NULL);
-    consumer_member_set_classic(group, member, NULL);
+    consumer_member_set_classic(group, member, NULL, 0, 0);
     consumer_member_set_assignment(group, member, NULL, NULL);
     memory_free(member->target);
 }

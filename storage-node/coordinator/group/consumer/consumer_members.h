@@ -33,9 +33,10 @@ bool consumer_member_set_topics(struct consumer_group *group, struct consumer_me
                                 const struct string *topics, int32_t count);
 bool consumer_member_set_pattern(struct consumer_group *group, struct consumer_member *member, struct string text);
 bool consumer_member_set_assignor(struct consumer_group *group, struct consumer_member *member, struct string name);
-/* Takes ownership of `classic`, which is NULL for a member of the consumer protocol. */
+/* Copies what a classic member sent in its JoinGroup. `count` is 0 for a member of the consumer protocol. */
 void consumer_member_set_classic(struct consumer_group *group, struct consumer_member *member,
-                                 struct classic_metadata *classic);
+                                 const struct join_group_request_protocols *protocols, int32_t count,
+                                 int32_t session_timeout_ms);
 /* Takes ownership of both assignments, which must be sorted. */
 void consumer_member_set_assignment(struct consumer_group *group, struct consumer_member *member,
                                     struct member_assignment *assigned, struct member_assignment *revoking);

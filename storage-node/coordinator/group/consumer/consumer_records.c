@@ -2,7 +2,7 @@
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/consumer/consumer_classic.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 
 #include "wire/consumer_group_records.h"
@@ -15,17 +15,15 @@ static void encode_member(struct record_writer *record, const struct epoch_membe
 
     consumer_group_member_metadata_value_init(&value);
     if (member->classic != NULL) {
-        const struct classic_metadata *words = member->classic;
-
         consumer_group_member_metadata_value_classic_member_metadata_init(&classic);
-        classic.session_timeout_ms = words->session_timeout_ms;
-        classic.supported_protocols_count = words->protocol_count;
+        classic.session_timeout_ms = member->classic_session_timeout_ms;
+        classic.supported_protocols_count = member->classic_protocol_count;
         classic.supported_protocols =
-            arena_need(&record->arena, (size_t)words->protocol_count, sizeof(*classic.supported_protocols));
-        for (int32_t i = 0; i < words->protocol_count; i++) {
+            arena_need(&record->arena, (size_t)member->classic_protocol_count, sizeof(*classic.supported_protocols));
+        for (int32_t i = 0; i < member->classic_protocol_count; i++) {
             classic.supported_protocols[i] =
                 (struct consumer_group_member_metadata_value_classic_member_metadata_supported_protocols){
-                    words->protocols[i].name, words->protocols[i].metadata};
+                    member->classic[i].name, member->classic[i].metadata};
         }
         value.classic_member_metadata = &classic;
     }

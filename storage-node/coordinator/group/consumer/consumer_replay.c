@@ -1,25 +1,23 @@
 /* Rebuilds a consumer group from its records while a coordinator loads. Compaction can remove a member's first record,
  * so any of its records may create the member. */
 #include "common/base/memory.h"
-#include "storage-node/coordinator/group/consumer/consumer_classic.h"
+#include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 #include "wire/consumer_group_records.h"
 
-static struct classic_metadata *
-replay_classic(const struct consumer_group_member_metadata_value_classic_member_metadata *value, struct arena *arena)
+static void replay_classic(struct consumer_group *group, struct consumer_member *member,
+                           const struct consumer_group_member_metadata_value_classic_member_metadata *value,
+                           struct arena *arena)
 {
-    struct classic_protocol *protocols;
+    const int32_t count = value != NULL ? value->supported_protocols_count : 0;
+    struct join_group_request_protocols *protocols = arena_need(arena, (size_t)count, sizeof(*protocols));
 
-    if (value == NULL || value->supported_protocols_count < 1) {
-        return NULL;
+    for (int32_t i = 0; i < count; i++) {
+        protocols[i].name = value->supported_protocols[i].name;
+        protocols[i].metadata = value->supported_protocols[i].metadata;
     }
-    protocols = arena_need(arena, (size_t)value->supported_protocols_count, sizeof(*protocols));
-    for (int32_t i = 0; i < value->supported_protocols_count; i++) {
-        protocols[i] =
-            (struct classic_protocol){value->supported_protocols[i].name, value->supported_protocols[i].metadata};
-    }
-    return classic_metadata_make(value->session_timeout_ms, protocols, value->supported_protocols_count);
+    consumer_member_set_classic(group, member, protocols, count, value != NULL ? value->session_timeout_ms : 0);
 }
 
 static bool replay_member(struct consumer_group *group, struct string id, struct reader *reader)
@@ -43,7 +41,7 @@ static bool replay_member(struct consumer_group *group, struct string id, struct
     (void)consumer_member_set_topics(group, member, value.subscribed_topic_names, value.subscribed_topic_names_count);
     (void)consumer_member_set_pattern(group, member, value.subscribed_topic_regex);
     (void)consumer_member_set_assignor(group, member, value.server_assignor);
-    consumer_member_set_classic(group, member, replay_classic(value.classic_member_metadata, reader->arena));
+    replay_classic(group, member, value.classic_member_metadata, reader->arena);
     member->base.rebalance_timeout_ms = value.rebalance_timeout_ms;
     return true;
 }
