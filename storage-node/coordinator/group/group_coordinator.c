@@ -329,19 +329,6 @@ int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const stru
     return error == ERROR_NONE ? group->ops->heartbeat(group->state, request, &step) : error;
 }
 
-static void leave_nothing(const struct leave_group_request *request, struct leave_group_response *response,
-                          struct arena *arena)
-{
-    response->members_count = request->members_count;
-    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
-    for (int32_t i = 0; i < request->members_count; i++) {
-        response->members[i] = (struct leave_group_response_members){
-            .member_id = request->members[i].member_id,
-            .group_instance_id = request->members[i].group_instance_id,
-            .error_code = ERROR_UNKNOWN_MEMBER_ID};
-    }
-}
-
 void group_coordinator_leave(struct group_coordinator *groups, const struct leave_group_request *request,
                              struct group_wait *wait)
 {
@@ -356,7 +343,7 @@ void group_coordinator_leave(struct group_coordinator *groups, const struct leav
         wait->error_code = &response->error_code;
         group->ops->leave(group->state, request, response, wait->arena, &step);
     } else if (error == ERROR_UNKNOWN_MEMBER_ID) {
-        leave_nothing(request, response, wait->arena);
+        classic_refuse_leave(request, response, wait->arena);
     } else {
         response->error_code = error;
     }

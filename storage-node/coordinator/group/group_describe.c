@@ -3,12 +3,6 @@
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
-static struct bytes copy_bytes(struct arena *arena, struct bytes value)
-{
-    return bytes_of_string(arena_copy_string(
-        arena, (struct string){value.data != NULL ? (const char *)value.data : "", value.size}));
-}
-
 void group_coordinator_describe(struct group_coordinator *groups, struct string group_id,
                                 struct describe_groups_response_groups *answer, struct arena *arena)
 {
@@ -36,8 +30,8 @@ void group_coordinator_describe(struct group_coordinator *groups, struct string 
         row->client_id = arena_copy_string(arena, member->client_id);
         row->client_host = arena_copy_string(arena, member->client_host);
         if (stable) {
-            row->member_metadata = copy_bytes(arena, classic_member_metadata(member, classic->protocol));
-            row->member_assignment = copy_bytes(arena, member->assignment);
+            row->member_metadata = classic_copy_bytes(arena, classic_member_metadata(member, classic->protocol));
+            row->member_assignment = classic_copy_bytes(arena, member->assignment);
         }
     }
 }

@@ -215,15 +215,11 @@ void classic_group_leave(void *state, const struct leave_group_request *request,
     struct classic_group *group = state;
     bool left = false;
 
-    response->members_count = request->members_count;
-    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    classic_refuse_leave(request, response, arena);
     for (int32_t i = 0; i < request->members_count; i++) {
         const struct leave_group_request_members *member = &request->members[i];
         struct leave_group_response_members *answer = &response->members[i];
 
-        leave_group_response_members_init(answer);
-        answer->member_id = member->member_id;
-        answer->group_instance_id = member->group_instance_id;
         answer->error_code = leave_one(group, member->member_id, member->group_instance_id, step);
         left = left || answer->error_code == ERROR_NONE;
     }
@@ -240,15 +236,7 @@ void classic_group_abandon(void *state, int16_t error, struct group_step *step)
 
     LIST_EACH(link, &group->members)
     {
-        struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
-
-        if (member->joining != NULL) {
-            classic_respond_join(group, member, error, step);
-        }
-        if (member->syncing != NULL) {
-            classic_respond_sync(group, member, error, member->syncing, step);
-            member->syncing = NULL;
-        }
+        classic_member_fail_requests(group, LIST_ENTRY(link, struct classic_member, link), error, step);
     }
 }
 

@@ -14,7 +14,7 @@
  *     classic_rebalance.c   state transitions and timeouts
  *     classic_group.c       the other requests; builds and restores the record, which ../group_coordinator.c writes
  *     classic_members.c     the members and their protocols
- *     responses.c           JoinGroup and SyncGroup responses
+ *     responses.c           JoinGroup, SyncGroup and LeaveGroup responses
  *
  * Invariants:
  *   G1 a waiting request gets exactly one response, at the latest when its member is removed
@@ -33,6 +33,9 @@
 
 /* From this version of JoinGroup on, an error response has a null protocol name instead of an empty one. */
 #define JOIN_GROUP_NULL_PROTOCOL_VERSION 7
+/* From this version of JoinGroup on, a new dynamic member first gets an id and rejoins with it, so that a client that
+ * times out and retries does not become two members (KIP-394). */
+#define JOIN_GROUP_ID_FIRST_VERSION 4
 
 enum classic_state {
     CLASSIC_EMPTY,
@@ -117,6 +120,11 @@ void classic_group_abandon(void *state, int16_t error, struct group_step *step);
 
 /* Responds to a JoinGroup with an error, for a group of any kind. */
 void classic_refuse_join(struct group_wait *wait, struct string member_id, int16_t error, struct group_step *step);
+/* Gives a LeaveGroup response a result for each member, with UNKNOWN_MEMBER_ID; for a group of any kind. */
+void classic_refuse_leave(const struct leave_group_request *request, struct leave_group_response *response,
+                          struct arena *arena);
+/* Copies the bytes for a response. The copy of null is empty. */
+struct bytes classic_copy_bytes(struct arena *arena, struct bytes value);
 /* Returns 0 if the client may commit offsets now, else the error code. A client that is not a member may commit only to
  * an empty group. An accepted commit renews the member's session. */
 int16_t classic_group_check_commit(struct classic_group *group, struct string member_id, struct string instance_id,

@@ -40,13 +40,7 @@ void classic_group_store(struct classic_group *group, struct group_step *step)
 void classic_group_expel(struct classic_group *group, struct classic_member *member, int16_t error,
                          struct group_step *step)
 {
-    if (member->joining != NULL) {
-        classic_respond_join(group, member, error, step);
-    }
-    if (member->syncing != NULL) {
-        classic_respond_sync(group, member, error, member->syncing, step);
-        member->syncing = NULL;
-    }
+    classic_member_fail_requests(group, member, error, step);
     classic_member_remove(group, member);
 }
 
@@ -303,13 +297,12 @@ void classic_group_tick(void *state, struct group_step *step)
 {
     struct classic_group *group = state;
     const bool gone = group_drop_silent(group, &group->members, step);
+    const bool pending_gone = group_drop_silent(group, &group->pending, step);
 
-    if (group_drop_silent(group, &group->pending, step) || gone) {
-        if (gone) {
-            classic_group_changed(group, step);
-        } else {
-            classic_group_try_complete(group, step);
-        }
+    if (gone) {
+        classic_group_changed(group, step);
+    } else if (pending_gone) {
+        classic_group_try_complete(group, step);
     }
     if (group->join_deadline_ms <= step->now_ms) {
         if (group->initial_delay_ms > 0) {

@@ -39,5 +39,8 @@ void classic_respond_join(struct classic_group *group, struct classic_member *me
 void classic_fill_join(const struct classic_group *group, const struct classic_member *member, struct group_wait *wait);
 void classic_respond_sync(const struct classic_group *group, const struct classic_member *member, int16_t error,
                           struct group_wait *wait, struct group_step *step);
+/* Responds with `error` to the member's waiting JoinGroup and SyncGroup, if it has any. */
+void classic_member_fail_requests(struct classic_group *group, struct classic_member *member, int16_t error,
+                                  struct group_step *step);
 
 #endif

@@ -4,9 +4,6 @@
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
 
-/* From this version on, a new dynamic member first gets an id and rejoins with it, so that a client that times out and
- * retries does not become two members (KIP-394). */
-#define ID_FIRST_VERSION 4
 /* From this version on, the response can tell the leader to skip the assignment (KIP-814). */
 #define SKIP_ASSIGNMENT_VERSION 9
 
@@ -80,13 +77,7 @@ static void join_as_successor(struct classic_group *group, struct classic_member
 {
     const bool resubscribes = subscription_changes(group, member, request);
 
-    if (member->joining != NULL) {
-        classic_respond_join(group, member, ERROR_FENCED_INSTANCE_ID, step);
-    }
-    if (member->syncing != NULL) {
-        classic_respond_sync(group, member, ERROR_FENCED_INSTANCE_ID, member->syncing, step);
-        member->syncing = NULL;
-    }
+    classic_member_fail_requests(group, member, ERROR_FENCED_INSTANCE_ID, step);
     classic_member_rename(group, member, id);
     classic_member_update(group, member, request);
     classic_member_renew_session(group, member, step);
@@ -115,7 +106,7 @@ static void join_without_id(struct classic_group *group, const struct join_group
         }
         return;
     }
-    if (wait->version < ID_FIRST_VERSION) {
+    if (wait->version < JOIN_GROUP_ID_FIRST_VERSION) {
         join_as_new(group, NULL, id, request, client, wait, step);
         return;
     }
@@ -204,22 +195,14 @@ static void tell_successor(struct classic_group *group, struct classic_member *m
     struct group_wait *wait = member->joining;
     struct join_group_response *response = wait->response;
 
-    if (error != ERROR_NONE) {
-        classic_respond_join(group, member, error, step);
-        return;
-    }
-    member->joining = NULL;
-    member->joining_store = 0;
-    group->joining_count--;
-    classic_fill_join(group, member, wait);
-    if (member == group->leader) {
+    classic_respond_join(group, member, error, step); /* only queues the response, so it can still be changed */
+    if (error == ERROR_NONE && member == group->leader) {
         response->skip_assignment = wait->version >= SKIP_ASSIGNMENT_VERSION;
         if (!response->skip_assignment) {
             response->leader = STRING("");
             response->members_count = 0;
         }
     }
-    group_step_respond(step, wait);
 }
 
 void classic_group_respond_successors(struct classic_group *group, uint64_t store, int16_t error,

@@ -1,9 +1,9 @@
-/* JoinGroup and SyncGroup responses of a classic group. All data is copied, because the group may change before the
+/* The responses of the classic protocol. All data of the group is copied, because the group may change before the
  * response is sent. */
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_rebalance.h"
 
-static struct bytes copy_bytes(struct arena *arena, struct bytes value)
+struct bytes classic_copy_bytes(struct arena *arena, struct bytes value)
 {
     uint8_t *copy = arena_need(arena, value.size + 1, 1);
 
@@ -46,7 +46,7 @@ void classic_fill_join(const struct classic_group *group, const struct classic_m
         join_group_response_members_init(row);
         row->member_id = arena_copy_string(wait->arena, other->id);
         row->group_instance_id = arena_copy_string(wait->arena, other->instance_id);
-        row->metadata = copy_bytes(wait->arena, classic_member_metadata(other, group->protocol));
+        row->metadata = classic_copy_bytes(wait->arena, classic_member_metadata(other, group->protocol));
         row++;
     }
 }
@@ -77,7 +77,32 @@ void classic_respond_sync(const struct classic_group *group, const struct classi
     if (error == ERROR_NONE) {
         response->protocol_type = arena_copy_string(wait->arena, group->protocol_type);
         response->protocol_name = arena_copy_string(wait->arena, group->protocol);
-        response->assignment = copy_bytes(wait->arena, member->assignment);
+        response->assignment = classic_copy_bytes(wait->arena, member->assignment);
     }
     group_step_respond(step, wait);
+}
+
+void classic_member_fail_requests(struct classic_group *group, struct classic_member *member, int16_t error,
+                                  struct group_step *step)
+{
+    if (member->joining != NULL) {
+        classic_respond_join(group, member, error, step);
+    }
+    if (member->syncing != NULL) {
+        classic_respond_sync(group, member, error, member->syncing, step);
+        member->syncing = NULL;
+    }
+}
+
+void classic_refuse_leave(const struct leave_group_request *request, struct leave_group_response *response,
+                          struct arena *arena)
+{
+    response->members_count = request->members_count;
+    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    for (int32_t i = 0; i < request->members_count; i++) {
+        response->members[i] = (struct leave_group_response_members){
+            .member_id = request->members[i].member_id,
+            .group_instance_id = request->members[i].group_instance_id,
+            .error_code = ERROR_UNKNOWN_MEMBER_ID};
+    }
 }

@@ -6,9 +6,6 @@
 #include "storage-node/coordinator/group/classic/consumer_protocol.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
 
-/* From this version of JoinGroup on, a new dynamic member first gets an id and rejoins with it (KIP-394). */
-#define ID_FIRST_VERSION 4
-
 static void renew_session(struct consumer_member *member, const struct group_step *step)
 {
     epoch_member_renew_session(&member->base, member->classic_session_timeout_ms, step->now_ms);
@@ -90,7 +87,7 @@ void consumer_group_join_classic(void *state, const struct join_group_request *r
         classic_refuse_join(wait, STRING(""), ERROR_GROUP_MAX_SIZE_REACHED, step);
         return;
     }
-    if (unknown && request->group_instance_id.data == NULL && wait->version >= ID_FIRST_VERSION) {
+    if (unknown && request->group_instance_id.data == NULL && wait->version >= JOIN_GROUP_ID_FIRST_VERSION) {
         classic_refuse_join(wait, id, ERROR_MEMBER_ID_REQUIRED, step);
         return;
     }
@@ -201,21 +198,19 @@ void consumer_group_leave_classic(void *state, const struct leave_group_request 
     struct consumer_group *group = state;
     bool left = false;
 
-    response->members_count = request->members_count;
-    response->members = arena_need(arena, (size_t)request->members_count, sizeof(*response->members));
+    classic_refuse_leave(request, response, arena);
     for (int32_t i = 0; i < request->members_count; i++) {
         const struct leave_group_request_members *row = &request->members[i];
         struct consumer_member *fixed = consumer_member_find_static(group, row->group_instance_id);
         struct consumer_member *member =
             row->group_instance_id.data != NULL ? fixed : epoch_member_find(&group->base, row->member_id);
 
-        response->members[i] = (struct leave_group_response_members){
-            .member_id = row->member_id, .group_instance_id = row->group_instance_id};
         if (member == NULL) {
             response->members[i].error_code = ERROR_UNKNOWN_MEMBER_ID;
         } else if (row->member_id.size > 0 && !string_equal(member->base.id, row->member_id)) {
             response->members[i].error_code = ERROR_FENCED_INSTANCE_ID;
         } else {
+            response->members[i].error_code = ERROR_NONE;
             epoch_member_remove(&member->base);
             left = true;
         }
@@ -306,7 +301,6 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
     {
         const struct consumer_member *member = LIST_ENTRY(link, struct consumer_member, base.link);
         const struct join_group_request_protocols *protocol = &member->classic[0];
-        const struct string words = {(const char *)protocol->metadata.data, protocol->metadata.size};
         struct classic_subscription subscription;
 
         (void)classic_subscription_read(protocol->metadata, step->image, arena, &subscription);
@@ -317,7 +311,7 @@ void consumer_group_to_classic(const struct consumer_group *group, const struct 
             .client_host = arena_copy_string(arena, member->base.client_host),
             .rebalance_timeout = member->base.rebalance_timeout_ms,
             .session_timeout = member->classic_session_timeout_ms,
-            .subscription = bytes_of_string(arena_copy_string(arena, words)),
+            .subscription = classic_copy_bytes(arena, protocol->metadata),
             .assignment = classic_assignment_write(member->assigned, subscription.version, step->image, arena),
         };
     }
