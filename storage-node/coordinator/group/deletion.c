@@ -21,16 +21,16 @@
 static void erase_offset(const struct group_coordinator *groups, struct coordinator_write **write,
                          const struct group *group, struct string topic, int32_t partition)
 {
-    struct buffer key;
+    struct writer key;
 
     if (*write == NULL) {
         *write = coordinator_write_begin(groups->coordinator);
     }
 
-    buffer_init(&key);
+    writer_init(&key);
     group_record_no_offset(group->id, topic, partition, &key);
-    coordinator_write_add(*write, buffer_bytes(&key), BYTES_NULL);
-    buffer_deinit(&key);
+    coordinator_write_add(*write, buffer_bytes(&key.buffer), BYTES_NULL);
+    writer_deinit(&key);
 }
 
 /* --- group deletion --- */

@@ -88,14 +88,13 @@ struct group *group_table_next(const struct group_table *table, int64_t *at_ms);
 #define GROUP_RECORD_OFFSET_OLD 0
 #define GROUP_RECORD_OFFSET 1
 
-/* group_records.c: these append an encoded key and value to the buffers. The group_record_no_* functions encode only
+/* group_records.c: these append an encoded key and value to the writers. group_record_no_offset encodes only
  * the key, for a tombstone. */
 void group_record_of_offset(struct string group, struct string topic, struct uuid topic_id,
-                            const struct committed_offset *value, struct string metadata, struct buffer *key,
-                            struct buffer *record_value);
-void group_record_no_offset(struct string group, struct string topic, int32_t partition, struct buffer *key);
-void group_record_of_metadata(struct string group, const struct group_metadata_value *metadata, struct buffer *key,
-                              struct buffer *value);
-void group_record_no_metadata(struct string group, struct buffer *key);
+                            const struct committed_offset *value, struct string metadata, struct writer *key,
+                            struct writer *record_value);
+void group_record_no_offset(struct string group, struct string topic, int32_t partition, struct writer *key);
+void group_record_of_metadata(struct string group, const struct group_metadata_value *metadata, struct writer *key,
+                              struct writer *value);
 
 #endif

@@ -80,15 +80,15 @@ static void add_record(void *context, struct bytes key, struct bytes value)
 
 void group_write_classic(struct group_write *write, const struct group_metadata_value *metadata)
 {
-    struct buffer key;
-    struct buffer value;
+    struct writer key;
+    struct writer value;
 
-    buffer_init(&key);
-    buffer_init(&value);
+    writer_init(&key);
+    writer_init(&value);
     group_record_of_metadata(write->group_id, metadata, &key, &value);
-    add_record(write, buffer_bytes(&key), buffer_bytes(&value));
-    buffer_deinit(&key);
-    buffer_deinit(&value);
+    add_record(write, buffer_bytes(&key.buffer), buffer_bytes(&value.buffer));
+    writer_deinit(&key);
+    writer_deinit(&value);
 }
 
 void group_write_changes(struct group_write *write, struct group *group)

@@ -120,8 +120,8 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
         .offset = row->committed_offset,
         .commit_ms = wall_ms,
         .expire_ms = request->retention_time_ms >= 0 ? time_ms_after(wall_ms, request->retention_time_ms) : -1};
-    struct buffer key;
-    struct buffer value;
+    struct writer key;
+    struct writer value;
 
     if (*error == ERROR_NONE && row->committed_metadata.size > (size_t)commit->groups->service->offset_metadata_max) {
         *error = ERROR_OFFSET_METADATA_TOO_LARGE;
@@ -129,13 +129,13 @@ static bool commit_one(const struct offsets_write *commit, int64_t wall_ms, stru
     if (*error != ERROR_NONE) {
         return false;
     }
-    buffer_init(&key);
-    buffer_init(&value);
+    writer_init(&key);
+    writer_init(&value);
     group_record_of_offset(request->group_id, topic->name, topic->topic_id, &offset, row->committed_metadata, &key,
                            &value);
-    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&value));
-    buffer_deinit(&key);
-    buffer_deinit(&value);
+    coordinator_write_add(write, buffer_bytes(&key.buffer), buffer_bytes(&value.buffer));
+    writer_deinit(&key);
+    writer_deinit(&value);
     return true;
 }
 

@@ -218,22 +218,22 @@ static void change_write(struct transaction_coordinator *transactions, struct tr
 {
     struct coordinator_write *write = coordinator_write_begin(transactions->coordinator);
     struct transaction_change *change = memory_alloc_zero(1, sizeof(*change));
-    struct buffer key;
-    struct buffer value;
+    struct writer key;
+    struct writer value;
 
     *change = (struct transaction_change){.transactions = transactions,
                                           .transaction = transaction,
                                           .wait = wait,
                                           .answer = answer,
                                           .last_epoch = step->next.last_epoch};
-    buffer_init(&key);
-    buffer_init(&value);
+    writer_init(&key);
+    writer_init(&value);
     transaction_record(transaction->id, &step->next.value, &key, &value);
-    coordinator_write_add(write, buffer_bytes(&key), buffer_bytes(&value));
+    coordinator_write_add(write, buffer_bytes(&key.buffer), buffer_bytes(&value.buffer));
     transaction->view.busy = true;
     coordinator_write_commit(write, change_written, change);
-    buffer_deinit(&key);
-    buffer_deinit(&value);
+    writer_deinit(&key);
+    writer_deinit(&value);
 }
 
 /* Writes the step's state change if it has one, else responds at once. */

@@ -23,14 +23,14 @@ static void expiry_written(void *context, int16_t error)
 static void expire(struct transaction_coordinator *transactions, struct transaction *transaction)
 {
     struct coordinator_write *write = coordinator_write_begin(transactions->coordinator);
-    struct buffer key;
+    struct writer key;
 
     transaction->view.busy = true;
-    buffer_init(&key);
+    writer_init(&key);
     transaction_record_key(transaction->id, &key);
-    coordinator_write_add(write, buffer_bytes(&key), BYTES_NULL);
+    coordinator_write_add(write, buffer_bytes(&key.buffer), BYTES_NULL);
     coordinator_write_commit(write, expiry_written, transaction);
-    buffer_deinit(&key);
+    writer_deinit(&key);
 }
 
 static bool is_expired(const struct transaction_coordinator *transactions, const struct transaction *transaction,

@@ -4,7 +4,6 @@
 #include "common/base/memory.h"
 #include "common/env/env.h"
 #include "common/wire/reader.h"
-#include "common/wire/writer.h"
 #include "storage-node/coordinator/runtime/names.h"
 
 /* Memory limit for decoding one record. A transaction may have a hundred thousand partitions. */
@@ -221,27 +220,16 @@ struct transaction *transaction_table_next(const struct transaction_table *table
 
 /* --- records --- */
 
-void transaction_record_key(struct string id, struct buffer *key)
+void transaction_record_key(struct string id, struct writer *key)
 {
-    const struct transaction_log_key name = {.transactional_id = id};
-    struct writer writer;
-
-    writer_init(&writer);
-    write_int16(&writer, KEY_VERSION);
-    transaction_log_key_write(&name, &writer, 0);
-    buffer_append(key, writer.buffer.data, writer.buffer.size);
-    writer_deinit(&writer);
+    write_int16(key, KEY_VERSION);
+    transaction_log_key_write(&(struct transaction_log_key){.transactional_id = id}, key, 0);
 }
 
-void transaction_record(struct string id, const struct transaction_log_value *value, struct buffer *key,
-                        struct buffer *body)
+void transaction_record(struct string id, const struct transaction_log_value *value, struct writer *key,
+                        struct writer *body)
 {
-    struct writer writer;
-
     transaction_record_key(id, key);
-    writer_init(&writer);
-    write_int16(&writer, VALUE_VERSION);
-    transaction_log_value_write(value, &writer, VALUE_VERSION);
-    buffer_append(body, writer.buffer.data, writer.buffer.size);
-    writer_deinit(&writer);
+    write_int16(body, VALUE_VERSION);
+    transaction_log_value_write(value, body, VALUE_VERSION);
 }

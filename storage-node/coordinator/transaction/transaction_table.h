@@ -3,11 +3,11 @@
 #ifndef COORDINATOR_TRANSACTION_TABLE_H
 #define COORDINATOR_TRANSACTION_TABLE_H
 
-#include "common/base/buffer.h"
 #include "common/base/heap.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/batch/record.h"
+#include "common/wire/writer.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
 #include "storage-node/coordinator/transaction/transaction_rules.h"
 
@@ -55,10 +55,10 @@ struct transaction *transaction_table_next(const struct transaction_table *table
 /* Copies the partitions that `value` points to into one allocation, and points `value` at the copy. Returns the
  * allocation, which the caller releases with memory_free, or NULL if there are no partitions. */
 void *transaction_value_keep(struct transaction_log_value *value);
-/* Appends the encoded key and value of a __transaction_state record to the buffers. */
-void transaction_record(struct string id, const struct transaction_log_value *value, struct buffer *key,
-                        struct buffer *body);
+/* Appends the encoded key and value of a __transaction_state record to the writers. */
+void transaction_record(struct string id, const struct transaction_log_value *value, struct writer *key,
+                        struct writer *body);
 /* Appends the encoded key alone, for a tombstone. */
-void transaction_record_key(struct string id, struct buffer *key);
+void transaction_record_key(struct string id, struct writer *key);
 
 #endif

@@ -14,8 +14,8 @@ static const struct streams_limits STREAMS_LIMITS = {.size_max = 10, .session_ti
 
 struct fixture {
     struct group_table table;
-    struct buffer key;
-    struct buffer value;
+    struct writer key;
+    struct writer value;
     struct uuid topic_id; /* of the next commits */
 };
 
@@ -30,8 +30,8 @@ static int setup(void **state)
     struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
 
     group_table_init(&fixture->table, &LIMITS);
-    buffer_init(&fixture->key);
-    buffer_init(&fixture->value);
+    writer_init(&fixture->key);
+    writer_init(&fixture->value);
     *state = fixture;
     return 0;
 }
@@ -41,8 +41,8 @@ static int teardown(void **state)
     struct fixture *fixture = *state;
 
     group_table_deinit(&fixture->table);
-    buffer_deinit(&fixture->key);
-    buffer_deinit(&fixture->value);
+    writer_deinit(&fixture->key);
+    writer_deinit(&fixture->value);
     memory_free(fixture);
     return 0;
 }
@@ -50,12 +50,13 @@ static int teardown(void **state)
 /* Replays what the buffers hold, and empties them. No value: takes the key back. */
 static void replay(struct fixture *fixture, bool live)
 {
-    const struct record record = {.key = buffer_bytes(&fixture->key),
-                                  .value = fixture->value.size > 0 ? buffer_bytes(&fixture->value) : BYTES_NULL};
+    const struct bytes value = buffer_bytes(&fixture->value.buffer);
+    const struct record record = {.key = buffer_bytes(&fixture->key.buffer),
+                                  .value = value.size > 0 ? value : BYTES_NULL};
 
     group_table_replay(&fixture->table, &record, live);
-    buffer_clear(&fixture->key);
-    buffer_clear(&fixture->value);
+    writer_clear(&fixture->key);
+    writer_clear(&fixture->value);
 }
 
 static void commit(struct fixture *fixture, const char *group, const char *topic, int32_t partition, int64_t offset)
@@ -193,8 +194,7 @@ static void a_group_that_is_here_knows_more_than_its_record(void **state)
     put_metadata(fixture, 5);
     replay(fixture, true);
     assert_int_equal(classic_of(group_table_find(&fixture->table, STRING("g")))->generation, 6);
-    group_record_no_metadata(STRING("g"), &fixture->key);
-    replay(fixture, false);
+    replay_epoch(fixture, GROUP_RECORD_METADATA, true); /* the key has the same form */
     assert_null(group_table_find(&fixture->table, STRING("g")));
 }
 
@@ -203,14 +203,14 @@ static void what_is_not_understood_is_passed_over(void **state)
     struct fixture *fixture = *state;
     static const uint8_t LATER[] = {0, 77, 1, 2, 3};
 
-    buffer_append(&fixture->key, LATER, sizeof(LATER));
+    buffer_append(&fixture->key.buffer, LATER, sizeof(LATER));
     replay(fixture, false);
     replay(fixture, false); /* no key at all */
     put_metadata(fixture, 6);
-    fixture->value.data[1] = 9; /* a version of later */
+    fixture->value.buffer.data[1] = 9; /* a version of later */
     replay(fixture, false);
     put_metadata(fixture, 6);
-    fixture->value.size--;
+    fixture->value.buffer.size--;
     replay(fixture, false);
     assert_int_equal(fixture->table.skipped, 4);
     assert_int_equal(fixture->table.groups.count, 0);

@@ -55,21 +55,21 @@ static const struct transaction_view *view(const struct fixture *fixture)
 static void replay(struct fixture *fixture, const struct transaction_log_value *value)
 {
     struct record record = {0};
-    struct buffer key;
-    struct buffer body;
+    struct writer key;
+    struct writer body;
 
-    buffer_init(&key);
-    buffer_init(&body);
+    writer_init(&key);
+    writer_init(&body);
     if (value != NULL) {
         transaction_record(STRING(ID), value, &key, &body);
-        record.value = buffer_bytes(&body);
+        record.value = buffer_bytes(&body.buffer);
     } else {
         transaction_record_key(STRING(ID), &key);
     }
-    record.key = buffer_bytes(&key);
+    record.key = buffer_bytes(&key.buffer);
     transaction_table_replay(&fixture->table, &record);
-    buffer_deinit(&key);
-    buffer_deinit(&body);
+    writer_deinit(&key);
+    writer_deinit(&body);
 }
 
 /* What the last step decided comes to be in the log. */
@@ -429,17 +429,17 @@ static void records_that_make_no_sense_are_passed_over(void **state)
     const uint8_t later[] = {0, 9, 1, 2};
     const uint8_t cut[] = {0, 1, 0, 0, 0};
     struct record record = {.key = bytes_of(later, sizeof(later)), .value = bytes_of(cut, sizeof(cut))};
-    struct buffer key;
+    struct writer key;
 
     transaction_table_replay(&fixture->table, &record);
     assert_int_equal(fixture->table.skipped, 1);
-    buffer_init(&key);
+    writer_init(&key);
     transaction_record_key(STRING(ID), &key);
-    record.key = buffer_bytes(&key);
+    record.key = buffer_bytes(&key.buffer);
     transaction_table_replay(&fixture->table, &record);
     assert_int_equal(fixture->table.skipped, 2);
     assert_null(transaction_table_find(&fixture->table, STRING(ID)));
-    buffer_deinit(&key);
+    writer_deinit(&key);
 }
 
 #define TEST(function) cmocka_unit_test_setup_teardown(function, setup, teardown)
