@@ -8,6 +8,7 @@
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/group/group_write.h"
+#include "storage-node/coordinator/runtime/owned_string.h"
 
 /* The most offset tombstones in one batch. */
 #define ERASED_PER_BATCH THRESHOLD("groups.erased_per_batch", 1024, 1, 3)
@@ -47,7 +48,7 @@ static void deletion_end(struct group_deletion *deletion, int16_t error)
         *(int16_t *)deletion->wait->response = error;
         group_respond(deletion->groups->service, deletion->wait);
     }
-    memory_free((char *)(uintptr_t)deletion->group_id.data);
+    free_string(deletion->group_id);
     memory_free(deletion);
 }
 
@@ -119,9 +120,7 @@ static void delete_group(struct group_coordinator *groups, struct group *group, 
 {
     struct group_deletion *deletion = memory_alloc(sizeof(*deletion));
 
-    *deletion = (struct group_deletion){.groups = groups,
-                                        .group_id = {memory_copy_text(group->id.data, group->id.size), group->id.size},
-                                        .wait = wait};
+    *deletion = (struct group_deletion){.groups = groups, .group_id = own_string(group->id), .wait = wait};
     group->dead = true;
     deletion_go_on(deletion, group);
 }

@@ -148,54 +148,11 @@ static const struct coordinator_kind GROUP_KIND = {
 
 /* --- steps --- */
 
-/* A write of a classic group's metadata that is in flight. */
-struct group_store {
-    struct group_coordinator *groups;
-    struct string group_id; /* owned */
-    uint64_t number;
-};
-
-static void group_stored(void *context, int16_t error)
-{
-    struct group_store *store = context;
-    struct group_coordinator *groups = store->groups;
-    struct group *group = groups->left ? NULL : group_table_find(&groups->table, store->group_id);
-    struct group_step step;
-
-    if (group != NULL) {
-        group_step_begin(groups, &step);
-        if (group->ops == &CLASSIC_GROUP_OPS) { /* it may have been converted while the write was in flight */
-            classic_group_stored(group->state, store->number, error, &step);
-        }
-        group_step_end(groups, group, &step);
-    }
-    memory_free((char *)(uintptr_t)store->group_id.data);
-    memory_free(store);
-}
-
-static void group_store_begin(struct group_coordinator *groups, struct group *group)
-{
-    struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
-    struct group_store *store = memory_alloc_zero(1, sizeof(*store));
-    const struct classic_group *classic = group->state;
-    struct group_metadata_value value;
-    struct arena arena;
-
-    store->groups = groups;
-    store->group_id = (struct string){memory_copy_text(group->id.data, group->id.size), group->id.size};
-    store->number = classic->store;
-    arena_init(&arena, SIZE_MAX / 2);
-    classic_group_record(classic, &arena, &value);
-    group_write_classic(write, &value);
-    group_write_commit(write, group_stored, store);
-    arena_deinit(&arena);
-}
-
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step)
 {
     if (group != NULL) {
         if (step->store) {
-            group_store_begin(groups, group);
+            group_store_classic(groups, group);
         }
         group_maybe_downgrade(groups, group, step);
         if (group->ops->write != NULL) {

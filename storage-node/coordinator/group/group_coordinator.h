@@ -15,11 +15,11 @@
  *     group_coordinator.c       life cycle, timers, classic requests; carries out the effects of each step
  *     consumer_heartbeat.c      ConsumerGroupHeartbeat; regex_subscriptions.c resolves its regular expressions
  *     streams_heartbeat.c       StreamsGroupHeartbeat
- *     protocol_migration.c      converts a group with members between the classic and the consumer protocol
+ *     protocol_migration.c      converts a group to another kind
  *     offset_commits.c          validates and writes offset commits; OffsetFetch
  *     transactional_offsets.c   replays offsets committed in transactions, which wait in pending_offsets.h
  *     deletion.c                writes the tombstones of deleted groups and of deleted or expired offsets
- *     persistence.c             writes the changes of epoch-based groups, through group_write.h
+ *     group_write.c             writes the records of the groups themselves, and delays responses until then
  *     group_table.c             holds the groups, and replays or dispatches every record
  *     *_describe.c              the Describe and List requests; offset_scan.c serves the lag metrics
  *

@@ -45,18 +45,7 @@ void group_consumer_limits(const struct group_coordinator *groups, struct string
  * member may create a group or convert one of another kind, which must be empty or `upgradable`. */
 int16_t group_check_heartbeat(const struct group *group, const struct group_ops *ops, int32_t member_epoch,
                               bool upgradable);
-/* persistence.c: writes the changes of an epoch-based group, and moves the requests in `answered` to that write. If
- * nothing has changed they wait for the group's last write in flight, because their responses may show its state;
- * without such a write they stay in `answered`. */
-void group_store_changes(struct group_coordinator *groups, struct group *group, struct list *answered);
-struct group_write;
-/* Commits `write`, and takes the requests from `answered`: they complete with it, and get its error if it fails. */
-void group_commit_and_respond(struct group_coordinator *groups, struct group *group, struct group_write *write,
-                              struct list *answered);
-/* Writes tombstones for the records of the group's current kind, then calls group_set_kind. The offsets and
- * membership_ms are kept. No request may be waiting in the group, and none waits for the write. */
-void group_convert(struct group_coordinator *groups, struct group *group, const struct group_ops *ops, void *state);
-/* Converts an empty group to an empty one of the kind `ops`. */
+/* protocol_migration.c: converts an empty group to an empty one of the kind `ops`. */
 void group_convert_empty(struct group_coordinator *groups, struct group *group, const struct group_ops *ops,
                          int64_t wall_ms);
 struct pattern_job;

@@ -13,7 +13,7 @@
 #include "storage-node/coordinator/group/group_offsets.h"
 #include "storage-node/coordinator/group/streams/streams_group.h"
 
-struct pending_write;
+struct group_write;
 
 /* A group of any kind. It starts as an empty classic group, which is also what holds the offsets of clients that do not
  * use group membership. */
@@ -23,7 +23,7 @@ struct group {
     const struct group_ops *ops; /* its kind */
     void *state;                 /* owned: the members and assignments, in the structure of its kind */
     bool dead;                   /* it is empty and being deleted, so it accepts neither members nor commits */
-    struct pending_write *storing; /* the last write in flight that requests wait for, or NULL */
+    struct group_write *storing; /* the last write in flight that requests wait for, or NULL */
     struct map owed_tombstones;      /* keys of failed writes, see group_write.h; owns the values */
     struct group_offsets offsets;
     /* The wall clock time of the last membership change that `state` does not record: one in an epoch-based group, or

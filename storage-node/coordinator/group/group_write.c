@@ -16,6 +16,8 @@ struct group_write {
     struct string group_id; /* owned */
     struct coordinator_write *batch;
     struct map tombstones; /* of struct tombstone: those in the batch */
+    struct list waits;     /* of struct group_wait: the requests that complete with the write */
+    uint64_t store;        /* from group_store_classic: the number by which the classic group knows the write */
     void (*done)(void *context, int16_t error);
     void *context;
 };
@@ -58,6 +60,7 @@ struct group_write *group_write_begin(struct group_coordinator *groups, struct g
 
     *write = (struct group_write){
         .groups = groups, .group_id = own_string(group->id), .batch = batch, .tombstones = group->owed_tombstones};
+    list_init(&write->waits);
     map_init(&group->owed_tombstones);
     while ((tombstone = map_next(&write->tombstones, &at)) != NULL) {
         coordinator_write_add(batch, bytes_of(tombstone->key, tombstone->size), BYTES_NULL);
@@ -91,15 +94,6 @@ void group_write_classic(struct group_write *write, const struct group_metadata_
     writer_deinit(&value);
 }
 
-void group_write_changes(struct group_write *write, struct group *group)
-{
-    struct record_writer record;
-
-    record_begin(&record, group->id, add_record, write);
-    group->ops->write(group->state, &record);
-    record_end(&record);
-}
-
 void group_write_erase(struct group_write *write, const struct group *group)
 {
     struct record_writer record;
@@ -112,11 +106,16 @@ void group_write_erase(struct group_write *write, const struct group *group)
     record_end(&record);
 }
 
+/* The group that a completed write is for; NULL if it was deleted or the coordinator has resigned. */
+static struct group *write_group(const struct group_write *write)
+{
+    return write->groups->left ? NULL : group_table_find(&write->groups->table, write->group_id);
+}
+
 static void write_done(void *context, int16_t error)
 {
     struct group_write *write = context;
-    struct group *failed =
-        error == ERROR_NONE || write->groups->left ? NULL : group_table_find(&write->groups->table, write->group_id);
+    struct group *failed = error == ERROR_NONE ? NULL : write_group(write);
     struct tombstone *tombstone;
     size_t at = 0;
 
@@ -142,4 +141,81 @@ void group_write_commit(struct group_write *write, void (*done)(void *context, i
     write->done = done;
     write->context = context;
     coordinator_write_commit(write->batch, write_done, write);
+}
+
+/* --- classic groups --- */
+
+static void classic_stored(void *context, int16_t error)
+{
+    const struct group_write *write = context;
+    struct group *group = write_group(write);
+    struct group_step step;
+
+    if (group != NULL) {
+        group_step_begin(write->groups, &step);
+        if (group->ops == &CLASSIC_GROUP_OPS) { /* it may have been converted while the write was in flight */
+            classic_group_stored(group->state, write->store, error, &step);
+        }
+        group_step_end(write->groups, group, &step);
+    }
+}
+
+void group_store_classic(struct group_coordinator *groups, struct group *group)
+{
+    struct group_write *write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
+    const struct classic_group *classic = group->state;
+    struct group_metadata_value value;
+    struct arena arena;
+
+    write->store = classic->store;
+    arena_init(&arena, SIZE_MAX / 2);
+    classic_group_record(classic, &arena, &value);
+    group_write_classic(write, &value);
+    group_write_commit(write, classic_stored, write);
+    arena_deinit(&arena);
+}
+
+/* --- epoch-based groups --- */
+
+static void respond_to_waits(void *context, int16_t error)
+{
+    struct group_write *write = context;
+    struct group *group = write_group(write);
+
+    if (group != NULL && group->storing == write) {
+        group->storing = NULL;
+    }
+    LIST_EACH(link, &write->waits)
+    {
+        struct group_wait *wait = LIST_ENTRY(link, struct group_wait, link);
+
+        if (error != ERROR_NONE && wait->error_code != NULL) {
+            *wait->error_code = error;
+        }
+    }
+    group_respond_later(write->groups->service, &write->waits);
+}
+
+void group_write_commit_and_respond(struct group_write *write, struct group *group, struct list *answered)
+{
+    list_move_all(&write->waits, answered);
+    group->storing = write;
+    group_write_commit(write, respond_to_waits, write);
+}
+
+void group_store_changes(struct group_coordinator *groups, struct group *group, struct list *answered)
+{
+    if (group->ops->is_dirty(group->state)) {
+        struct record_writer record;
+        struct group_write *write;
+
+        group->membership_ms = env_wall_ms(groups->service->env);
+        write = group_write_begin(groups, group, coordinator_write_begin(groups->coordinator));
+        record_begin(&record, group->id, add_record, write);
+        group->ops->write(group->state, &record);
+        record_end(&record);
+        group_write_commit_and_respond(write, group, answered);
+    } else if (group->storing != NULL) {
+        list_move_all(&group->storing->waits, answered);
+    }
 }

@@ -19,12 +19,19 @@ struct group_write *group_write_begin(struct group_coordinator *groups, struct g
                                       struct coordinator_write *batch);
 /* Adds the record of a classic group. */
 void group_write_classic(struct group_write *write, const struct group_metadata_value *metadata);
-/* Adds the changes of an epoch-based group, and marks it clean. */
-void group_write_changes(struct group_write *write, struct group *group);
 /* Adds tombstones for all records of the group's current kind. */
 void group_write_erase(struct group_write *write, const struct group *group);
 /* Appends the batch as coordinator_write_commit does, and frees `write` on completion; `done` may be NULL. After an
  * error all of an epoch-based group is marked dirty. */
 void group_write_commit(struct group_write *write, void (*done)(void *context, int16_t error), void *context);
+/* Commits `write`, and takes the requests from `answered`: they complete with it, and get its error if it fails. */
+void group_write_commit_and_respond(struct group_write *write, struct group *group, struct list *answered);
+
+/* Writes the record of a classic group, and reports the result to classic_group_stored in a new step. */
+void group_store_classic(struct group_coordinator *groups, struct group *group);
+/* Writes the changes of an epoch-based group, and moves the requests in `answered` to that write. If
+ * nothing has changed they wait for the group's last write in flight, because their responses may show its state;
+ * without such a write they stay in `answered`. */
+void group_store_changes(struct group_coordinator *groups, struct group *group, struct list *answered);
 
 #endif

@@ -17,7 +17,7 @@
  *
  * A member skips each state in which it has nothing to wait for.
  *
- * The rules mark what has changed. The coordinator writes it in one batch (../persistence.c), and responses wait until
+ * The rules mark what has changed. The coordinator writes it in one batch (../group_write.c), and responses wait until
  * that batch is committed.
  *
  * A kind's group and member begin with struct epoch_group and struct epoch_member, so a pointer to either is also a

@@ -1,4 +1,4 @@
-/* Encodes the changes of a consumer group as Kafka's records; ../persistence.c appends them. */
+/* Encodes the changes of a consumer group as Kafka's records; ../group_write.c appends them. */
 #include "storage-node/coordinator/group/consumer/consumer_records.h"
 
 #include "common/base/memory.h"

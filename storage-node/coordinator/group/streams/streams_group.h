@@ -9,7 +9,7 @@
  *
  * Tasks are stored as struct member_assignment, with a subtopology id instead of a topic id (streams_id_pack).
  *
- * These are pure rules (group_step.h). They mark what has changed, and ../persistence.c writes it.
+ * These are pure rules (group_step.h). They mark what has changed, and ../group_write.c writes it.
  *
  *     streams_group.c       decides: heartbeats, the group epoch, commit validation, timeouts
  *     streams_plan.c        decides the internal topics and task counts for a topology (streams_topology.c)

@@ -1,4 +1,4 @@
-/* Encodes the changes of a streams group as Kafka's records; ../persistence.c appends them. */
+/* Encodes the changes of a streams group as Kafka's records; ../group_write.c appends them. */
 #include "storage-node/coordinator/group/streams/streams_records.h"
 
 #define STANDBY_CONFIG "num.standby.replicas"
