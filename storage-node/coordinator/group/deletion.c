@@ -239,6 +239,29 @@ void group_coordinator_delete_offsets(struct group_coordinator *groups, const st
 
 /* --- expiry --- */
 
+static bool is_id(const void *value, const void *key)
+{
+    return uuid_equal(*(const struct uuid *)value, *(const struct uuid *)key);
+}
+
+static bool deleted_topics_has(const struct group_coordinator *groups, struct uuid id)
+{
+    return groups->deleted_topics.count > 0 &&
+           map_find(&groups->deleted_topics, hash_bytes(id.data, sizeof(id.data)), is_id, &id) != NULL;
+}
+
+static void deleted_topics_clear(struct group_coordinator *groups)
+{
+    size_t at = 0;
+    void *id;
+
+    while ((id = map_next(&groups->deleted_topics, &at)) != NULL) {
+        memory_free(id);
+    }
+    map_deinit(&groups->deleted_topics);
+    map_init(&groups->deleted_topics);
+}
+
 /* Whether the offset's topic was deleted. `present` is the topic that has its name now, or NULL. Absence alone proves
  * nothing, because the metadata may have been restored from a backup. The record of a commit with its own retention
  * time has no topic id; its topic counts as deleted if it is absent in a round that follows a topic deletion and the
@@ -247,10 +270,10 @@ static bool topic_is_gone(const struct group_coordinator *groups, const struct t
                           const struct committed_offset *offset, int64_t wall_ms)
 {
     if (uuid_is_zero(offset->topic_id)) {
-        return present == NULL && groups->gone.ids.count > 0 &&
+        return present == NULL && groups->deleted_topics.count > 0 &&
                offset->commit_ms <= wall_ms - (int64_t)(GONE_PAUSE_NS / NS_PER_MS);
     }
-    return deleted_topics_has(&groups->gone, offset->topic_id) ||
+    return deleted_topics_has(groups, offset->topic_id) ||
            ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
             image_topic_was_deleted(*groups->service->image, offset->topic_id));
 }
@@ -291,7 +314,7 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
             }
         }
     }
-    groups->gone.again = groups->gone.again || count == ERASED_PER_BATCH;
+    groups->expiry_again = groups->expiry_again || count == ERASED_PER_BATCH;
     if (write != NULL) {
         trace_info("offsets_expired", T_STRING("group", group->id), T_UINT("count", count));
         coordinator_write_commit(write, expiry_written, NULL);
@@ -327,7 +350,7 @@ static void expiry_go_on(struct env_step *step)
         const bool busy = group->commits > 0 || group->dead;
         size_t looked = 0;
 
-        groups->gone.again = groups->gone.again || busy;
+        groups->expiry_again = groups->expiry_again || busy;
         if (!busy && groups->expiry_regular && group_is_spent(groups, group)) {
             delete_group(groups, group, NULL);
         } else if (!busy) {
@@ -337,11 +360,11 @@ static void expiry_go_on(struct env_step *step)
             return;
         }
     }
-    if (groups->gone.ids.count > 0 && groups->gone.again) {
+    if (groups->deleted_topics.count > 0 && groups->expiry_again) {
         env_timer_start(groups->service->env, &groups->expiry_timer, GONE_PAUSE_NS);
         return;
     }
-    deleted_topics_clear(&groups->gone);
+    deleted_topics_clear(groups);
     expiry_await(groups);
 }
 
@@ -355,7 +378,7 @@ static void expiry_begin(void *context)
         groups->expiry_due_ns = now_ns + groups->service->expiry_interval_ns;
     }
     groups->expiry_round++;
-    groups->gone.again = false;
+    groups->expiry_again = false;
     groups->expiry_at = 0;
     env_step_later(groups->service->env, &groups->expiry_step);
 }
@@ -373,6 +396,7 @@ void group_expiry_stop(struct group_coordinator *groups)
 {
     env_timer_stop(groups->service->env, &groups->expiry_timer);
     env_step_cancel(&groups->expiry_step);
+    deleted_topics_clear(groups);
 }
 
 void group_service_topic_deleted(struct group_service *service, struct uuid topic_id)
@@ -385,9 +409,12 @@ void group_service_topic_deleted(struct group_service *service, struct uuid topi
         if (groups->table.groups.count == 0) {
             continue;
         }
-        deleted_topics_add(&groups->gone, topic_id);
-        groups->gone.again = true;
-        /* An inactive timer means that a round is running; `again` then makes another one follow. */
+        if (!deleted_topics_has(groups, topic_id)) {
+            map_insert(&groups->deleted_topics, hash_bytes(topic_id.data, sizeof(topic_id.data)),
+                       memory_copy(&topic_id, sizeof(topic_id)));
+        }
+        groups->expiry_again = true;
+        /* An inactive timer means that a round is running; `expiry_again` then makes another one follow. */
         if (env_timer_active(&groups->expiry_timer)) {
             env_timer_start(service->env, &groups->expiry_timer, GONE_PAUSE_NS);
         }

@@ -19,7 +19,7 @@ static void *groups_create(void *context)
     groups->serial = ++service->serials;
     group_table_init(&groups->table, &service->limits);
     pending_offsets_init(&groups->pending);
-    deleted_topics_init(&groups->gone);
+    map_init(&groups->deleted_topics);
     return groups;
 }
 
@@ -29,6 +29,26 @@ static void groups_replay(void *machine, const struct record *record, bool live)
 
     pending_offsets_apply_tombstone(&groups->pending, record);
     group_table_replay(&groups->table, record, live);
+}
+
+/* Offsets committed in a transaction wait in pending_offsets.h until a commit marker moves them to the group table or
+ * an abort marker discards them. */
+static void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record)
+{
+    pending_offsets_add(&((struct group_coordinator *)machine)->pending, producer_id, record);
+}
+
+/* Transactions hold only offsets, which are replayed alike during and after loading. */
+static void replay_now(void *context, const struct record *record)
+{
+    group_table_replay(context, record, false);
+}
+
+static void groups_replay_end(void *machine, int64_t producer_id, bool commit)
+{
+    struct group_coordinator *groups = machine;
+
+    pending_offsets_end(&groups->pending, producer_id, commit ? replay_now : NULL, &groups->table);
 }
 
 static void groups_loaded(void *machine, uint64_t now_ns)
@@ -45,7 +65,6 @@ static void groups_destroy(void *machine)
 
     group_table_deinit(&groups->table);
     pending_offsets_deinit(&groups->pending);
-    deleted_topics_deinit(&groups->gone);
     memory_free(groups);
 }
 

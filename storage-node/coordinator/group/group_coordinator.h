@@ -17,7 +17,7 @@
  *     streams_heartbeat.c       StreamsGroupHeartbeat
  *     protocol_migration.c      converts a group to another kind
  *     offset_commits.c          validates and writes offset commits; OffsetFetch
- *     transactional_offsets.c   replays offsets committed in transactions, which wait in pending_offsets.h
+ *     pending_offsets.c         holds the offsets committed in open transactions
  *     deletion.c                writes the tombstones of deleted groups and of deleted or expired offsets
  *     group_write.c             writes the records of the groups themselves, and delays responses until then
  *     group_table.c             holds the groups, and replays or dispatches every record

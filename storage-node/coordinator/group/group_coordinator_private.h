@@ -3,7 +3,6 @@
 #ifndef COORDINATOR_GROUP_COORDINATOR_PRIVATE_H
 #define COORDINATOR_GROUP_COORDINATOR_PRIVATE_H
 
-#include "storage-node/coordinator/group/deleted_topics.h"
 #include "storage-node/coordinator/group/group_coordinator.h"
 #include "storage-node/coordinator/group/pending_offsets.h"
 
@@ -21,7 +20,10 @@ struct group_coordinator {
     uint32_t expiry_round;
     uint64_t expiry_due_ns; /* when the next regular round is due; extra rounds follow topic deletions */
     bool expiry_regular;    /* the current round is a regular one, which also deletes unused groups */
-    struct deleted_topics gone;
+    bool expiry_again;      /* the current round may have missed offsets of deleted topics, so another must follow */
+    /* The ids of topics deleted while this coordinator served (struct uuid, owned). Their offsets get tombstones
+     * promptly, without waiting for the retention time, because some programs read __consumer_offsets directly. */
+    struct map deleted_topics;
 };
 
 /* Carries out the effects of a step on `group`: writes its changes, downgrades it if possible, reschedules its timer
@@ -73,9 +75,6 @@ void group_step_begin(const struct group_coordinator *groups, struct group_step 
 /* deletion.c: starts the periodic rounds that expire offsets and delete unused groups. */
 void group_expiry_start(struct group_coordinator *groups);
 void group_expiry_stop(struct group_coordinator *groups);
-/* transactional_offsets.c: the `replay_pending` and `replay_end` callbacks of struct coordinator_kind. */
-void groups_replay_pending(void *machine, int64_t producer_id, const struct record *record);
-void groups_replay_end(void *machine, int64_t producer_id, bool commit);
 /* Takes all requests from `answered` and completes them at the end of the loop iteration. */
 void group_respond_later(struct group_service *service, struct list *answered);
 /* Completes one request, which is in no list, at the end of the loop iteration. */

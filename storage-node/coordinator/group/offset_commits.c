@@ -222,6 +222,12 @@ void group_coordinator_commit(struct group_coordinator *groups, const struct off
     commit_go_on(commit);
 }
 
+void group_coordinator_end_transaction(struct group_coordinator *groups, const struct transaction_marker *marker,
+                                       void (*done)(void *context, int16_t error), void *context)
+{
+    coordinator_write_marker(groups->coordinator, marker, done, context);
+}
+
 /* --- OffsetFetch --- */
 
 static void fetch_offset(const struct committed_offset *offset, int32_t partition, struct arena *arena,
@@ -321,5 +327,25 @@ void group_coordinator_fetch(struct group_coordinator *groups, const struct offs
         fetch_all(group, *groups->service->image, response, arena);
     } else {
         fetch_named(group, request, response, arena);
+    }
+}
+
+void group_coordinator_mark_unstable(const struct group_coordinator *groups,
+                                     struct offset_fetch_response_groups *response)
+{
+    for (int32_t i = 0; i < response->topics_count; i++) {
+        const struct offset_fetch_response_groups_topics *topic = &response->topics[i];
+
+        for (int32_t k = 0; k < topic->partitions_count; k++) {
+            struct offset_fetch_response_groups_topics_partitions *row = &topic->partitions[k];
+
+            if (topic->name.data != NULL &&
+                pending_offsets_has(&groups->pending, response->group_id, topic->name, row->partition_index)) {
+                row->error_code = ERROR_UNSTABLE_OFFSET_COMMIT;
+                row->committed_offset = -1;
+                row->committed_leader_epoch = -1;
+                row->metadata = STRING("");
+            }
+        }
     }
 }

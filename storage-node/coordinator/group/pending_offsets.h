@@ -1,5 +1,5 @@
 /* Offsets committed in transactions that are still open (KIP-98). They stay here, outside the group table, until the
- * transaction's marker is replayed (transactional_offsets.c). Pure: no clock and no I/O. */
+ * transaction's marker is replayed (group_coordinator.c). Pure: no clock and no I/O. */
 #ifndef COORDINATOR_PENDING_OFFSETS_H
 #define COORDINATOR_PENDING_OFFSETS_H
 
