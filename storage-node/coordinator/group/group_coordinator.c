@@ -337,8 +337,7 @@ void group_service_init(struct group_service *service, const struct config *conf
                                 .initial_delay_ms = config_int32(config, "group.initial.rebalance.delay.ms"),
                                 .session_timeout_min_ms = config_int32(config, "group.min.session.timeout.ms"),
                                 .session_timeout_max_ms = config_int32(config, "group.max.session.timeout.ms")};
-    group_service_init_consumers(service, config);
-    group_service_init_streams(service, config);
+    group_service_init_settings(service, config);
     service->image = image;
     service->retention_ms = (int64_t)config_int32(config, "offsets.retention.minutes") * 60 * 1000;
     service->expiry_interval_ns = (uint64_t)config_int64(config, "offsets.retention.check.interval.ms") * NS_PER_MS;

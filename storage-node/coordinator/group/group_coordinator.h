@@ -15,6 +15,7 @@
  *     group_coordinator.c       life cycle, timers, classic requests; carries out the effects of each step
  *     consumer_heartbeat.c      ConsumerGroupHeartbeat; regex_subscriptions.c resolves its regular expressions
  *     streams_heartbeat.c       StreamsGroupHeartbeat
+ *     group_settings.c          the settings of these two kinds, with the overrides of single groups
  *     protocol_migration.c      converts a group to another kind
  *     offset_commits.c          validates and writes offset commits; OffsetFetch
  *     pending_offsets.c         holds the offsets committed in open transactions
@@ -49,14 +50,17 @@
 /* The most offsets in one batch. A larger commit, which may have 100,000, is appended one batch at a time. */
 #define GROUP_COMMITS_PER_BATCH THRESHOLD("groups.commits_per_batch", 1024, 1, 3)
 
-/* The settings that can be overridden for a single streams group. */
-enum streams_setting {
+/* The settings that can be overridden for a single group. */
+enum group_setting {
+    CONSUMER_SETTING_SESSION,
+    CONSUMER_SETTING_HEARTBEAT,
+    CONSUMER_SETTING_ASSIGNMENT,
     STREAMS_SETTING_SESSION,
     STREAMS_SETTING_HEARTBEAT,
     STREAMS_SETTING_ASSIGNMENT,
     STREAMS_SETTING_DELAY,
     STREAMS_SETTING_STANDBYS,
-    STREAMS_SETTING_COUNT
+    GROUP_SETTING_COUNT
 };
 
 /* The state that all group coordinators of one loop share. */
@@ -64,12 +68,9 @@ struct group_service {
     struct env *env;
     struct classic_limits limits;
     struct consumer_limits consumer;
-    struct group_limits {
-        int32_t least;
-        int32_t most;
-    } session_limits, heartbeat_limits, assignment_limits; /* bounds of a consumer group's overrides */
     struct streams_limits streams;
-    struct group_limits streams_limits[STREAMS_SETTING_COUNT]; /* bounds of a streams group's overrides */
+    int32_t setting_min[GROUP_SETTING_COUNT]; /* the bounds of a group's overrides */
+    int32_t setting_max[GROUP_SETTING_COUNT];
     bool assignors[ASSIGNOR_COUNT]; /* true: members may request the assignor */
     bool upgrades;   /* a classic group with members may become a consumer group */
     bool downgrades; /* a consumer group with members may become a classic group */

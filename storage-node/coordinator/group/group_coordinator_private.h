@@ -29,20 +29,11 @@ struct group_coordinator {
 /* Carries out the effects of a step on `group`: writes its changes, downgrades it if possible, reschedules its timer
  * and queues the responses. `group` is NULL if the step has touched none. */
 void group_step_end(struct group_coordinator *groups, struct group *group, struct group_step *step);
-/* consumer_heartbeat.c: reads the node's group.consumer.* settings. */
-void group_service_init_consumers(struct group_service *service, const struct config *config);
-/* streams_heartbeat.c: reads the node's group.streams.* settings. */
-void group_service_init_streams(struct group_service *service, const struct config *config);
-/* The node's lower and upper bound for the group config `name`. */
-struct group_limits group_limits_read(const struct config *config, const char *name);
-/* Reads an assignment interval in the form that epoch_group_may_assign takes: negated if it is only the default. */
-int32_t group_interval_setting(const struct config *config, const char *name);
-/* The group's override of the config `name`, clamped to `limits`; `value` if it has no override. */
-int32_t group_setting(const struct image *image, struct string group_id, const char *name,
-                      const struct group_limits *limits, int32_t value);
-/* The effective settings of a consumer group: the node's, with the group's overrides. */
-void group_consumer_limits(const struct group_coordinator *groups, struct string group_id,
-                           struct consumer_limits *limits);
+/* group_settings.c: reads the node's group.consumer.* and group.streams.* settings. */
+void group_service_init_settings(struct group_service *service, const struct config *config);
+/* Replaces `*value` with the group's override of the setting, clamped to the node's bounds, if it has one. */
+void group_override(const struct group_service *service, struct string group_id, enum group_setting setting,
+                    int32_t *value);
 /* Whether a heartbeat of the kind `ops` may go to `group`, which may be NULL; returns the error code. Only a joining
  * member may create a group or convert one of another kind, which must be empty or `upgradable`. */
 int16_t group_check_heartbeat(const struct group *group, const struct group_ops *ops, int32_t member_epoch,

@@ -1,0 +1,73 @@
+/* The node's settings for consumer and streams groups, and the overrides of single groups. */
+#include "common/config/group_config.h"
+#include "storage-node/coordinator/group/group_coordinator_private.h"
+
+static const char *const SETTINGS[GROUP_SETTING_COUNT] = {
+    [CONSUMER_SETTING_SESSION] = GROUP_CONFIG_SESSION_TIMEOUT,
+    [CONSUMER_SETTING_HEARTBEAT] = GROUP_CONFIG_HEARTBEAT_INTERVAL,
+    [CONSUMER_SETTING_ASSIGNMENT] = GROUP_CONFIG_ASSIGNMENT_INTERVAL,
+    [STREAMS_SETTING_SESSION] = GROUP_CONFIG_STREAMS_SESSION_TIMEOUT,
+    [STREAMS_SETTING_HEARTBEAT] = GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL,
+    [STREAMS_SETTING_ASSIGNMENT] = GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL,
+    [STREAMS_SETTING_DELAY] = GROUP_CONFIG_STREAMS_INITIAL_DELAY,
+    [STREAMS_SETTING_STANDBYS] = GROUP_CONFIG_STREAMS_STANDBYS,
+};
+
+/* Reads an assignment interval in the form that epoch_group_may_assign takes: negated if it is only the default. */
+static int32_t group_interval_setting(const struct config *config, const char *name)
+{
+    return config_is_given(config, name) ? config_int32(config, name) : -config_int32(config, name);
+}
+
+void group_service_init_settings(struct group_service *service, const struct config *config)
+{
+    const struct string policy = string_of(config_string(config, "group.consumer.migration.policy"));
+    size_t count;
+    const struct string *assignors = config_list(config, "group.consumer.assignors", &count);
+
+    service->consumer =
+        (struct consumer_limits){.size_max = config_int32(config, "group.consumer.max.size"),
+                                 .session_timeout_ms = config_int32(config, "group.consumer.session.timeout.ms"),
+                                 .heartbeat_interval_ms = config_int32(config, "group.consumer.heartbeat.interval.ms"),
+                                 .assignment_interval_ms =
+                                     group_interval_setting(config, "group.consumer.assignment.interval.ms")};
+    service->upgrades = string_is(policy, "upgrade") || string_is(policy, "bidirectional");
+    service->downgrades = string_is(policy, "downgrade") || string_is(policy, "bidirectional");
+    for (size_t i = 0; i < count; i++) {
+        for (int k = 0; k < ASSIGNOR_COUNT; k++) {
+            if (string_is(assignors[i], consumer_assignor_name((enum consumer_assignor)k))) {
+                service->assignors[k] = true;
+                service->consumer.assignor = i == 0 ? (enum consumer_assignor)k : service->consumer.assignor;
+            }
+        }
+    }
+    service->streams = (struct streams_limits){
+        .size_max = config_int32(config, "group.streams.max.size"),
+        .session_timeout_ms = config_int32(config, "group.streams.session.timeout.ms"),
+        .heartbeat_interval_ms = config_int32(config, "group.streams.heartbeat.interval.ms"),
+        .assignment_interval_ms = group_interval_setting(config, "group.streams.assignment.interval.ms"),
+        .initial_delay_ms = config_int32(config, "group.streams.initial.rebalance.delay.ms"),
+        .standby_count = config_int32(config, "group.streams.num.standby.replicas")};
+    for (int i = 0; i < GROUP_SETTING_COUNT; i++) {
+        const struct group_config_definition *definition = group_config_find(string_of(SETTINGS[i]));
+
+        service->setting_min[i] = definition->min_key != NULL ? config_int32(config, definition->min_key) : 0;
+        service->setting_max[i] = definition->max_key != NULL ? config_int32(config, definition->max_key) : INT32_MAX;
+    }
+}
+
+void group_override(const struct group_service *service, struct string group_id, enum group_setting setting,
+                    int32_t *value)
+{
+    const struct string text = image_config(*service->image, CONFIG_GROUP, group_id, string_of(SETTINGS[setting]));
+    int64_t number = 0;
+
+    if (text.data == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < text.size && number <= INT32_MAX; i++) {
+        number = number * 10 + (text.data[i] - '0'); /* the stored value is canonical: only digits */
+    }
+    number = number > service->setting_max[setting] ? service->setting_max[setting] : number;
+    *value = (int32_t)(number < service->setting_min[setting] ? service->setting_min[setting] : number);
+}
