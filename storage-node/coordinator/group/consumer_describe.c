@@ -24,8 +24,7 @@ static bool next_topic(const struct description *description, const struct membe
         if (found != NULL) {
             *name = arena_copy_string(description->arena, topic_image_name(found));
             *topic = *held;
-            topic->partitions = arena_need(description->arena, (size_t)held->count, sizeof(*topic->partitions));
-            memcpy(topic->partitions, held->partitions, (size_t)held->count * sizeof(*topic->partitions));
+            topic->partitions = assigned_topic_copy(held, description->arena);
             return true;
         }
     }

@@ -67,8 +67,7 @@ show_tasks(const struct member_assignment *tasks, struct arena *arena, int32_t *
 
         rows[i].subtopology_id = arena_copy_string(arena, streams_id_text(&topic->id));
         rows[i].partitions_count = topic->count;
-        rows[i].partitions = arena_need(arena, (size_t)topic->count, sizeof(int32_t));
-        memcpy(rows[i].partitions, topic->partitions, (size_t)topic->count * sizeof(int32_t));
+        rows[i].partitions = assigned_topic_copy(topic, arena);
     }
     return rows;
 }

@@ -2,6 +2,7 @@
 #include "storage-node/coordinator/group/base/epoch_group.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/image.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
@@ -170,6 +171,18 @@ void epoch_member_advance(struct epoch_member *member, enum member_state state, 
         epoch_member_start_rebalance_timeout(member, now_ms);
     }
     epoch_member_changed(member, MEMBER_CHANGE_CURRENT);
+}
+
+uint64_t epoch_topic_hash(const struct image *image, struct string name)
+{
+    const struct topic_image *topic = image_topic_by_name(image, name);
+    struct uuid id;
+
+    if (topic == NULL) {
+        return 0;
+    }
+    id = topic_image_id(topic);
+    return hash_u64(hash_bytes(id.data, sizeof(id.data)) + (uint64_t)topic_image_partition_count(topic));
 }
 
 void epoch_group_bump(struct epoch_group *group)

@@ -129,6 +129,8 @@ bool epoch_member_set_client(struct epoch_member *member, struct string rack_id,
 /* Completes a step of reconciliation, and starts the rebalance timeout if the member has to revoke. */
 void epoch_member_advance(struct epoch_member *member, enum member_state state, int32_t epoch, int64_t now_ms);
 
+/* A topic's term in the sum `topics_hash`: a hash of its id and partition count, or 0 if it does not exist. */
+uint64_t epoch_topic_hash(const struct image *image, struct string name);
 void epoch_group_bump(struct epoch_group *group);
 /* Whether the minimum time between two target assignments has passed. A negative `interval_ms` is the negated default,
  * which only caps that time: a small group is cheap to assign, and waits 1 ms per 10 members. */

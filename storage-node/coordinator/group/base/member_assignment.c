@@ -56,6 +56,13 @@ void assigned_topic_complete(struct assigned_topic *topic, int32_t count, int32_
     }
 }
 
+int32_t *assigned_topic_copy(const struct assigned_topic *topic, struct arena *arena)
+{
+    int32_t *partitions = arena_need(arena, (size_t)topic->count, sizeof(*partitions));
+
+    return memcpy(partitions, topic->partitions, (size_t)topic->count * sizeof(*partitions));
+}
+
 struct member_assignment *assignment_make(const struct assigned_topic *topics, int32_t count)
 {
     struct member_assignment *holdings;

@@ -28,6 +28,8 @@ bool assigned_topic_possible(const struct assigned_topic *topic);
 /* Ensures one epoch per partition. `count` is the length of topic->epochs; if it is not the number of partitions, all
  * partitions get `epoch`, in a new array in `arena`. */
 void assigned_topic_complete(struct assigned_topic *topic, int32_t count, int32_t epoch, struct arena *arena);
+/* Copies the topic's partition numbers into `arena`, for a response. */
+int32_t *assigned_topic_copy(const struct assigned_topic *topic, struct arena *arena);
 
 /* Copies the topics that have partitions, in the given order. Free with memory_free. NULL if there are none. */
 struct member_assignment *assignment_make(const struct assigned_topic *topics, int32_t count);

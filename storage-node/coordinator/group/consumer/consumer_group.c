@@ -49,13 +49,7 @@ static uint64_t topics_hash(const struct consumer_group *group, const struct ima
     size_t at = 0;
 
     while ((topic = map_next(&group->reads, &at)) != NULL) {
-        const struct topic_image *found = image_topic_by_name(image, topic->name);
-
-        if (found != NULL) {
-            const struct uuid id = topic_image_id(found);
-
-            hash += hash_u64(hash_bytes(id.data, sizeof(id.data)) + (uint64_t)topic_image_partition_count(found));
-        }
+        hash += epoch_topic_hash(image, topic->name);
     }
     return hash;
 }
@@ -219,9 +213,8 @@ static void beat_show_assignment(const struct beat *beat)
     answer->topic_partitions_count = count;
     for (int32_t i = 0; i < count; i++) {
         const struct assigned_topic *topic = &assigned->topics[i];
-        int32_t *partitions = arena_need(beat->arena, (size_t)topic->count, sizeof(*partitions));
+        int32_t *partitions = assigned_topic_copy(topic, beat->arena);
 
-        memcpy(partitions, topic->partitions, (size_t)topic->count * sizeof(*partitions));
         answer->topic_partitions[i] = (struct consumer_group_heartbeat_response_assignment_topic_partitions){
             .topic_id = topic->id, .partitions_count = topic->count, .partitions = partitions};
     }

@@ -12,24 +12,20 @@ endpoint_partitions(const struct streams_group *group, const struct member_assig
     size_t room = 0;
 
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
-        room += (size_t)group->topology->value.subtopologies[i].source_topics_count +
-                (size_t)group->topology->value.subtopologies[i].repartition_source_topics_count;
+        room += (size_t)streams_part_input_count(&group->topology->value.subtopologies[i]);
     }
     *count = 0;
     rows = arena_need(arena, room, sizeof(*rows));
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
-        const int32_t topics = part->source_topics_count + part->repartition_source_topics_count;
         const struct assigned_topic *held = NULL;
         struct uuid id;
 
         if (streams_id_pack(part->subtopology_id, &id)) {
             held = assignment_find(tasks, id);
         }
-        for (int32_t k = 0; held != NULL && k < topics; k++) {
-            const struct string name = k < part->source_topics_count
-                                           ? part->source_topics[k]
-                                           : part->repartition_source_topics[k - part->source_topics_count].name;
+        for (int32_t k = 0; held != NULL && k < streams_part_input_count(part); k++) {
+            const struct string name = streams_part_input(part, k);
             const struct topic_image *topic = image_topic_by_name(image, name);
             const int32_t partitions = topic != NULL ? topic_image_partition_count(topic) : 0;
 

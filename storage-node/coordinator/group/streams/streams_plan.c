@@ -56,13 +56,8 @@ static int32_t part_tasks(const struct planning *planning,
 {
     int32_t most = 0;
 
-    for (int32_t i = 0; i < part->source_topics_count; i++) {
-        const int32_t partitions = topic_partitions(planning, part->source_topics[i]);
-
-        most = partitions > most ? partitions : most;
-    }
-    for (int32_t i = 0; i < part->repartition_source_topics_count; i++) {
-        const int32_t partitions = topic_partitions(planning, part->repartition_source_topics[i].name);
+    for (int32_t i = 0; i < streams_part_input_count(part); i++) {
+        const int32_t partitions = topic_partitions(planning, streams_part_input(part, i));
 
         most = partitions > most ? partitions : most;
     }
@@ -290,23 +285,21 @@ static bool check_internals(const struct planning *planning, const int32_t *task
                      arena_format(&plan->arena, "%d internal topics are being created.", plan->missing_count));
 }
 
-static bool plan_work(struct planning *planning)
+static void plan_work(struct planning *planning)
 {
     const int32_t count = planning->topology->subtopologies_count;
     int32_t *tasks = arena_need(&planning->plan->arena, (size_t)count, sizeof(*tasks));
 
     gather_topics(planning);
     if (!check_sources(planning) || !decide_topics(planning) || !equal_decide_all(planning)) {
-        return false;
+        return;
     }
     for (int32_t i = 0; i < count; i++) {
         tasks[i] = part_tasks(planning, &planning->topology->subtopologies[i]);
     }
-    if (!check_internals(planning, tasks)) {
-        return false;
+    if (check_internals(planning, tasks)) {
+        planning->plan->tasks = tasks;
     }
-    planning->plan->tasks = tasks;
-    return true;
 }
 
 struct streams_plan *streams_plan_make(const struct streams_topology *topology, const struct image *image)
@@ -317,7 +310,7 @@ struct streams_plan *streams_plan_make(const struct streams_topology *topology, 
     arena_init(&plan->arena, SIZE_MAX / 2);
     map_init(&planning.topics);
     plan->status = -1;
-    (void)plan_work(&planning);
+    plan_work(&planning);
     map_deinit(&planning.topics);
     return plan;
 }

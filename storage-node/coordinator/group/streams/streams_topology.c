@@ -1,9 +1,9 @@
 /* Validates, encodes and decodes a topology, and finds the topics that it uses. */
 #include "storage-node/coordinator/group/streams/streams_topology.h"
 
-#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
+#include "storage-node/coordinator/group/base/epoch_group.h"
 
 /* --- ids --- */
 
@@ -98,7 +98,7 @@ static struct string part_problem(const struct streams_group_topology_value_subt
     if (part->source_topic_regex_count > 0) {
         return STRING("Source topic patterns are not yet supported by the streams protocol.");
     }
-    if (part->source_topics_count + part->repartition_source_topics_count == 0) {
+    if (streams_part_input_count(part) == 0) {
         return arena_format(arena, "Subtopology %.*s has no source topics.", STRING_ARGS(part->subtopology_id));
     }
     if (problem.data == NULL) {
@@ -202,15 +202,21 @@ bool streams_topology_same(const struct streams_topology *a, const struct stream
 
 /* --- its topics --- */
 
+int32_t streams_part_input_count(const struct streams_group_topology_value_subtopologies *part)
+{
+    return part->source_topics_count + part->repartition_source_topics_count;
+}
+
+struct string streams_part_input(const struct streams_group_topology_value_subtopologies *part, int32_t index)
+{
+    return index < part->source_topics_count ? part->source_topics[index]
+                                             : part->repartition_source_topics[index - part->source_topics_count].name;
+}
+
 bool streams_part_reads(const struct streams_group_topology_value_subtopologies *part, struct string topic)
 {
-    for (int32_t i = 0; i < part->source_topics_count; i++) {
-        if (string_equal(part->source_topics[i], topic)) {
-            return true;
-        }
-    }
-    for (int32_t i = 0; i < part->repartition_source_topics_count; i++) {
-        if (string_equal(part->repartition_source_topics[i].name, topic)) {
+    for (int32_t i = 0; i < streams_part_input_count(part); i++) {
+        if (string_equal(streams_part_input(part, i), topic)) {
             return true;
         }
     }
@@ -227,30 +233,6 @@ bool streams_topology_reads(const struct streams_topology *topology, struct stri
     return false;
 }
 
-static uint64_t topic_hash(const struct image *image, struct string name)
-{
-    const struct topic_image *topic = image_topic_by_name(image, name);
-    struct uuid id;
-
-    if (topic == NULL) {
-        return 0;
-    }
-    id = topic_image_id(topic);
-    return hash_u64(hash_bytes(id.data, sizeof(id.data)) + (uint64_t)topic_image_partition_count(topic));
-}
-
-static uint64_t
-topics_hash(const struct image *image,
-            const struct streams_group_topology_value_subtopologies_state_changelog_topics *topics, int32_t count)
-{
-    uint64_t hash = 0;
-
-    for (int32_t i = 0; i < count; i++) {
-        hash += topic_hash(image, topics[i].name);
-    }
-    return hash;
-}
-
 uint64_t streams_topics_hash(const struct streams_topology *topology, const struct image *image)
 {
     uint64_t hash = 0;
@@ -258,11 +240,12 @@ uint64_t streams_topics_hash(const struct streams_topology *topology, const stru
     for (int32_t i = 0; i < topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &topology->value.subtopologies[i];
 
-        for (int32_t k = 0; k < part->source_topics_count; k++) {
-            hash += topic_hash(image, part->source_topics[k]);
+        for (int32_t k = 0; k < streams_part_input_count(part); k++) {
+            hash += epoch_topic_hash(image, streams_part_input(part, k));
         }
-        hash += topics_hash(image, part->repartition_source_topics, part->repartition_source_topics_count);
-        hash += topics_hash(image, part->state_changelog_topics, part->state_changelog_topics_count);
+        for (int32_t k = 0; k < part->state_changelog_topics_count; k++) {
+            hash += epoch_topic_hash(image, part->state_changelog_topics[k].name);
+        }
     }
     return hash;
 }

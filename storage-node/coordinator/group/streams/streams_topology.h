@@ -43,6 +43,9 @@ struct streams_topology *streams_topology_make(const struct streams_group_topolo
 struct streams_topology *streams_topology_read(struct bytes encoded);
 void streams_topology_destroy(struct streams_topology *topology); /* NULL is allowed */
 bool streams_topology_same(const struct streams_topology *a, const struct streams_topology *b);
+/* The input topics of a subtopology: its source topics, then its repartition source topics. */
+int32_t streams_part_input_count(const struct streams_group_topology_value_subtopologies *part);
+struct string streams_part_input(const struct streams_group_topology_value_subtopologies *part, int32_t index);
 /* Whether the topology, or one subtopology, has the topic as a source or repartition source. */
 bool streams_topology_reads(const struct streams_topology *topology, struct string topic);
 bool streams_part_reads(const struct streams_group_topology_value_subtopologies *part, struct string topic);
