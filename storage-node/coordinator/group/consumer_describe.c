@@ -14,11 +14,11 @@ struct description {
 };
 
 /* Copies the next topic of an assignment from the cursor `*at`, skipping deleted topics. Returns false at the end. */
-static bool next_topic(const struct description *description, const struct member_assignment *holdings, int32_t *at,
+static bool next_topic(const struct description *description, const struct member_assignment *assignment, int32_t *at,
                        struct string *name, struct assigned_topic *topic)
 {
-    while (*at < assignment_topic_count(holdings)) {
-        const struct assigned_topic *held = &holdings->topics[(*at)++];
+    while (*at < assignment_topic_count(assignment)) {
+        const struct assigned_topic *held = &assignment->topics[(*at)++];
         const struct topic_image *found = image_topic_by_id(description->image, held->id);
 
         if (found != NULL) {

@@ -16,7 +16,7 @@
 #define OFFSETS_PER_COST 5
 /* The delay between a topic's deletion and the expiry round for it, which lets deletions share a round. Also the pause
  * before such a round is repeated. */
-#define GONE_PAUSE_NS (200 * NS_PER_MS)
+#define DELETED_PAUSE_NS (200 * NS_PER_MS)
 
 /* Adds an offset's tombstone to `*write`, which is begun here if it is NULL. */
 static void erase_offset(const struct group_coordinator *groups, struct coordinator_write **write,
@@ -52,7 +52,7 @@ static void deletion_end(struct group_deletion *deletion, int16_t error)
     memory_free(deletion);
 }
 
-static void deletion_go_on(struct group_deletion *deletion, struct group *group);
+static void deletion_continue(struct group_deletion *deletion, struct group *group);
 
 static void deletion_written(void *context, int16_t error)
 {
@@ -64,7 +64,7 @@ static void deletion_written(void *context, int16_t error)
      * committed meanwhile. They count as a new group, which this deletion must leave alone. */
     if (group != NULL && group->dead) {
         if (error == ERROR_NONE) {
-            deletion_go_on(deletion, group);
+            deletion_continue(deletion, group);
             return;
         }
         group->dead = false;
@@ -88,7 +88,7 @@ static void erase_pending(void *context, struct string topic, int32_t partition)
 }
 
 /* Writes the next batch of tombstones. The last batch also has those of the group's own records. */
-static void deletion_go_on(struct group_deletion *deletion, struct group *group)
+static void deletion_continue(struct group_deletion *deletion, struct group *group)
 {
     struct group_coordinator *groups = deletion->groups;
     struct deletion_batch batch = {groups, group, coordinator_write_begin(groups->coordinator)};
@@ -122,7 +122,7 @@ static void delete_group(struct group_coordinator *groups, struct group *group, 
 
     *deletion = (struct group_deletion){.groups = groups, .group_id = own_string(group->id), .wait = wait};
     group->dead = true;
-    deletion_go_on(deletion, group);
+    deletion_continue(deletion, group);
 }
 
 /* A coordinator that loads a group with only pending offsets does not create the group until their transaction commits.
@@ -265,13 +265,13 @@ static void deleted_topics_clear(struct group_coordinator *groups)
 /* Whether the offset's topic was deleted. `present` is the topic that has its name now, or NULL. Absence alone proves
  * nothing, because the metadata may have been restored from a backup. The record of a commit with its own retention
  * time has no topic id; its topic counts as deleted if it is absent in a round that follows a topic deletion and the
- * commit is at least GONE_PAUSE_NS old. */
-static bool topic_is_gone(const struct group_coordinator *groups, const struct topic_image *present,
-                          const struct committed_offset *offset, int64_t wall_ms)
+ * commit is at least DELETED_PAUSE_NS old. */
+static bool topic_is_deleted(const struct group_coordinator *groups, const struct topic_image *present,
+                             const struct committed_offset *offset, int64_t wall_ms)
 {
     if (uuid_is_zero(offset->topic_id)) {
         return present == NULL && groups->deleted_topics.count > 0 &&
-               offset->commit_ms <= wall_ms - (int64_t)(GONE_PAUSE_NS / NS_PER_MS);
+               offset->commit_ms <= wall_ms - (int64_t)(DELETED_PAUSE_NS / NS_PER_MS);
     }
     return deleted_topics_has(groups, offset->topic_id) ||
            ((present == NULL || !committed_offset_is_for(offset, topic_image_id(present))) &&
@@ -291,7 +291,7 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
 {
     struct coordinator_write *write = NULL;
     const struct committed_topic *topic;
-    size_t looked = 0;
+    size_t examined = 0;
     size_t count = 0;
     size_t at = 0;
 
@@ -302,10 +302,10 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
         size_t next = 0;
 
         while (count < ERASED_PER_BATCH && (offset = map_next(&topic->partitions, &next)) != NULL) {
-            looked++;
+            examined++;
             /* A tombstone would also erase the newer offset that an open transaction holds for the partition. */
             if (offset->leaving != groups->expiry_round &&
-                (topic_is_gone(groups, present, offset, wall_ms) ||
+                (topic_is_deleted(groups, present, offset, wall_ms) ||
                  (!read && group_offset_expired(group, offset, wall_ms, groups->service->retention_ms))) &&
                 !pending_offsets_has(&groups->pending, group->id, topic->name, offset->partition)) {
                 offset->leaving = groups->expiry_round;
@@ -319,11 +319,11 @@ static size_t expire_group(struct group_coordinator *groups, struct group *group
         trace_info("offsets_expired", T_STRING("group", group->id), T_UINT("count", count));
         coordinator_write_commit(write, expiry_written, NULL);
     }
-    return looked;
+    return examined;
 }
 
 /* Whether the group can be deleted as unused: it has no members and no offsets, not even pending ones. */
-static bool group_is_spent(const struct group_coordinator *groups, const struct group *group)
+static bool group_is_unused(const struct group_coordinator *groups, const struct group *group)
 {
     const struct group_status status = group_status(group);
 
@@ -340,7 +340,7 @@ static void expiry_await(struct group_coordinator *groups)
                     groups->expiry_due_ns > now_ns ? groups->expiry_due_ns - now_ns : 0);
 }
 
-static void expiry_go_on(struct env_step *step)
+static void expiry_continue(struct env_step *step)
 {
     struct group_coordinator *groups = CONTAINER_OF(step, struct group_coordinator, expiry_step);
     const int64_t wall_ms = env_wall_ms(groups->service->env);
@@ -348,20 +348,20 @@ static void expiry_go_on(struct env_step *step)
 
     while ((group = map_next(&groups->table.groups, &groups->expiry_at)) != NULL) {
         const bool busy = group->commits > 0 || group->dead;
-        size_t looked = 0;
+        size_t examined = 0;
 
         groups->expiry_again = groups->expiry_again || busy;
-        if (!busy && groups->expiry_regular && group_is_spent(groups, group)) {
+        if (!busy && groups->expiry_regular && group_is_unused(groups, group)) {
             delete_group(groups, group, NULL);
         } else if (!busy) {
-            looked = expire_group(groups, group, wall_ms);
+            examined = expire_group(groups, group, wall_ms);
         }
-        if (env_step_spend(groups->service->env, step, 1 + (uint32_t)(looked / OFFSETS_PER_COST))) {
+        if (env_step_spend(groups->service->env, step, 1 + (uint32_t)(examined / OFFSETS_PER_COST))) {
             return;
         }
     }
     if (groups->deleted_topics.count > 0 && groups->expiry_again) {
-        env_timer_start(groups->service->env, &groups->expiry_timer, GONE_PAUSE_NS);
+        env_timer_start(groups->service->env, &groups->expiry_timer, DELETED_PAUSE_NS);
         return;
     }
     deleted_topics_clear(groups);
@@ -385,7 +385,7 @@ static void expiry_begin(void *context)
 
 void group_expiry_start(struct group_coordinator *groups)
 {
-    groups->expiry_step.run = expiry_go_on;
+    groups->expiry_step.run = expiry_continue;
     list_init(&groups->expiry_step.link);
     env_timer_init(&groups->expiry_timer, expiry_begin, groups);
     groups->expiry_due_ns = env_now_ns(groups->service->env) + groups->service->expiry_interval_ns;
@@ -416,7 +416,7 @@ void group_service_topic_deleted(struct group_service *service, struct uuid topi
         groups->expiry_again = true;
         /* An inactive timer means that a round is running; `expiry_again` then makes another one follow. */
         if (env_timer_active(&groups->expiry_timer)) {
-            env_timer_start(service->env, &groups->expiry_timer, GONE_PAUSE_NS);
+            env_timer_start(service->env, &groups->expiry_timer, DELETED_PAUSE_NS);
         }
     }
 }

@@ -189,7 +189,7 @@ struct offset_scan {
 };
 /* Visits whole groups from the cursor `*at`, initially 0, until about `count` offsets have been visited. Returns false
  * when no groups remain. If groups are created or deleted between two calls, a group may be visited twice or missed. */
-bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *survey,
+bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *scan,
                                     size_t *at, size_t count);
 /* Whether a coordinator that was found in an earlier loop iteration still serves. Does not dereference `groups`. */
 bool group_service_has(const struct group_service *service, const struct group_coordinator *groups);

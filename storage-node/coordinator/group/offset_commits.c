@@ -172,7 +172,7 @@ static void commit_end(struct offsets_write *commit, int16_t error)
 
 static void commit_written(void *context, int16_t error);
 
-static void commit_go_on(struct offsets_write *commit)
+static void commit_continue(struct offsets_write *commit)
 {
     struct coordinator *coordinator = commit->groups->coordinator;
     const int16_t error = commit->wait->check_write != NULL ? commit->wait->check_write(commit->wait) : ERROR_NONE;
@@ -195,7 +195,7 @@ static void commit_written(void *context, int16_t error)
     if (error != ERROR_NONE || commit->topic == commit->request->topics_count) {
         commit_end(commit, error);
     } else {
-        commit_go_on(commit);
+        commit_continue(commit);
     }
 }
 
@@ -219,7 +219,7 @@ void group_coordinator_commit(struct group_coordinator *groups, const struct off
                                       .wait = wait,
                                       .producer_id = producer_id,
                                       .producer_epoch = producer_epoch};
-    commit_go_on(commit);
+    commit_continue(commit);
 }
 
 void group_coordinator_end_transaction(struct group_coordinator *groups, const struct transaction_marker *marker,

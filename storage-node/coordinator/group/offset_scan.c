@@ -1,7 +1,7 @@
 /* An incremental scan of all committed offsets, from which consumer lag is computed. */
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
-static size_t survey_group(const struct group *group, const struct offset_scan *survey)
+static size_t scan_group(const struct group *group, const struct offset_scan *scan)
 {
     const struct committed_topic *topic;
     size_t topic_at = 0;
@@ -11,20 +11,20 @@ static size_t survey_group(const struct group *group, const struct offset_scan *
         size_t at = 0;
 
         while ((offset = map_next(&topic->partitions, &at)) != NULL) {
-            survey->offset(survey->context, group->id, topic, offset);
+            scan->offset(scan->context, group->id, topic, offset);
         }
     }
     return 1 + group->offsets.count;
 }
 
-bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *survey,
+bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *scan,
                                     size_t *at, size_t count)
 {
     const struct group *group;
     size_t done = 0;
 
     while (done < count && (group = map_next(&groups->table.groups, at)) != NULL) {
-        done += survey_group(group, survey);
+        done += scan_group(group, scan);
     }
     return done >= count;
 }

@@ -42,7 +42,7 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
     struct topic_pattern *pattern =
         topic_pattern_create(matched->text.data, matched->text.size, matched->problem, sizeof(matched->problem));
     const size_t count = image_topic_count(image);
-    size_t room = 0;
+    size_t capacity = 0;
 
     for (size_t i = 0; pattern != NULL && i < count; i++) {
         const struct string name = topic_image_name(image_topic_at(image, i));
@@ -50,9 +50,9 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
         if (!topic_pattern_matches(pattern, name.data, name.size)) {
             continue;
         }
-        if ((size_t)matched->count == room) {
-            room = room > 0 ? room * 2 : 16;
-            matched->topics = memory_resize(matched->topics, room, sizeof(*matched->topics));
+        if ((size_t)matched->count == capacity) {
+            capacity = capacity > 0 ? capacity * 2 : 16;
+            matched->topics = memory_resize(matched->topics, capacity, sizeof(*matched->topics));
         }
         matched->topics[matched->count++] = name;
     }
@@ -149,7 +149,7 @@ static void job_done(struct env_job *done)
     job_free(job);
 }
 
-static struct pattern_job *job_make(struct group_coordinator *groups, int32_t room)
+static struct pattern_job *job_make(struct group_coordinator *groups, int32_t capacity)
 {
     struct pattern_job *job = memory_alloc_zero(1, sizeof(*job));
 
@@ -157,7 +157,7 @@ static struct pattern_job *job_make(struct group_coordinator *groups, int32_t ro
     job->service = groups->service;
     job->coordinator = groups->serial;
     job->image = image_ref(*groups->service->image);
-    job->patterns = memory_alloc_zero((size_t)room, sizeof(*job->patterns));
+    job->patterns = memory_alloc_zero((size_t)capacity, sizeof(*job->patterns));
     return job;
 }
 
@@ -203,16 +203,16 @@ bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group 
     const int64_t wall_ms = env_wall_ms(groups->service->env);
     const bool old = group != NULL && patterns_are_old(group, *groups->service->image, wall_ms);
     struct pattern_job *job;
-    int32_t room = 1;
+    int32_t capacity = 1;
 
     if (!fresh && !old) {
         return false;
     }
     for (const struct list *link = old ? group->patterns.next : NULL; old && link != &group->patterns;
          link = link->next) {
-        room++;
+        capacity++;
     }
-    job = job_make(groups, room);
+    job = job_make(groups, capacity);
     job->fresh = fresh;
     if (fresh) {
         job->patterns[job->count++].text = own_string(text);

@@ -17,14 +17,14 @@
 #define MARKERS_RETRY_NS (50 * NS_PER_MS)
 /* A partition missing from the metadata was deleted, or this node's metadata lags. Its marker is dropped after this
  * time. */
-#define TOPIC_PATIENCE_NS (2 * NS_PER_SECOND)
+#define MISSING_TOPIC_NS (2 * NS_PER_SECOND)
 /* Elections and restarts delay markers routinely. One that is not written after this time is logged, and again at this
  * interval. */
 #define MARKERS_OVERDUE_NS (10 * NS_PER_SECOND)
 
 /* A marker for one partition. */
 struct marker {
-    struct peer_queue_item errand; /* in its leader's queue, or in the sender's `paused` */
+    struct peer_queue_item item;   /* in its leader's queue, or in the sender's `paused` */
     struct list link;              /* in its order's list */
     struct marker_order *order;    /* NULL: the order was cancelled while the marker was in flight */
     struct string topic;           /* borrowed from the order */
@@ -32,21 +32,21 @@ struct marker {
     int32_t leader_epoch; /* the epoch of the leader that it was routed to */
     uint64_t given_ns;
     uint64_t reported_ns; /* when it was last logged as overdue, initially given_ns */
-    bool under_way;
+    bool in_flight;
     bool refused; /* an error that is not retriable was logged */
 };
 
 struct marker_sender {
     struct env *env;
     struct image *image; /* NULL: none yet */
-    struct peer_queue *errands;
+    struct peer_queue *queue;
     struct list paused; /* of struct marker */
     struct env_timer timer;
 };
 
 static void marker_free(struct marker *marker)
 {
-    list_remove(&marker->errand.link);
+    list_remove(&marker->item.link);
     list_remove(&marker->link);
     memory_free(marker);
 }
@@ -81,8 +81,8 @@ static void marker_pause(struct marker_sender *sender, struct marker *marker, in
         marker->reported_ns = now_ns;
         marker_report(marker, "marker_overdue", error);
     }
-    list_remove(&marker->errand.link);
-    list_append(&sender->paused, &marker->errand.link);
+    list_remove(&marker->item.link);
+    list_append(&sender->paused, &marker->item.link);
     if (!env_timer_active(&sender->timer)) {
         env_timer_start(sender->env, &sender->timer, MARKERS_RETRY_NS);
     }
@@ -96,10 +96,10 @@ static void marker_route(struct marker_sender *sender, struct marker *marker)
     if (topic != NULL && topic_image_partition(topic, marker->partition, &row)) {
         if (row.leader >= 0) {
             marker->leader_epoch = row.leader_epoch;
-            peer_queue_add(sender->errands, row.leader, &marker->errand);
+            peer_queue_add(sender->queue, row.leader, &marker->item);
             return;
         }
-    } else if (sender->image != NULL && env_now_ns(sender->env) - marker->given_ns > TOPIC_PATIENCE_NS) {
+    } else if (sender->image != NULL && env_now_ns(sender->env) - marker->given_ns > MISSING_TOPIC_NS) {
         marker_done(marker);
         return;
     }
@@ -115,14 +115,14 @@ static void markers_again(void *context)
     list_init(&paused);
     list_move_all(&paused, &sender->paused);
     while ((link = list_take_first(&paused)) != NULL) {
-        marker_route(sender, CONTAINER_OF(link, struct marker, errand.link));
+        marker_route(sender, CONTAINER_OF(link, struct marker, item.link));
     }
 }
 
 /* --- requests --- */
 
 /* Writes one entry per marker; the response has its entries in the same order. */
-static const void *markers_write(void *context, struct list *errands, int16_t version, struct arena *arena)
+static const void *markers_write(void *context, struct list *items, int16_t version, struct arena *arena)
 {
     struct write_txn_markers_request *request = arena_need(arena, 1, sizeof(*request));
 
@@ -130,14 +130,14 @@ static const void *markers_write(void *context, struct list *errands, int16_t ve
     (void)version;
     write_txn_markers_request_init(request);
     request->markers = arena_need(arena, MARKERS_PER_REQUEST, sizeof(*request->markers));
-    LIST_EACH(link, errands)
+    LIST_EACH(link, items)
     {
-        struct marker *marker = CONTAINER_OF(link, struct marker, errand.link);
+        struct marker *marker = CONTAINER_OF(link, struct marker, item.link);
         const struct marker_order *order = marker->order;
         struct write_txn_markers_request_markers *row = &request->markers[request->markers_count++];
         struct write_txn_markers_request_markers_topics *topic = arena_need(arena, 1, sizeof(*topic));
 
-        marker->under_way = true;
+        marker->in_flight = true;
         write_txn_markers_request_markers_init(row);
         write_txn_markers_request_markers_topics_init(topic);
         row->producer_id = order->producer_id;
@@ -171,18 +171,18 @@ static int16_t markers_error(const struct write_txn_markers_response *response, 
                                                                            : ERROR_REQUEST_TIMED_OUT;
 }
 
-static void markers_answered(void *context, struct list *errands, const void *response, int16_t version)
+static void markers_answered(void *context, struct list *items, const void *response, int16_t version)
 {
     struct marker_sender *sender = context;
     struct list *link;
     int32_t index = 0;
 
     (void)version;
-    while ((link = list_take_first(errands)) != NULL) {
-        struct marker *marker = CONTAINER_OF(link, struct marker, errand.link);
+    while ((link = list_take_first(items)) != NULL) {
+        struct marker *marker = CONTAINER_OF(link, struct marker, item.link);
         const int16_t error = markers_error(response, index++);
 
-        marker->under_way = false;
+        marker->in_flight = false;
         if (marker->order == NULL) {
             marker_free(marker);
             continue;
@@ -221,7 +221,7 @@ static void sender_give(void *context, struct marker_order *order)
             marker->partition = order->topics[i].partition_ids[j];
             marker->given_ns = env_now_ns(sender->env);
             marker->reported_ns = marker->given_ns;
-            list_init(&marker->errand.link);
+            list_init(&marker->item.link);
             list_init(&marker->link);
             list_append(&order->markers, &marker->link);
         }
@@ -233,7 +233,7 @@ static void sender_give(void *context, struct marker_order *order)
     }
 }
 
-static void sender_take_back(void *context, struct marker_order *order)
+static void sender_cancel(void *context, struct marker_order *order)
 {
     struct list *link;
 
@@ -241,7 +241,7 @@ static void sender_take_back(void *context, struct marker_order *order)
     while ((link = list_take_first(&order->markers)) != NULL) {
         struct marker *marker = LIST_ENTRY(link, struct marker, link);
 
-        if (marker->under_way) {
+        if (marker->in_flight) {
             marker->order = NULL;
         } else {
             marker_free(marker);
@@ -251,7 +251,7 @@ static void sender_take_back(void *context, struct marker_order *order)
 
 struct marker_sink marker_sender_sink(struct marker_sender *sender)
 {
-    return (struct marker_sink){.give = sender_give, .take_back = sender_take_back, .context = sender};
+    return (struct marker_sink){.give = sender_give, .take_back = sender_cancel, .context = sender};
 }
 
 struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way)
@@ -271,7 +271,7 @@ struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, con
                                                .context = sender};
 
     sender->env = env;
-    sender->errands = peer_queue_create(&options);
+    sender->queue = peer_queue_create(&options);
     list_init(&sender->paused);
     env_timer_init(&sender->timer, markers_again, sender);
     return sender;
@@ -281,24 +281,24 @@ void marker_sender_set_image(struct marker_sender *sender, const struct image *i
 {
     image_unref(sender->image);
     sender->image = image_ref(image);
-    peer_queue_set_image(sender->errands, image);
+    peer_queue_set_image(sender->queue, image);
 }
 
 void marker_sender_stop(struct marker_sender *sender)
 {
     env_timer_stop(sender->env, &sender->timer);
-    peer_queue_stop(sender->errands);
+    peer_queue_stop(sender->queue);
 }
 
 bool marker_sender_idle(const struct marker_sender *sender)
 {
-    return peer_queue_idle(sender->errands);
+    return peer_queue_idle(sender->queue);
 }
 
 void marker_sender_destroy(struct marker_sender *sender)
 {
     ASSERT(list_empty(&sender->paused));
-    peer_queue_destroy(sender->errands);
+    peer_queue_destroy(sender->queue);
     image_unref(sender->image);
     memory_free(sender);
 }

@@ -126,9 +126,9 @@ static void ending_free(struct transaction *transaction)
     struct transaction_ending *ending = transaction->owner;
 
     if (ending != NULL && !ending->marked) {
-        const struct marker_sink *way = &ending->transactions->service->markers;
+        const struct marker_sink *sink = &ending->transactions->service->markers;
 
-        way->take_back(way->context, &ending->order);
+        sink->take_back(sink->context, &ending->order);
     }
     transaction->owner = NULL;
     memory_free(ending);
@@ -175,7 +175,7 @@ static void wait_answer(struct transaction_wait *wait, int16_t error, struct tra
 }
 
 /* Acts on a committed state change: updates the timeout, and sends the markers if the state is a prepare state. */
-static void change_settle(struct transaction_coordinator *transactions, struct transaction *transaction)
+static void change_committed(struct transaction_coordinator *transactions, struct transaction *transaction)
 {
     struct transaction_service *service = transactions->service;
 
@@ -200,7 +200,7 @@ static void change_written(void *context, int16_t error)
     transaction->view.busy = false;
     if (error == ERROR_NONE && !transactions->left) {
         transaction->view.last_epoch = change->last_epoch;
-        change_settle(transactions, transaction);
+        change_committed(transactions, transaction);
     } else if (!transactions->left && transaction->owner != NULL) {
         ending_again(transactions, transaction);
     } else if (!transactions->left && transaction->view.value.producer_id < 0) {

@@ -7,7 +7,7 @@
 #define SWEEP_MS_MAX INT64_C(3600000)
 #define SWEEP_MS_MIN INT64_C(1000)
 /* Limits per loop iteration: transactions examined, and tombstones written. */
-#define LOOKS_PER_TURN THRESHOLD("transactions.expiry_looks", 1000, 1, 3)
+#define EXAMINED_PER_TURN THRESHOLD("transactions.expiry_looks", 1000, 1, 3)
 #define ERASED_PER_TURN THRESHOLD("transactions.erased_per_turn", 64, 1, 2)
 
 /* After a successful write the transaction is gone: replaying the tombstone has freed it. */
@@ -50,7 +50,7 @@ static void transactions_sweep(void *context)
     struct transaction *transaction = NULL;
     int erased = 0;
 
-    for (int i = 0; i < LOOKS_PER_TURN && erased < ERASED_PER_TURN; i++) {
+    for (int i = 0; i < EXAMINED_PER_TURN && erased < ERASED_PER_TURN; i++) {
         transaction = map_next(&transactions->table.transactions, &transactions->sweep_at);
         if (transaction == NULL) {
             break;

@@ -25,7 +25,7 @@ struct txn_offset_commit {
 };
 
 /* Before TOPIC_ID_VERSION, ILLEGAL_GENERATION is the only error that clients know for an outdated member. */
-static int16_t commit_told_error(const struct txn_offset_commit *offsets, int16_t error)
+static int16_t commit_client_error(const struct txn_offset_commit *offsets, int16_t error)
 {
     return (error == ERROR_STALE_MEMBER_EPOCH || error == ERROR_GROUP_ID_NOT_FOUND) &&
                    offsets->request->version < TOPIC_ID_VERSION
@@ -51,7 +51,7 @@ static void commit_complete(const struct txn_offset_commit *offsets, int16_t err
         for (int32_t k = 0; k < from->partitions_count; k++) {
             to->partitions[k].partition_index = from->partitions[k].partition_index;
             to->partitions[k].error_code =
-                commit_told_error(offsets, error != ERROR_NONE ? error : from->partitions[k].error_code);
+                commit_client_error(offsets, error != ERROR_NONE ? error : from->partitions[k].error_code);
         }
     }
     rpc_request_complete(offsets->request);
@@ -63,7 +63,7 @@ static void commit_answered(struct group_wait *wait)
 }
 
 /* Maps an error of the transaction verification to one that clients of this request version understand. */
-static int16_t commit_gate_error(const struct txn_offset_commit *offsets, int16_t error)
+static int16_t commit_verify_error(const struct txn_offset_commit *offsets, int16_t error)
 {
     if (error == ERROR_TRANSACTION_ABORTABLE && offsets->request->version < ABORTABLE_VERSION) {
         return ERROR_INVALID_TXN_STATE;
@@ -89,7 +89,7 @@ static int16_t commit_check_write(struct group_wait *wait)
     if (!commit_find_partition(group, &partition)) {
         return ERROR_NOT_COORDINATOR;
     }
-    return commit_gate_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
+    return commit_verify_error(offsets, transaction_verifier_check(partition, &offsets->visitor));
 }
 
 /* The transaction verification has finished. It may have taken a while, so the group's coordinator is looked up
@@ -100,7 +100,7 @@ static void commit_passed(struct verification *visitor, int16_t error)
     struct group_request *group = offsets->group;
     struct partition *partition = NULL;
 
-    error = commit_gate_error(offsets, error);
+    error = commit_verify_error(offsets, error);
     if (error == ERROR_NONE && !commit_find_partition(group, &partition)) {
         error = ERROR_NOT_COORDINATOR;
     }

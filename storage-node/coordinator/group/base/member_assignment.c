@@ -13,11 +13,11 @@ static size_t topic_size(const struct assigned_topic *topic)
 }
 
 /* `at` is the space for the partition and epoch arrays, which follows the topics in the same allocation. */
-static void assignment_fill(struct member_assignment *holdings, const struct assigned_topic *topics, int32_t count,
+static void assignment_fill(struct member_assignment *assignment, const struct assigned_topic *topics, int32_t count,
                             int32_t *at)
 {
     for (int32_t i = 0; i < count; i++) {
-        struct assigned_topic *topic = &holdings->topics[holdings->count];
+        struct assigned_topic *topic = &assignment->topics[assignment->count];
         const size_t size = (size_t)topics[i].count * sizeof(int32_t);
 
         if (topics[i].count == 0) {
@@ -31,7 +31,7 @@ static void assignment_fill(struct member_assignment *holdings, const struct ass
             memcpy(at, topics[i].epochs, size);
             at += topics[i].count;
         }
-        holdings->count++;
+        assignment->count++;
     }
 }
 
@@ -65,7 +65,7 @@ int32_t *assigned_topic_copy(const struct assigned_topic *topic, struct arena *a
 
 struct member_assignment *assignment_make(const struct assigned_topic *topics, int32_t count)
 {
-    struct member_assignment *holdings;
+    struct member_assignment *assignment;
     size_t size = 0;
     int32_t filled = 0;
 
@@ -76,10 +76,10 @@ struct member_assignment *assignment_make(const struct assigned_topic *topics, i
     if (filled == 0) {
         return NULL;
     }
-    holdings = memory_alloc(sizeof(*holdings) + (size_t)filled * sizeof(holdings->topics[0]) + size);
-    holdings->count = 0;
-    assignment_fill(holdings, topics, count, (int32_t *)(holdings->topics + filled));
-    return holdings;
+    assignment = memory_alloc(sizeof(*assignment) + (size_t)filled * sizeof(assignment->topics[0]) + size);
+    assignment->count = 0;
+    assignment_fill(assignment, topics, count, (int32_t *)(assignment->topics + filled));
+    return assignment;
 }
 
 struct held_partition {
@@ -178,12 +178,12 @@ struct member_assignment *assignment_sort(const struct assigned_topic *topics, i
     return copy;
 }
 
-const struct assigned_topic *assignment_find(const struct member_assignment *holdings, struct uuid topic)
+const struct assigned_topic *assignment_find(const struct member_assignment *assignment, struct uuid topic)
 {
     const struct assigned_topic wanted = {.id = topic};
 
-    return holdings == NULL ? NULL
-                            : bsearch(&wanted, holdings->topics, (size_t)holdings->count, sizeof(wanted),
+    return assignment == NULL ? NULL
+                            : bsearch(&wanted, assignment->topics, (size_t)assignment->count, sizeof(wanted),
                                       topic_compare);
 }
 

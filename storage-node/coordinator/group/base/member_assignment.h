@@ -18,9 +18,9 @@ struct member_assignment {
     struct assigned_topic topics[];
 };
 
-static inline int32_t assignment_topic_count(const struct member_assignment *holdings)
+static inline int32_t assignment_topic_count(const struct member_assignment *assignment)
 {
-    return holdings != NULL ? holdings->count : 0;
+    return assignment != NULL ? assignment->count : 0;
 }
 
 /* Whether all partition numbers are in [0, 2^24). Check those from a record, because they are used as array indexes. */
@@ -41,7 +41,7 @@ struct member_assignment *assignment_make_sorted(const struct assigned_topic *to
                                                  struct arena *arena);
 
 /* The assignment must be sorted. Returns NULL if it lacks the topic. */
-const struct assigned_topic *assignment_find(const struct member_assignment *holdings, struct uuid topic);
+const struct assigned_topic *assignment_find(const struct member_assignment *assignment, struct uuid topic);
 /* The index of the partition in a sorted topic; -1 if it is absent or `topic` is NULL. */
 int32_t assigned_topic_find(const struct assigned_topic *topic, int32_t partition);
 /* Whether two sorted assignments have the same partitions. Epochs are ignored. */

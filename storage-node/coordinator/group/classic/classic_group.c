@@ -57,9 +57,9 @@ int16_t classic_group_check_member(const struct classic_group *group, struct str
 
 /* --- SyncGroup --- */
 
-static bool is_other(struct string told, struct string known)
+static bool is_other(struct string sent, struct string known)
 {
-    return told.data != NULL && !string_equal(told, known);
+    return sent.data != NULL && !string_equal(sent, known);
 }
 
 static int16_t sync_error(const struct classic_group *group, const struct sync_group_request *request)

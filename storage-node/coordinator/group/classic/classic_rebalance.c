@@ -258,13 +258,13 @@ static void group_end_syncs(struct classic_group *group, struct group_step *step
 
 /* Whether the member's session has expired. A member with a waiting JoinGroup or SyncGroup does not expire, unless it
  * is new (see FIRST_JOIN_MS). */
-static bool member_is_silent(const struct classic_member *member, int64_t now_ms)
+static bool member_is_expired(const struct classic_member *member, int64_t now_ms)
 {
     return member->deadline_ms <= now_ms &&
            (member->fresh || (member->joining == NULL && member->syncing == NULL));
 }
 
-static bool group_drop_silent(struct classic_group *group, struct list *members, struct group_step *step)
+static bool group_drop_expired(struct classic_group *group, struct list *members, struct group_step *step)
 {
     struct list *link = members->next;
     bool dropped = false;
@@ -273,7 +273,7 @@ static bool group_drop_silent(struct classic_group *group, struct list *members,
         struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
 
         link = link->next;
-        if (member_is_silent(member, step->now_ms)) {
+        if (member_is_expired(member, step->now_ms)) {
             classic_group_expel(group, member, ERROR_UNKNOWN_MEMBER_ID, step);
             dropped = true;
         }
@@ -281,7 +281,7 @@ static bool group_drop_silent(struct classic_group *group, struct list *members,
     return dropped;
 }
 
-static void group_look_ahead(struct classic_group *group, const struct list *members, int64_t now_ms)
+static void group_schedule_sessions(struct classic_group *group, const struct list *members, int64_t now_ms)
 {
     LIST_EACH(link, members)
     {
@@ -296,8 +296,8 @@ static void group_look_ahead(struct classic_group *group, const struct list *mem
 void classic_group_tick(void *state, struct group_step *step)
 {
     struct classic_group *group = state;
-    const bool gone = group_drop_silent(group, &group->members, step);
-    const bool pending_gone = group_drop_silent(group, &group->pending, step);
+    const bool gone = group_drop_expired(group, &group->members, step);
+    const bool pending_gone = group_drop_expired(group, &group->pending, step);
 
     if (gone) {
         classic_group_changed(group, step);
@@ -317,6 +317,6 @@ void classic_group_tick(void *state, struct group_step *step)
     group->next_ms = GROUP_NEVER;
     classic_group_due(group, group->join_deadline_ms);
     classic_group_due(group, group->sync_deadline_ms);
-    group_look_ahead(group, &group->members, step->now_ms);
-    group_look_ahead(group, &group->pending, step->now_ms);
+    group_schedule_sessions(group, &group->members, step->now_ms);
+    group_schedule_sessions(group, &group->pending, step->now_ms);
 }

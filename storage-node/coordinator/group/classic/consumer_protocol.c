@@ -7,19 +7,19 @@
 #include "common/wire/reader.h"
 #include "common/wire/writer.h"
 
-#define WORDS_TOPICS_MAX 1000000
+#define PROTOCOL_TOPICS_MAX 1000000
 
 /* Reads topic names with their partitions. Topics and partitions that do not exist are skipped. */
 static const struct member_assignment *read_partitions(struct reader *reader, const struct image *image,
                                                        struct arena *arena)
 {
-    const int32_t count = read_array_count(reader, false, false, 6, WORDS_TOPICS_MAX);
+    const int32_t count = read_array_count(reader, false, false, 6, PROTOCOL_TOPICS_MAX);
     struct assigned_topic *topics = read_array_alloc(reader, count, sizeof(*topics));
     int32_t found = 0;
 
     for (int32_t i = 0; i < count && reader_ok(reader); i++) {
         const struct topic_image *topic = image_topic_by_name(image, read_string(reader, false));
-        const int32_t partitions = read_array_count(reader, false, false, 4, WORDS_TOPICS_MAX);
+        const int32_t partitions = read_array_count(reader, false, false, 4, PROTOCOL_TOPICS_MAX);
         int32_t *numbers = read_array_alloc(reader, partitions, sizeof(*numbers));
         int32_t good = 0;
 
@@ -42,7 +42,7 @@ bool classic_subscription_read(struct bytes metadata, const struct image *image,
 
     reader_init(&reader, metadata, arena);
     *subscription = (struct classic_subscription){.version = read_int16(&reader), .rack_id = STRING_NULL};
-    subscription->topic_count = read_array_count(&reader, false, false, 2, WORDS_TOPICS_MAX);
+    subscription->topic_count = read_array_count(&reader, false, false, 2, PROTOCOL_TOPICS_MAX);
     subscription->topics = read_array_alloc(&reader, subscription->topic_count, sizeof(struct string));
     for (int32_t i = 0; i < subscription->topic_count && reader_ok(&reader); i++) {
         subscription->topics[i] = read_string(&reader, false);
@@ -67,35 +67,35 @@ static bool is_known_assignor(struct string protocol)
 }
 
 bool classic_assignment_read(struct bytes assignment, struct string protocol, const struct image *image,
-                             struct arena *arena, const struct member_assignment **holdings)
+                             struct arena *arena, const struct member_assignment **assigned)
 {
     struct reader reader;
 
     if (assignment.size == 0) {
-        *holdings = assignment_sort(NULL, 0, arena);
+        *assigned = assignment_sort(NULL, 0, arena);
         return true;
     }
     reader_init(&reader, assignment, arena);
     (void)read_int16(&reader);
-    *holdings = read_partitions(&reader, image, arena);
+    *assigned = read_partitions(&reader, image, arena);
     return (read_nullable_bytes(&reader, false).size == 0 || is_known_assignor(protocol)) && reader_ok(&reader);
 }
 
-struct bytes classic_assignment_write(const struct member_assignment *holdings, int16_t version,
+struct bytes classic_assignment_write(const struct member_assignment *assigned, int16_t version,
                                       const struct image *image, struct arena *arena)
 {
     struct writer writer;
     struct string copy;
     int32_t count = 0;
 
-    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
-        count += image_topic_by_id(image, holdings->topics[i].id) != NULL ? 1 : 0;
+    for (int32_t i = 0; i < assignment_topic_count(assigned); i++) {
+        count += image_topic_by_id(image, assigned->topics[i].id) != NULL ? 1 : 0;
     }
     writer_init(&writer);
     write_int16(&writer, version);
     write_int32(&writer, count);
-    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
-        const struct assigned_topic *held = &holdings->topics[i];
+    for (int32_t i = 0; i < assignment_topic_count(assigned); i++) {
+        const struct assigned_topic *held = &assigned->topics[i];
         const struct topic_image *topic = image_topic_by_id(image, held->id);
 
         if (topic == NULL) {

@@ -22,9 +22,9 @@ bool classic_subscription_read(struct bytes metadata, const struct image *image,
 /* Decodes, into `arena`, an assignment that a group's leader made with the assignor `protocol`. Returns false if it is
  * malformed, or if a custom assignor (such as that of Kafka Streams) added user data, which would be lost. */
 bool classic_assignment_read(struct bytes assignment, struct string protocol, const struct image *image,
-                             struct arena *arena, const struct member_assignment **holdings);
+                             struct arena *arena, const struct member_assignment **assigned);
 /* Encodes an assignment into `arena`. Deleted topics are omitted. */
-struct bytes classic_assignment_write(const struct member_assignment *holdings, int16_t version,
+struct bytes classic_assignment_write(const struct member_assignment *assigned, int16_t version,
                                       const struct image *image, struct arena *arena);
 
 #endif

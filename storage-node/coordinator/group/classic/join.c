@@ -149,7 +149,7 @@ static void join_with_id(struct classic_group *group, struct classic_member *mem
 }
 
 /* Whether group.max.size admits the member. In an oversized group, the members that rejoin last are rejected. */
-static bool group_has_room(const struct classic_group *group, const struct classic_member *member)
+static bool group_admits(const struct classic_group *group, const struct classic_member *member)
 {
     const bool is_member = member != NULL && !member->pending;
 
@@ -170,7 +170,7 @@ void classic_group_join(void *state, const struct join_group_request *request,
     struct classic_group *group = state;
     struct classic_member *member = classic_member_find(group, request->member_id);
 
-    if (!group_has_room(group, member)) {
+    if (!group_admits(group, member)) {
         if (member != NULL) {
             classic_group_expel(group, member, ERROR_GROUP_MAX_SIZE_REACHED, step);
             classic_group_try_complete(group, step);
@@ -189,8 +189,8 @@ void classic_group_join(void *state, const struct join_group_request *request,
 
 /* Responds to a restarted static member after the write of its new id. The generation continues, so a leader must not
  * compute an assignment. If its version has no SkipAssignment, the response hides that it is the leader. */
-static void tell_successor(struct classic_group *group, struct classic_member *member, int16_t error,
-                           struct group_step *step)
+static void respond_successor(struct classic_group *group, struct classic_member *member, int16_t error,
+                              struct group_step *step)
 {
     struct group_wait *wait = member->joining;
     struct join_group_response *response = wait->response;
@@ -213,7 +213,7 @@ void classic_group_respond_successors(struct classic_group *group, uint64_t stor
         struct classic_member *member = LIST_ENTRY(link, struct classic_member, link);
 
         if (member->joining != NULL && member->joining_store != 0 && member->joining_store <= store) {
-            tell_successor(group, member, error, step);
+            respond_successor(group, member, error, step);
         }
     }
 }

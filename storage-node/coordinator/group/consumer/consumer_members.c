@@ -233,10 +233,10 @@ bool consumer_group_owned(const struct consumer_group *group, struct uuid topic,
     return owned != NULL && partition < owned->room && owned->members[partition] > 0;
 }
 
-static void owned_count(struct consumer_group *group, const struct member_assignment *holdings, int32_t members)
+static void owned_count(struct consumer_group *group, const struct member_assignment *assignment, int32_t members)
 {
-    for (int32_t i = 0; i < assignment_topic_count(holdings); i++) {
-        const struct assigned_topic *topic = &holdings->topics[i];
+    for (int32_t i = 0; i < assignment_topic_count(assignment); i++) {
+        const struct assigned_topic *topic = &assignment->topics[i];
         const int32_t room = topic->partitions[topic->count - 1] + 1;
         struct owned_topic *owned = owned_topic_find(group, topic->id);
 

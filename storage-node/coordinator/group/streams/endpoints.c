@@ -9,13 +9,13 @@ endpoint_partitions(const struct streams_group *group, const struct member_assig
                     struct arena *arena, int32_t *count)
 {
     struct streams_group_heartbeat_response_partitions_by_user_endpoint_active_partitions *rows;
-    size_t room = 0;
+    size_t capacity = 0;
 
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
-        room += (size_t)streams_part_input_count(&group->topology->value.subtopologies[i]);
+        capacity += (size_t)streams_part_input_count(&group->topology->value.subtopologies[i]);
     }
     *count = 0;
-    rows = arena_need(arena, room, sizeof(*rows));
+    rows = arena_need(arena, capacity, sizeof(*rows));
     for (int32_t i = 0; i < group->topology->value.subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &group->topology->value.subtopologies[i];
         const struct assigned_topic *held = NULL;

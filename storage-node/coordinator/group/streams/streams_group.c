@@ -104,17 +104,17 @@ static bool beat_find_member(struct beat *beat)
  * ignored, and its member gets the status STALE_TOPOLOGY. */
 static bool beat_take_topology(const struct beat *beat)
 {
-    const struct streams_group_topology_value *told = beat->request->topology;
+    const struct streams_group_topology_value *sent = beat->request->topology;
     struct streams_group *group = beat->group;
     struct streams_topology *topology;
 
-    if (told == NULL && group->topology == NULL) {
+    if (sent == NULL && group->topology == NULL) {
         return heartbeat_reject(&beat->error, ERROR_UNKNOWN_MEMBER_ID, STRING("The member must rejoin the group."));
     }
-    if (told == NULL || (group->topology != NULL && group->topology->value.epoch > told->epoch)) {
+    if (sent == NULL || (group->topology != NULL && group->topology->value.epoch > sent->epoch)) {
         return true;
     }
-    topology = streams_topology_make(told);
+    topology = streams_topology_make(sent);
     if (group->topology != NULL && streams_topology_same(topology, group->topology)) {
         streams_topology_destroy(topology);
         return true;
@@ -183,7 +183,7 @@ static bool beat_update_member(const struct beat *beat)
 
 /* --- building the response --- */
 
-static void beat_tell_status(const struct beat *beat, enum streams_status status, struct string detail)
+static void beat_add_status(const struct beat *beat, enum streams_status status, struct string detail)
 {
     struct streams_group_heartbeat_response *response = beat->response;
 
@@ -198,21 +198,21 @@ static void beat_show_status(const struct beat *beat)
 
     beat->response->status = arena_need(beat->arena, 4, sizeof(*beat->response->status));
     if (beat->member->topology_epoch < epoch) {
-        beat_tell_status(beat, STREAMS_STATUS_STALE_TOPOLOGY,
+        beat_add_status(beat, STREAMS_STATUS_STALE_TOPOLOGY,
                          arena_format(beat->arena,
                                       "The member's topology epoch %d is behind the group's topology epoch %d.",
                                       beat->member->topology_epoch, epoch));
     }
     if (group->plan->status >= 0) {
-        beat_tell_status(beat, (enum streams_status)group->plan->status,
+        beat_add_status(beat, (enum streams_status)group->plan->status,
                          arena_copy_string(beat->arena, group->plan->detail));
     }
     if (beat->delayed) {
-        beat_tell_status(beat, STREAMS_STATUS_ASSIGNMENT_DELAYED,
+        beat_add_status(beat, STREAMS_STATUS_ASSIGNMENT_DELAYED,
                          STRING("The assignment is delayed so that more members can join."));
     }
     if (group->stopper.data != NULL) {
-        beat_tell_status(beat, STREAMS_STATUS_SHUTDOWN,
+        beat_add_status(beat, STREAMS_STATUS_SHUTDOWN,
                          arena_format(beat->arena, "Member %.*s requested the shutdown of the application.",
                                       STRING_ARGS(group->stopper)));
     }

@@ -219,22 +219,22 @@ static bool check_sources(const struct planning *planning)
     return missing == 0;
 }
 
-static void wish_for(struct streams_plan *plan,
+static void add_missing(struct streams_plan *plan,
                      const struct streams_group_topology_value_subtopologies_state_changelog_topics *topic,
                      int32_t partitions)
 {
-    struct create_topics_request_topics *wish = &plan->missing[plan->missing_count++];
+    struct create_topics_request_topics *create = &plan->missing[plan->missing_count++];
 
-    create_topics_request_topics_init(wish);
-    wish->name = topic->name;
-    wish->num_partitions = partitions;
-    wish->replication_factor = topic->replication_factor > 0 ? topic->replication_factor : -1;
-    wish->configs_count = topic->topic_configs_count;
-    wish->configs = arena_need(&plan->arena, (size_t)topic->topic_configs_count, sizeof(*wish->configs));
+    create_topics_request_topics_init(create);
+    create->name = topic->name;
+    create->num_partitions = partitions;
+    create->replication_factor = topic->replication_factor > 0 ? topic->replication_factor : -1;
+    create->configs_count = topic->topic_configs_count;
+    create->configs = arena_need(&plan->arena, (size_t)topic->topic_configs_count, sizeof(*create->configs));
     for (int32_t i = 0; i < topic->topic_configs_count; i++) {
-        create_topics_request_topics_configs_init(&wish->configs[i]);
-        wish->configs[i].name = topic->topic_configs[i].key;
-        wish->configs[i].value = topic->topic_configs[i].value;
+        create_topics_request_topics_configs_init(&create->configs[i]);
+        create->configs[i].name = topic->topic_configs[i].key;
+        create->configs[i].value = topic->topic_configs[i].value;
     }
 }
 
@@ -249,7 +249,7 @@ static bool check_internal(const struct planning *planning,
         const int32_t needed = tasks > 0 ? tasks : topic_partitions(planning, topics[i].name);
 
         if (topic == NULL) {
-            wish_for(planning->plan, &topics[i], needed);
+            add_missing(planning->plan, &topics[i], needed);
         } else if (topic_image_partition_count(topic) != needed) {
             return plan_stop(planning, STREAMS_STATUS_INCORRECTLY_PARTITIONED,
                              arena_format(&planning->plan->arena,
@@ -263,14 +263,14 @@ static bool check_internal(const struct planning *planning,
 static bool check_internals(const struct planning *planning, const int32_t *tasks)
 {
     struct streams_plan *plan = planning->plan;
-    size_t room = 0;
+    size_t capacity = 0;
 
     for (int32_t i = 0; i < planning->topology->subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &planning->topology->subtopologies[i];
 
-        room += (size_t)part->repartition_source_topics_count + (size_t)part->state_changelog_topics_count;
+        capacity += (size_t)part->repartition_source_topics_count + (size_t)part->state_changelog_topics_count;
     }
-    plan->missing = arena_need(&plan->arena, room, sizeof(*plan->missing));
+    plan->missing = arena_need(&plan->arena, capacity, sizeof(*plan->missing));
     for (int32_t i = 0; i < planning->topology->subtopologies_count; i++) {
         const struct streams_group_topology_value_subtopologies *part = &planning->topology->subtopologies[i];
 

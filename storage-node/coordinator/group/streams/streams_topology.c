@@ -58,10 +58,10 @@ topics_problem(const struct streams_group_topology_value_subtopologies_state_cha
     return problem;
 }
 
-static bool places_good(const int16_t *places, int32_t count, int32_t end)
+static bool indexes_in_range(const int16_t *indexes, int32_t count, int32_t end)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (places[i] < 0 || places[i] >= end) {
+        if (indexes[i] < 0 || indexes[i] >= end) {
             return false;
         }
     }
@@ -77,9 +77,9 @@ static bool part_good(const struct streams_group_topology_value_subtopologies *p
         const struct streams_group_topology_value_subtopologies_copartition_groups *group =
             &part->copartition_groups[i];
 
-        if (!places_good(group->source_topics, group->source_topics_count, part->source_topics_count) ||
-            !places_good(group->repartition_source_topics, group->repartition_source_topics_count,
-                         part->repartition_source_topics_count)) {
+        if (!indexes_in_range(group->source_topics, group->source_topics_count, part->source_topics_count) ||
+            !indexes_in_range(group->repartition_source_topics, group->repartition_source_topics_count,
+                              part->repartition_source_topics_count)) {
             return false;
         }
     }
@@ -113,26 +113,26 @@ static struct string part_problem(const struct streams_group_topology_value_subt
 }
 
 /* Tasks are identified by subtopology id and partition, so the id at `index` must differ from those before it. */
-static struct string duplicate_problem(const struct streams_group_topology_value *told, int32_t index,
+static struct string duplicate_problem(const struct streams_group_topology_value *sent, int32_t index,
                                        struct arena *arena)
 {
-    const struct string id = told->subtopologies[index].subtopology_id;
+    const struct string id = sent->subtopologies[index].subtopology_id;
 
     for (int32_t i = 0; i < index; i++) {
-        if (string_equal(told->subtopologies[i].subtopology_id, id)) {
+        if (string_equal(sent->subtopologies[i].subtopology_id, id)) {
             return arena_format(arena, "The topology has more than one subtopology with the id %.*s.", STRING_ARGS(id));
         }
     }
     return STRING_NULL;
 }
 
-struct string streams_topology_problem(const struct streams_group_topology_value *told, struct arena *arena)
+struct string streams_topology_problem(const struct streams_group_topology_value *sent, struct arena *arena)
 {
-    struct string problem = told->subtopologies_count == 0 ? STRING("The topology is empty.") : STRING_NULL;
+    struct string problem = sent->subtopologies_count == 0 ? STRING("The topology is empty.") : STRING_NULL;
     int64_t names = 0;
 
-    for (int32_t i = 0; i < told->subtopologies_count; i++) {
-        const struct streams_group_topology_value_subtopologies *part = &told->subtopologies[i];
+    for (int32_t i = 0; i < sent->subtopologies_count; i++) {
+        const struct streams_group_topology_value_subtopologies *part = &sent->subtopologies[i];
 
         names += 1 + (int64_t)part->source_topics_count + part->repartition_sink_topics_count +
                  part->repartition_source_topics_count + part->state_changelog_topics_count;
@@ -140,10 +140,10 @@ struct string streams_topology_problem(const struct streams_group_topology_value
     if (names > STREAMS_NAMES_MAX) {
         return arena_format(arena, "The topology has more than %d subtopologies and topics.", STREAMS_NAMES_MAX);
     }
-    for (int32_t i = 0; i < told->subtopologies_count && problem.data == NULL; i++) {
-        problem = part_problem(&told->subtopologies[i], arena);
+    for (int32_t i = 0; i < sent->subtopologies_count && problem.data == NULL; i++) {
+        problem = part_problem(&sent->subtopologies[i], arena);
         if (problem.data == NULL) {
-            problem = duplicate_problem(told, i, arena);
+            problem = duplicate_problem(sent, i, arena);
         }
     }
     return problem;
@@ -151,13 +151,13 @@ struct string streams_topology_problem(const struct streams_group_topology_value
 
 /* --- the record --- */
 
-struct streams_topology *streams_topology_make(const struct streams_group_topology_value *told)
+struct streams_topology *streams_topology_make(const struct streams_group_topology_value *sent)
 {
     struct streams_topology *topology;
     struct writer writer;
 
     writer_init(&writer);
-    streams_group_topology_value_write(told, &writer, 0);
+    streams_group_topology_value_write(sent, &writer, 0);
     topology = streams_topology_read(buffer_bytes(&writer.buffer));
     writer_deinit(&writer);
     return topology;

@@ -36,9 +36,9 @@ struct streams_topology {
 };
 
 /* Validates a topology that a member sent. Returns an error message, static or in `arena`, or null if it is valid. */
-struct string streams_topology_problem(const struct streams_group_topology_value *told, struct arena *arena);
+struct string streams_topology_problem(const struct streams_group_topology_value *sent, struct arena *arena);
 /* Copies a validated topology. */
-struct streams_topology *streams_topology_make(const struct streams_group_topology_value *told);
+struct streams_topology *streams_topology_make(const struct streams_group_topology_value *sent);
 /* Copies and decodes a record's value, without the version. Returns NULL if it is malformed. */
 struct streams_topology *streams_topology_read(struct bytes encoded);
 void streams_topology_destroy(struct streams_topology *topology); /* NULL is allowed */

@@ -163,7 +163,7 @@ static void take_active(struct assigning *assigning, int32_t task, int32_t seat,
     }
 }
 
-static void deal_active(struct assigning *assigning)
+static void assign_active(struct assigning *assigning)
 {
     struct quota quota = quota_make(assigning->task_count, assigning->seat_count);
 
@@ -240,7 +240,7 @@ static void fill_standby(struct assigning *assigning, int32_t task, struct quota
     }
 }
 
-static void deal_standby(struct assigning *assigning)
+static void assign_standby(struct assigning *assigning)
 {
     struct quota quota;
     int32_t tasks = 0;
@@ -329,9 +329,9 @@ void streams_group_assign(struct streams_group *group, int32_t standby_count, in
         arena_init(&assigning.arena, SIZE_MAX / 2);
         gather_seats(&assigning);
         gather_tasks(&assigning, standby_count);
-        deal_active(&assigning);
+        assign_active(&assigning);
         if (standby_count > 0) {
-            deal_standby(&assigning);
+            assign_standby(&assigning);
         }
         give(&assigning);
         arena_deinit(&assigning.arena);
