@@ -2,6 +2,7 @@
 #include "controller/state/log_ends.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/topic_partition.h"
 
 struct ended_partition {
     struct uuid topic_id;
@@ -12,20 +13,10 @@ struct ended_partition {
     struct log_end ends[METADATA_REPLICAS_MAX];
 };
 
-struct ended_key {
-    struct uuid topic_id;
-    int32_t index;
-};
-
-static uint64_t ended_hash(struct uuid topic_id, int32_t index)
-{
-    return hash_u64(hash_bytes(topic_id.data, sizeof(topic_id.data)) + (uint64_t)(uint32_t)index);
-}
-
 static bool ended_is(const void *value, const void *key)
 {
     const struct ended_partition *ended = value;
-    const struct ended_key *wanted = key;
+    const struct topic_partition *wanted = key;
 
     return ended->index == wanted->index && uuid_equal(ended->topic_id, wanted->topic_id);
 }
@@ -34,8 +25,8 @@ static bool ended_is(const void *value, const void *key)
 static struct ended_partition *ends_of(struct log_ends *ends, struct uuid topic_id, int32_t index,
                                        int32_t leader_epoch)
 {
-    const struct ended_key key = {topic_id, index};
-    const uint64_t hash = ended_hash(topic_id, index);
+    const struct topic_partition key = {topic_id, index};
+    const uint64_t hash = topic_partition_hash(topic_id, index);
     struct ended_partition *ended = map_find(&ends->partitions, hash, ended_is, &key);
 
     if (ended == NULL) {
@@ -83,7 +74,7 @@ void log_ends_copy(struct log_ends *ends, const struct log_ends *from)
         struct ended_partition *copy = memory_alloc(sizeof(*copy));
 
         *copy = *ended;
-        map_insert(&ends->partitions, ended_hash(copy->topic_id, copy->index), copy);
+        map_insert(&ends->partitions, topic_partition_hash(copy->topic_id, copy->index), copy);
     }
 }
 

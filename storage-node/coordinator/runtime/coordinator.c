@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/metadata/topic_partition.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/runtime/coordinator_private.h"
@@ -23,29 +24,19 @@ struct coordinator_write {
     void *context;
 };
 
-struct coordinator_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-static uint64_t coordinator_hash(struct uuid topic_id, int32_t partition)
-{
-    return hash_bytes(topic_id.data, sizeof(topic_id.data)) + hash_u64((uint64_t)(uint32_t)partition);
-}
-
 static bool coordinator_is(const void *value, const void *key)
 {
     const struct coordinator *coordinator = value;
-    const struct coordinator_key *wanted = key;
+    const struct topic_partition *wanted = key;
 
-    return coordinator->index == wanted->partition && uuid_equal(coordinator->topic_id, wanted->topic_id);
+    return coordinator->index == wanted->index && uuid_equal(coordinator->topic_id, wanted->topic_id);
 }
 
 static struct coordinator *coordinators_get(const struct coordinators *set, struct uuid topic_id, int32_t partition)
 {
-    const struct coordinator_key key = {.topic_id = topic_id, .partition = partition};
+    const struct topic_partition key = {topic_id, partition};
 
-    return map_find(&set->by_partition, coordinator_hash(topic_id, partition), coordinator_is, &key);
+    return map_find(&set->by_partition, topic_partition_hash(topic_id, partition), coordinator_is, &key);
 }
 
 void coordinators_init(struct coordinators *set, const struct coordinator_kind *kind, struct env *env,
@@ -108,7 +99,7 @@ static void coordinator_end(struct coordinator *coordinator)
     const bool served = coordinator->state == COORDINATOR_SERVING;
 
     trace_info("coordinator_left", T_TEXT("topic", set->kind->topic), T_INT("partition", coordinator->index));
-    map_remove(&set->by_partition, coordinator_hash(coordinator->topic_id, coordinator->index), coordinator);
+    map_remove(&set->by_partition, topic_partition_hash(coordinator->topic_id, coordinator->index), coordinator);
     list_remove(&coordinator->role.link);
     env_timer_stop(set->env, &coordinator->timer);
     coordinator->state = COORDINATOR_LEFT;
@@ -198,7 +189,7 @@ static void coordinators_try_load(struct coordinators *set, struct uuid topic_id
     list_init(&coordinator->failed);
     env_hook_init(&coordinator->failed_hook, coordinator_fail_writes, coordinator);
     env_timer_init(&coordinator->timer, coordinator_time, coordinator);
-    map_insert(&set->by_partition, coordinator_hash(topic_id, index), coordinator);
+    map_insert(&set->by_partition, topic_partition_hash(topic_id, index), coordinator);
     coordinator_watch(coordinator, INT64_MAX);
     coordinator_load(coordinator);
 }

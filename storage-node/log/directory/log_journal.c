@@ -5,6 +5,7 @@
 #include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "common/metadata/topic_partition.h"
 #include "storage-node/log/directory/epoch_cache.h"
 #include "storage-node/log/producers/producer_snapshot.h"
 #include "storage-node/log/segment/segment_name.h"
@@ -27,22 +28,12 @@ struct log_journal {
     struct map entries; /* into `text`: the newest of each log */
 };
 
-struct journal_key {
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-static uint64_t journal_hash(struct uuid topic_id, int32_t partition)
-{
-    return hash_u64(hash_bytes(topic_id.data, sizeof(topic_id.data)) + (uint64_t)(uint32_t)partition);
-}
-
 static bool journal_entry_is(const void *value, const void *key)
 {
     const uint8_t *at = value;
-    const struct journal_key *wanted = key;
+    const struct topic_partition *wanted = key;
 
-    return load_i32(at + PARTITION_AT) == wanted->partition &&
+    return load_i32(at + PARTITION_AT) == wanted->index &&
            memcmp(at + TOPIC_AT, wanted->topic_id.data, sizeof(wanted->topic_id.data)) == 0;
 }
 
@@ -186,12 +177,12 @@ static size_t journal_entry_size(struct bytes text)
 
 static void journal_add(struct log_journal *journal, uint8_t *entry)
 {
-    struct journal_key key = {.partition = load_i32(entry + PARTITION_AT)};
+    struct topic_partition key = {.index = load_i32(entry + PARTITION_AT)};
     uint64_t hash;
     uint8_t *known;
 
     memcpy(key.topic_id.data, entry + TOPIC_AT, sizeof(key.topic_id.data));
-    hash = journal_hash(key.topic_id, key.partition);
+    hash = topic_partition_hash(key.topic_id, key.index);
     known = map_find(&journal->entries, hash, journal_entry_is, &key);
     if (known != NULL && load_i64(known + OFFSET_AT) > load_i64(entry + OFFSET_AT)) {
         return;
@@ -251,8 +242,8 @@ void log_journal_destroy(struct log_journal *journal)
 bool log_journal_find(const struct log_journal *journal, struct uuid topic_id, int32_t partition,
                       struct log_journal_entry *entry)
 {
-    const struct journal_key key = {topic_id, partition};
-    const uint8_t *at = map_find(&journal->entries, journal_hash(topic_id, partition), journal_entry_is, &key);
+    const struct topic_partition key = {topic_id, partition};
+    const uint8_t *at = map_find(&journal->entries, topic_partition_hash(topic_id, partition), journal_entry_is, &key);
     size_t epochs_size;
 
     if (at == NULL) {

@@ -6,8 +6,8 @@
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/env/disk.h"
+#include "common/metadata/topic_partition.h"
 #include "common/wire/error.h"
-#include "storage-node/replica/partition_key.h"
 #include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/shard/service.h"
 
@@ -67,7 +67,7 @@ struct fetch_subscription {
 static bool followed_is(const void *value, const void *key)
 {
     const struct followed *followed = value;
-    const struct partition_key *wanted = key;
+    const struct topic_partition *wanted = key;
 
     return followed->position.partition == wanted->index && uuid_equal(followed->position.topic_id, wanted->topic_id);
 }
@@ -237,8 +237,8 @@ static void followed_return_slice(struct followed *followed, const struct fetch_
 
 static void subscription_set_position(struct fetch_subscription *subscription, const struct fetch_position *position)
 {
-    const struct partition_key key = {position->topic_id, position->partition};
-    const uint64_t hash = partition_hash(key.topic_id, key.index);
+    const struct topic_partition key = {position->topic_id, position->partition};
+    const uint64_t hash = topic_partition_hash(key.topic_id, key.index);
     struct followed *followed = map_find(&subscription->partitions, hash, followed_is, &key);
 
     if (position->forget) {

@@ -4,7 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
-#include "storage-node/replica/partition_key.h"
+#include "common/metadata/topic_partition.h"
+#include "storage-node/replica/partition.h"
 
 /* More workers than there are would not help, and each may be about to add a copy. */
 #define CONVERSIONS_WORKING_MAX THRESHOLD("conversion.workers", 16, 1, 2)
@@ -12,7 +13,7 @@
 
 struct conversion_queue {
     struct conversions *conversions;
-    struct partition_key key;
+    struct topic_partition key;
     struct list batches; /* of struct conversion, as they came */
     struct env_step step; /* goes on with those that are ready */
 };
@@ -20,7 +21,7 @@ struct conversion_queue {
 static bool queue_is(const void *value, const void *key)
 {
     const struct conversion_queue *queue = value;
-    const struct partition_key *wanted = key;
+    const struct topic_partition *wanted = key;
 
     return queue->key.index == wanted->index && uuid_equal(queue->key.topic_id, wanted->topic_id);
 }
@@ -28,11 +29,11 @@ static bool queue_is(const void *value, const void *key)
 static struct conversion_queue *queue_find(const struct conversions *conversions, struct uuid topic_id,
                                            int32_t partition)
 {
-    const struct partition_key key = {topic_id, partition};
+    const struct topic_partition key = {topic_id, partition};
 
     return conversions->queues.count == 0
                ? NULL
-               : map_find(&conversions->queues, partition_hash(topic_id, partition), queue_is, &key);
+               : map_find(&conversions->queues, topic_partition_hash(topic_id, partition), queue_is, &key);
 }
 
 void conversions_init(struct conversions *conversions, struct env *env)
@@ -84,7 +85,7 @@ static void queue_drain(struct env_step *step)
             return;
         }
     }
-    (void)map_remove(&queue->conversions->queues, partition_hash(queue->key.topic_id, queue->key.index), queue);
+    (void)map_remove(&queue->conversions->queues, topic_partition_hash(queue->key.topic_id, queue->key.index), queue);
     memory_free(queue);
 }
 
@@ -147,11 +148,11 @@ void conversion_start(struct conversions *conversions, struct conversion *conver
     if (queue == NULL) {
         queue = memory_alloc_zero(1, sizeof(*queue));
         queue->conversions = conversions;
-        queue->key = (struct partition_key){conversion->topic_id, conversion->partition};
+        queue->key = (struct topic_partition){conversion->topic_id, conversion->partition};
         list_init(&queue->batches);
         list_init(&queue->step.link);
         queue->step.run = queue_drain;
-        map_insert(&conversions->queues, partition_hash(queue->key.topic_id, queue->key.index), queue);
+        map_insert(&conversions->queues, topic_partition_hash(queue->key.topic_id, queue->key.index), queue);
     }
     conversion->conversions = conversions;
     conversion->queue = queue;

@@ -4,12 +4,12 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/metadata/topic_partition.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/log/markers.h"
 #include "storage-node/peer/peer_queue.h"
-#include "storage-node/replica/partition_key.h"
 #include "storage-node/server/shard/coordinator_route.h"
 #include "wire/add_partitions_to_txn.h"
 
@@ -43,7 +43,7 @@ static bool inquiry_is(const void *value, const void *key)
 static uint64_t inquiry_hash(const struct inquiry *inquiry)
 {
     return hash_keyed(&inquiry->producer_id, sizeof(inquiry->producer_id)) ^
-           partition_hash(inquiry->topic_id, inquiry->partition);
+           topic_partition_hash(inquiry->topic_id, inquiry->partition);
 }
 
 static struct inquiry *inquiry_find(const struct transaction_verifier *verifier, const struct partition *partition,
