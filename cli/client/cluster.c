@@ -204,16 +204,6 @@ struct node_load cluster_node_load(const struct metadata_response *topics, int32
     return load;
 }
 
-bool id_list_has(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void id_list_format(const int32_t *ids, int32_t count, struct buffer *out)
 {
     for (int32_t i = 0; i < count; i++) {

@@ -57,7 +57,6 @@ struct node_load {
 };
 struct node_load cluster_node_load(const struct metadata_response *topics, int32_t node_id);
 
-bool id_list_has(const int32_t *ids, int32_t count, int32_t id);
 /* Appends "TOPIC/0,1,2" to a list of such entries that are separated by blanks; `prefix` goes before the topic. */
 void partition_list_append(struct buffer *out, const char *prefix, struct string topic, const int32_t *partitions,
                            int32_t count);

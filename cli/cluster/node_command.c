@@ -5,6 +5,7 @@
 #include "cli/client/confirm.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/reassignment/apply.h"
+#include "common/base/ids.h"
 #include "wire/unregister_broker.h"
 
 #include <inttypes.h>
@@ -163,7 +164,7 @@ static bool leaves(const void *context, struct string topic,
                    const struct list_partition_reassignments_response_topics_partitions *row)
 {
     (void)topic;
-    return id_list_has(row->removing_replicas, row->removing_replicas_count, *(const int32_t *)context);
+    return ids_have(row->removing_replicas, row->removing_replicas_count, *(const int32_t *)context);
 }
 
 /* Takes back the moves that would take replicas from the node; false after an error line. */

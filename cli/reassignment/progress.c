@@ -2,6 +2,7 @@
 #include "cli/reassignment/progress.h"
 
 #include "cli/client/cluster.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "wire/describe_log_dirs.h"
 
@@ -20,7 +21,7 @@ static void take_topic(const struct describe_log_dirs_response_results_topics *r
             if (topic->partitions[j].partition_index == reported->partitions[i].partition_index) {
                 const int64_t size = reported->partitions[i].partition_size;
                 const bool joins =
-                    id_list_has(topic->partitions[j].adding_replicas, topic->partitions[j].adding_replicas_count, node);
+                    ids_have(topic->partitions[j].adding_replicas, topic->partitions[j].adding_replicas_count, node);
 
                 sizes[j].largest = size > sizes[j].largest ? size : sizes[j].largest;
                 sizes[j].joined += joins ? size : 0;

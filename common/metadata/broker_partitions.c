@@ -5,6 +5,7 @@
 #include "common/metadata/parts.h"
 
 #include "common/base/assert.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 
 static const void *holdings_key(const void *item)
@@ -92,7 +93,7 @@ static struct role role_of(const struct partition_image *partition, int16_t inde
     return (struct role){
         .away = index == 0 && partition->leader >= 0 && partition->leader != id,
         .leading = partition->leader == id,
-        .in_sync = partition->isr_count > 1 && ids_contain(partition->isr, partition->isr_count, id),
+        .in_sync = partition->isr_count > 1 && ids_have(partition->isr, partition->isr_count, id),
         .waiting = partition->leader < 0,
     };
 }
@@ -172,7 +173,7 @@ static bool topic_is_on(const struct topic_image *topic, int32_t from, int32_t i
         struct partition_image partition;
 
         if (topic_image_partition(topic, (from + i) % topic->partition_count, &partition) &&
-            ids_contain(partition.replicas, partition.replica_count, id)) {
+            ids_have(partition.replicas, partition.replica_count, id)) {
             return true;
         }
     }

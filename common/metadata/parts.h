@@ -91,16 +91,6 @@ extern const struct ordered_type config_items;
 extern const struct ordered_type feature_items;
 extern const struct ordered_type credential_items;
 
-static inline bool ids_contain(const int32_t *ids, int32_t count, int32_t id)
-{
-    for (int32_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* Changes. The image belongs to the caller alone; what arguments point to is copied. */
 
 /* Adds the broker or replaces what was registered under its id. */

@@ -2,6 +2,7 @@
 #include "common/metadata/removals.h"
 
 #include "common/base/arena.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/replay.h"
@@ -143,7 +144,7 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
     struct partition_image row;
 
     return item != NULL && log_epoch <= item->image.leader_epoch && topic != NULL &&
-           topic_image_partition(topic, partition, &row) && !ids_contain(row.replicas, row.replica_count, node);
+           topic_image_partition(topic, partition, &row) && !ids_have(row.replicas, row.replica_count, node);
 }
 
 bool image_has_removals(const struct image *image)
@@ -161,7 +162,7 @@ static void recover_replicas(struct image *image, struct uuid topic_id, int32_t 
         return;
     }
     for (int32_t i = 0; i < count; i++) {
-        if (!ids_contain(row.replicas, row.replica_count, replicas[i])) {
+        if (!ids_have(row.replicas, row.replica_count, replicas[i])) {
             /* The epoch in which it left is not known; the present one is no lower. */
             removals_add(&image->removals, &(struct removal_image){topic_id, partition, replicas[i], row.leader_epoch});
         }

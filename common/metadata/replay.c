@@ -1,6 +1,7 @@
 /* What each kind of record changes, with Kafka's meaning. Records come from a log or snapshot whose checksums held, but
  * maybe from another release: nothing in them is asserted. What this release could not write into a snapshot again
  * (unclean recovery, cordoned directories, access rules) is refused rather than forgotten. */
+#include "common/base/ids.h"
 #include "common/metadata/replay.h"
 #include "common/metadata/topic_name.h"
 
@@ -119,7 +120,7 @@ static enum status replay_register_controller(struct image *image, const struct 
 static bool list_within(const int32_t *list, int32_t count, const int32_t *whole, int32_t whole_count)
 {
     for (int32_t i = 0; i < count; i++) {
-        if (!ids_contain(whole, whole_count, list[i]) || ids_contain(list, i, list[i])) {
+        if (!ids_have(whole, whole_count, list[i]) || ids_have(list, i, list[i])) {
             return false;
         }
     }
@@ -141,11 +142,11 @@ static bool partition_valid(const struct partition_image *partition)
         return false;
     }
     for (int32_t i = 0; i < partition->elr_count; i++) {
-        if (ids_contain(partition->isr, partition->isr_count, partition->elr[i])) {
+        if (ids_have(partition->isr, partition->isr_count, partition->elr[i])) {
             return false;
         }
     }
-    return partition->leader == -1 || ids_contain(partition->isr, partition->isr_count, partition->leader);
+    return partition->leader == -1 || ids_have(partition->isr, partition->isr_count, partition->leader);
 }
 
 static bool count_valid(int32_t count)

@@ -2,11 +2,11 @@
  * answer it like Kafka's brokers; that controllers do as well is for the command line, which talks to controllers. */
 #include "controller/api/api.h"
 
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "controller/state/ids.h"
 #include "wire/describe_topic_partitions.h"
 
 #include <stdlib.h>

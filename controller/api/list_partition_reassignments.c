@@ -1,8 +1,8 @@
 /* ListPartitionReassignments (KIP-455): the reassignments in progress, with their adding and removing replicas. */
 #include "controller/api/api.h"
 
+#include "common/base/ids.h"
 #include "common/rpc/server/image_request.h"
-#include "controller/state/ids.h"
 #include "wire/list_partition_reassignments.h"
 
 /* Adds the partition to `row` if it is being reassigned. `left` is the most partitions that can still be added. */

@@ -2,7 +2,7 @@
 #include "controller/state/assignment.h"
 
 #include "common/base/assert.h"
-#include "controller/state/ids.h"
+#include "common/base/ids.h"
 
 /* One partition's record and the growth of the list, and what each replica adds: ids and a directory. */
 #define PARTITION_ROOM ((size_t)480)

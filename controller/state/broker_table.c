@@ -2,8 +2,8 @@
 #include "controller/state/broker_table.h"
 
 #include "common/base/assert.h"
+#include "common/base/ids.h"
 #include "controller/state/election.h"
-#include "controller/state/ids.h"
 #include "controller/state/node_settings.h"
 
 #include "wire/broker_heartbeat.h"

@@ -1,11 +1,11 @@
 /* The settings that nodes report from their files, as decisions. */
 #include "controller/state/node_settings.h"
 
+#include "common/base/ids.h"
 #include "common/config/node_config.h"
 #include "common/config/reported_settings.h"
 #include "common/config/topic_config.h"
 #include "controller/state/eligible_leaders.h"
-#include "controller/state/ids.h"
 
 #include "wire/broker_registration.h"
 

@@ -1,10 +1,10 @@
 /* Decides AlterPartitionReassignments requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
+#include "common/base/ids.h"
 #include "controller/state/election.h"
 #include "controller/state/eligible_leaders.h"
 #include "controller/state/feature_table.h"
-#include "controller/state/ids.h"
 #include "controller/state/placement.h"
 #include "controller/state/repeats.h"
 

@@ -1,9 +1,9 @@
 /* Decides AlterPartition requests; see partition_table.h. */
 #include "controller/state/partition_table.h"
 
+#include "common/base/ids.h"
 #include "controller/state/broker_table.h"
 #include "controller/state/election.h"
-#include "controller/state/ids.h"
 #include "controller/state/repeats.h"
 
 #include "wire/alter_partition.h"

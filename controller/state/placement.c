@@ -2,8 +2,8 @@
 #include "controller/state/placement.h"
 
 #include "common/base/assert.h"
+#include "common/base/ids.h"
 #include "controller/state/feature_table.h"
-#include "controller/state/ids.h"
 
 #include <stdio.h>
 

@@ -2,9 +2,9 @@
 #include "controller/state/broker_table.h"
 
 #include "common/base/hash.h"
+#include "common/base/ids.h"
 #include "common/config/addresses.h"
 #include "controller/state/election.h"
-#include "controller/state/ids.h"
 #include "controller/state/node_settings.h"
 
 #include "wire/broker_registration.h"

@@ -2,6 +2,7 @@
 #include "storage-node/cluster/reconcile.h"
 
 #include "common/base/assert.h"
+#include "common/base/ids.h"
 #include "common/config/reported_settings.h"
 #include "common/metadata/removals.h"
 #include "storage-node/replica/topic_log.h"
@@ -88,7 +89,7 @@ static void reconcile_config(struct reconciler *reconciler, const struct topic_i
 
 static bool reconcile_hosts(const struct reconciler *reconciler, const struct partition_image *row)
 {
-    return replica_list_has(row->replicas, row->replica_count, reconciler->options.node_id);
+    return ids_have(row->replicas, row->replica_count, reconciler->options.node_id);
 }
 
 /* The directory that the controllers have noted for this node's replica. When that fails nobody leads the partition, so

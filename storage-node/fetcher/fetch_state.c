@@ -1,6 +1,7 @@
 /* The follower's state machine for one partition: chooses the fetch offset, appends the fetched batches, truncates the
  * log where it diverges from the leader's, and backs off after errors. replica_fetcher.h has the diagram. */
 #include "common/base/backoff.h"
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
@@ -57,7 +58,7 @@ static bool fetch_state_is_throttled(const struct fetch_state *follow)
     const struct partition_role *role = &follow->partition->role;
 
     if (!throttle_is_set(fetchers->options.throttle) || fetchers->image == NULL ||
-        replica_list_has(role->isr, role->isr_count, fetchers->options.node_id)) {
+        ids_have(role->isr, role->isr_count, fetchers->options.node_id)) {
         return false;
     }
     return throttle_names(image_config(fetchers->image, CONFIG_TOPIC, string_of(follow->partition->topic->name),

@@ -1,4 +1,5 @@
 /* The conditions of /readyz beyond having started. They tell a rolling restart whether it may stop the next node. */
+#include "common/base/ids.h"
 #include "storage-node/node/node_private.h"
 
 /* The node does not know the session timeout, a setting of the controllers. The default is 4.5 heartbeat intervals. */
@@ -25,9 +26,9 @@ size_t node_replicas_out_of_sync(const struct image *image, int32_t node_id)
          * started once this one is ready. A replica that a reassignment is adding is an extra one, and may be throttled
          * for hours. */
         for (int32_t j = 0; topic_image_partition(topic, j, &row); j++) {
-            count += row.leader >= 0 && replica_list_has(row.replicas, row.replica_count, node_id) &&
-                     !replica_list_has(row.isr, row.isr_count, node_id) &&
-                     !replica_list_has(row.adding, row.adding_count, node_id);
+            count += row.leader >= 0 && ids_have(row.replicas, row.replica_count, node_id) &&
+                     !ids_have(row.isr, row.isr_count, node_id) &&
+                     !ids_have(row.adding, row.adding_count, node_id);
         }
     }
     return count;

@@ -8,6 +8,7 @@
  * what counts as found at the start was never opened, since the places of deletions that this process has seen are
  * forgotten by then (directories_caught_up). Directories that were opened at the start are not looked at here: there
  * may be thousands. */
+#include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/metadata/removals.h"
@@ -112,7 +113,7 @@ static enum stray_fate stray_judge_named(const struct node *node, const struct s
     if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row)) {
         return STRAY_IS_UNKNOWN;
     }
-    if (replica_list_has(row.replicas, row.replica_count, node->id)) {
+    if (ids_have(row.replicas, row.replica_count, node->id)) {
         return STRAY_STAYS;
     }
     /* Without a leader these records might be the last ones. */
@@ -282,7 +283,7 @@ static void stray_settle_abandoned(struct node *node, const struct stray *stray)
     struct partition_image row;
 
     if (topic == NULL || !topic_image_partition(topic, stray->entry.partition, &row) ||
-        !replica_list_has(row.replicas, row.replica_count, node->id)) {
+        !ids_have(row.replicas, row.replica_count, node->id)) {
         stray_settle(node, stray, stray_judge(node, stray));
     }
 }

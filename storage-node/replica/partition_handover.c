@@ -1,5 +1,6 @@
 /* Leader handover: keeps produce requests alive across a leader change, so that producers need not back off and
  * retry. */
+#include "common/base/ids.h"
 #include "storage-node/replica/replica_set.h"
 
 /* For this long after a leader change, clients with stale metadata are expected to reach the former leader. */
@@ -70,5 +71,5 @@ bool partition_may_lead_soon(const struct partition *partition)
     const struct partition_role *role = &partition->role;
 
     return partition->state == PARTITION_ONLINE && !role->leader && !partition_led_lately(partition) &&
-           replica_list_has(role->isr, role->isr_count, partition->set->options.node_id);
+           ids_have(role->isr, role->isr_count, partition->set->options.node_id);
 }

@@ -23,15 +23,4 @@ struct partition_role {
     const int32_t *isr;
 };
 
-/* Whether a list of node ids, such as the replicas or the ISR, has `id`. */
-static inline bool replica_list_has(const int32_t *ids, int16_t count, int32_t id)
-{
-    for (int16_t i = 0; i < count; i++) {
-        if (ids[i] == id) {
-            return true;
-        }
-    }
-    return false;
-}
-
 #endif

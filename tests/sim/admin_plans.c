@@ -1,8 +1,8 @@
 /* See admin_plans.h. No plan weakens a promise: a partition that has two replicas or more keeps at least two, and
  * min.insync.replicas never falls below that of the scene. */
+#include "common/base/ids.h"
 #include "tests/sim/admin_plans.h"
 
-#include "controller/state/ids.h"
 
 #include <stdio.h>
 

@@ -3,9 +3,9 @@
  * from the request to the response: the checks get that as `image`, else NULL. */
 #include "tests/sim/admin.h"
 
+#include "common/base/ids.h"
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
-#include "controller/state/ids.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/watch.h"
 #include "wire/alter_configs.h"

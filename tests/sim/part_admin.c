@@ -7,8 +7,8 @@
  *     A3 on idle partitions an order takes effect within ADMIN_BOUND_NS, also after a throttle is removed */
 #include "tests/sim/admin_plans.h"
 
+#include "common/base/ids.h"
 #include "common/wire/error.h"
-#include "controller/state/ids.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"

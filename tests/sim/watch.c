@@ -3,11 +3,11 @@
 
 #include "common/base/assert.h"
 #include "common/base/crc32c.h"
+#include "common/base/ids.h"
 #include "common/base/map.h"
 #include "common/metadata/image.h"
 #include "controller/controller.h"
 #include "controller/quorum/quorum.h"
-#include "controller/state/ids.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/process.h"
 

@@ -3,8 +3,8 @@
  * always hold of partitions holds. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/base/ids.h"
 #include "common/base/prng.h"
-#include "controller/state/ids.h"
 #include "controller/state/partition_table.h"
 
 #include "wire/alter_partition.h"

@@ -1,7 +1,7 @@
 /* AlterPartitionReassignments: a partition gets other replicas, and ends with all of them in sync. */
 #include "tests/unit/state/fixture.h"
 
-#include "controller/state/ids.h"
+#include "common/base/ids.h"
 #include "controller/state/partition_table.h"
 
 #include "wire/alter_partition.h"

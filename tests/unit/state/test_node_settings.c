@@ -1,11 +1,11 @@
 /* Settings that nodes report: what elections make of them, and the internal topics that follow them. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/base/ids.h"
 #include "common/config/internal_topics.h"
 #include "common/config/reported_settings.h"
 #include "common/config/topic_config.h"
 #include "controller/state/eligible_leaders.h"
-#include "controller/state/ids.h"
 #include "controller/state/internal_growth.h"
 #include "controller/state/node_settings.h"
 #include "controller/state/partition_table.h"

@@ -1,6 +1,6 @@
 /* Helpers for short lists of ids: node ids, as in replica lists and ISRs, and the ids of a node's log directories. */
-#ifndef STATE_IDS_H
-#define STATE_IDS_H
+#ifndef BASE_IDS_H
+#define BASE_IDS_H
 
 #include "common/base/arena.h"
 #include "common/base/uuid.h"
