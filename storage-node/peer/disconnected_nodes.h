@@ -1,5 +1,5 @@
 /* Nodes whose connection has just broken. Such a node has most likely died, and the controllers are about to elect new
- * leaders. Until then, Metadata requests wait briefly (server/admin/election_wait.h) and then report no leader. A
+ * leaders. Until then, Metadata requests wait briefly (server/admin/metadata.c) and then report no leader. A
  * client that was sent to the dead node would have to discover the failure itself, and would ask again only a second
  * later.
  *
