@@ -93,7 +93,7 @@ static int create(struct cli *cli, struct server *server, const char *name, cons
         request.upsertions_count++;
     }
     code = alter(server, "create", &request);
-    scram_forget(salted, sizeof(salted));
+    scram_cleanse(salted, sizeof(salted));
     if (code == EXIT_DONE && cli->json) {
         json_member_text(cli_json_begin(cli), "user", name);
         cli_json_end(cli);

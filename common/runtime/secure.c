@@ -153,7 +153,7 @@ static void secure_step(struct env_job *job)
         secure->session = secure->host[0] == '\0' ? tls_session_accept(secure->tls, descriptor)
                                                   : tls_session_connect(secure->tls, descriptor, secure->host);
     }
-    secure->progress = secure->session != NULL ? tls_session_shake(secure->session) : TLS_FAILED;
+    secure->progress = secure->session != NULL ? tls_session_handshake(secure->session) : TLS_FAILED;
 }
 
 static void secure_stepped(struct env_job *job)
@@ -293,7 +293,7 @@ void secure_end(struct tcp_stream *stream)
     }
 }
 
-void secure_give_back(struct tcp_stream *stream)
+void secure_requeue_sends(struct tcp_stream *stream)
 {
     list_move_all(&stream->secure->sent, &stream->sends);
     list_move_all(&stream->sends, &stream->secure->sent);
@@ -359,7 +359,7 @@ ssize_t secure_receive(struct tcp_stream *stream, void *into, size_t size)
     return -1;
 }
 
-void secure_go_on(struct tcp_stream *stream)
+void secure_read_more(struct tcp_stream *stream)
 {
     if (stream->secure->more) {
         stream->events |= UV_READABLE;
@@ -555,9 +555,9 @@ size_t secure_unsent(const struct tcp_stream *stream)
     return stream->secure->left_size;
 }
 
-bool secure_is_kernels(const struct tcp_stream *stream)
+bool secure_uses_ktls(const struct tcp_stream *stream)
 {
-    return tls_session_is_kernels(stream->secure->session);
+    return tls_session_uses_ktls(stream->secure->session);
 }
 
 const char *secure_peer(const struct tcp_stream *stream)

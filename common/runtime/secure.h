@@ -21,20 +21,20 @@ void secure_stop(struct tcp_stream *stream);
 /* It was OPEN and closes: says farewell, if nothing is half sent. */
 void secure_end(struct tcp_stream *stream);
 /* Puts what was encrypted, but not taken by the system, back among the stream's sends. */
-void secure_give_back(struct tcp_stream *stream);
+void secure_requeue_sends(struct tcp_stream *stream);
 /* When the stream is gone. */
 void secure_detach(struct tcp_stream *stream);
 
 /* As recv. If the stream cannot go on it is closed, and there is nothing (EAGAIN). */
 ssize_t secure_receive(struct tcp_stream *stream, void *into, size_t size);
 /* After that: if there are bytes that the socket will not tell of, the stream's turn comes again. */
-void secure_go_on(struct tcp_stream *stream);
+void secure_read_more(struct tcp_stream *stream);
 /* Encrypts and writes until everything is taken, the system has enough, or the turn's share is used up. */
 enum write_result secure_write(struct tcp_stream *stream, struct list *taken);
 /* Encrypted bytes that the system has not taken. */
 size_t secure_unsent(const struct tcp_stream *stream);
 /* The kernel encrypts. */
-bool secure_is_kernels(const struct tcp_stream *stream);
+bool secure_uses_ktls(const struct tcp_stream *stream);
 /* As stream_subject. */
 const char *secure_peer(const struct tcp_stream *stream);
 

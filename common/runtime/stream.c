@@ -184,7 +184,7 @@ static void stream_finish(struct tcp_stream *stream)
     struct list *link;
 
     if (stream->secure != NULL) {
-        secure_give_back(stream);
+        secure_requeue_sends(stream);
     }
     while ((link = list_take_first(&stream->sends)) != NULL) {
         struct send *send = LIST_ENTRY(link, struct send, link);
@@ -254,7 +254,7 @@ static void stream_take_turn(struct tcp_stream *stream)
     stream->came = 0;
     stream_receive(stream);
     if (stream->secure != NULL && stream->state == STREAM_OPEN && !stream->paused) {
-        secure_go_on(stream);
+        secure_read_more(stream);
     }
 }
 
@@ -422,7 +422,7 @@ static enum write_result stream_write(struct tcp_stream *stream, struct list *ta
     size_t written = 0;
     bool corked = false;
 
-    if (stream->secure != NULL && !secure_is_kernels(stream)) {
+    if (stream->secure != NULL && !secure_uses_ktls(stream)) {
         return secure_write(stream, taken);
     }
     stream_consume(stream, 0, taken);

@@ -60,7 +60,7 @@ static enum status write_final(struct sasl_client *client, struct string answer,
     scram_make_keys(client->mechanism, &salted, &credential);
     scram_hmac(client->mechanism, bytes_of(credential.server_key.data, size), bytes_of_string(text),
                &client->signature);
-    scram_forget(&salted, sizeof(salted));
+    scram_cleanse(&salted, sizeof(salted));
     *message = bytes_of_string(
         arena_format(&client->arena, "%.*s,%.*s", STRING_ARGS(final),
                      STRING_ARGS(scram_write_bytes('p', bytes_of(proof.data, size), &client->arena))));

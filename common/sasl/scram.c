@@ -56,7 +56,7 @@ void scram_make_keys(enum sasl_mechanism mechanism, const struct scram_key *salt
     client_key(mechanism, salted, &key);
     hash(mechanism, &key, &credential->stored_key);
     scram_hmac(mechanism, key_bytes(mechanism, salted), bytes_of_string(STRING("Server Key")), &credential->server_key);
-    scram_forget(&key, sizeof(key));
+    scram_cleanse(&key, sizeof(key));
 }
 
 bool scram_equal(const void *a, const void *b, size_t size)
@@ -64,7 +64,7 @@ bool scram_equal(const void *a, const void *b, size_t size)
     return CRYPTO_memcmp(a, b, size) == 0;
 }
 
-void scram_forget(void *secret, size_t size)
+void scram_cleanse(void *secret, size_t size)
 {
     OPENSSL_cleanse(secret, size);
 }
@@ -94,7 +94,7 @@ void scram_prove(enum sasl_mechanism mechanism, const struct scram_key *salted, 
     hash(mechanism, &key, &stored);
     scram_hmac(mechanism, key_bytes(mechanism, &stored), bytes_of_string(signed_text), proof);
     mix(proof, key.data, scram_key_size(mechanism));
-    scram_forget(&key, sizeof(key));
+    scram_cleanse(&key, sizeof(key));
 }
 
 bool scram_check(enum sasl_mechanism mechanism, const struct scram_credential *credential, struct string signed_text,
@@ -110,7 +110,7 @@ bool scram_check(enum sasl_mechanism mechanism, const struct scram_credential *c
     scram_hmac(mechanism, key_bytes(mechanism, &credential->stored_key), bytes_of_string(signed_text), &key);
     mix(&key, proof.data, size);
     hash(mechanism, &key, &stored);
-    scram_forget(&key, sizeof(key));
+    scram_cleanse(&key, sizeof(key));
     return scram_equal(stored.data, credential->stored_key.data, size);
 }
 

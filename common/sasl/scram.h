@@ -50,7 +50,7 @@ void scram_hmac(enum sasl_mechanism mechanism, struct bytes key, struct bytes te
 /* Compares in constant time. */
 bool scram_equal(const void *a, const void *b, size_t size);
 /* Overwrites a secret. */
-void scram_forget(void *secret, size_t size);
+void scram_cleanse(void *secret, size_t size);
 
 /* The client's first message. */
 struct scram_first {

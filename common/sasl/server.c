@@ -16,7 +16,7 @@ void sasl_server_init(struct sasl_server *server, enum sasl_mechanism mechanism,
 
 void sasl_server_deinit(struct sasl_server *server)
 {
-    scram_forget(&server->credential, sizeof(server->credential));
+    scram_cleanse(&server->credential, sizeof(server->credential));
     arena_deinit(&server->arena);
 }
 
@@ -44,7 +44,7 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
         scram_salt_password((enum sasl_mechanism)i, bytes_of_string(member->password), credential->salt,
                             credential->iterations, &salted);
         scram_make_keys((enum sasl_mechanism)i, &salted, credential);
-        scram_forget(&salted, sizeof(salted));
+        scram_cleanse(&salted, sizeof(salted));
     }
 }
 
@@ -119,7 +119,7 @@ static enum sasl_result handle_first(struct sasl_server *server, const struct sa
     server->challenge = scram_write_challenge(&challenge, &server->arena);
     server->challenged = true;
     *answer = bytes_of_string(server->challenge);
-    return SASL_GO_ON;
+    return SASL_CONTINUE;
 }
 
 /* librdkafka before 2.6.1 repeats its own nonce in front of the combined one. The proof covers the nonce as it was
@@ -178,7 +178,7 @@ static bool check_stored(struct sasl_server *server, const struct sasl_users *us
     }
     scram_salt_password(mechanism, bytes_of_string(password), credential->salt, credential->iterations, &salted);
     scram_make_keys(mechanism, &salted, &made);
-    scram_forget(&salted, sizeof(salted));
+    scram_cleanse(&salted, sizeof(salted));
     return scram_equal(made.stored_key.data, credential->stored_key.data, scram_key_size(mechanism)) && known;
 }
 
@@ -273,7 +273,7 @@ enum sasl_result sasl_server_step(struct sasl_server *server, const struct sasl_
     }
     if (server->mechanism == SASL_PLAIN) {
         result = step_plain(server, users, text);
-        scram_forget((char *)(uintptr_t)text.data, text.size);
+        scram_cleanse((char *)(uintptr_t)text.data, text.size);
         return result;
     }
     return server->challenged ? handle_final(server, text, answer) : handle_first(server, users, text, answer);

@@ -32,7 +32,7 @@ struct sasl_users {
     const uint8_t *secret;            /* SASL_SECRET_SIZE bytes, constant for the process */
 };
 
-enum sasl_result { SASL_GO_ON, SASL_DONE, SASL_REFUSED };
+enum sasl_result { SASL_CONTINUE, SASL_DONE, SASL_REFUSED };
 
 struct sasl_server {
     enum sasl_mechanism mechanism;

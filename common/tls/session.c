@@ -244,7 +244,7 @@ static enum tls_progress session_begin(struct tls_session *session)
     return TLS_DONE;
 }
 
-enum tls_progress tls_session_shake(struct tls_session *session)
+enum tls_progress tls_session_handshake(struct tls_session *session)
 {
     enum tls_progress progress;
 
@@ -268,7 +268,7 @@ const char *tls_session_peer(const struct tls_session *session)
     return session->peer;
 }
 
-bool tls_session_is_kernels(const struct tls_session *session)
+bool tls_session_uses_ktls(const struct tls_session *session)
 {
     return session->method == NULL;
 }
@@ -280,7 +280,7 @@ bool tls_session_is_kernels(const struct tls_session *session)
  * go on with keys that the peer considers used up; Kafka's clients reconnect and retry. */
 static enum tls_progress session_check_keys(struct tls_session *session, enum tls_progress progress)
 {
-    if (!tls_session_is_kernels(session) || SSL_get_key_update_type(session->ssl) == SSL_KEY_UPDATE_NONE) {
+    if (!tls_session_uses_ktls(session) || SSL_get_key_update_type(session->ssl) == SSL_KEY_UPDATE_NONE) {
         return progress;
     }
     session->why = STATUS_TLS_FAILED;

@@ -1,11 +1,11 @@
 /* One connection's TLS, on a socket that does not wait.
  *
  *     tls_session_create    at any time
- *     tls_session_shake     again and again, on a worker: it computes for up to a millisecond
+ *     tls_session_handshake     again and again, on a worker: it computes for up to a millisecond
  *     tls_session_read, tls_session_write, tls_session_end     on the connection's loop
  *
  * What is to be sent is encrypted into memory of the caller: so many records leave with one call. Where the kernel
- * encrypts (tls_session_is_kernels) the caller writes to the socket as if there was no TLS, and never calls
+ * encrypts (tls_session_uses_ktls) the caller writes to the socket as if there was no TLS, and never calls
  * tls_session_write. */
 #ifndef TLS_SESSION_H
 #define TLS_SESSION_H
@@ -45,7 +45,7 @@ struct tls_session *tls_session_connect(struct tls *tls, int descriptor, const c
 void tls_session_free(struct tls_session *session); /* NULL is allowed */
 
 /* Takes the handshake as far as it gets. */
-enum tls_progress tls_session_shake(struct tls_session *session);
+enum tls_progress tls_session_handshake(struct tls_session *session);
 /* What went wrong, in general and in OpenSSL's words; never NULL. */
 enum status tls_session_why(const struct tls_session *session);
 const char *tls_session_problem(const struct tls_session *session);
@@ -53,7 +53,7 @@ const char *tls_session_problem(const struct tls_session *session);
  * certificate without a subject, its alternative names (principal.h). NULL: it has shown none. */
 const char *tls_session_peer(const struct tls_session *session);
 /* The kernel encrypts what is written to the socket. */
-bool tls_session_is_kernels(const struct tls_session *session);
+bool tls_session_uses_ktls(const struct tls_session *session);
 
 /* Receives and decrypts until `into` is full or the socket is empty. DONE: it is full. WANTS_READ: `*got` bytes came,
  * perhaps none. FAILED with the status END: the other side has closed; `*got` bytes came before. Answers of the

@@ -134,7 +134,7 @@ static void add_record(const struct decision *decision, const struct change *cha
     credential = arena_need(decision->arena, 1, sizeof(*credential));
     memcpy(salted.data, change->wanted->salted_password.data, change->wanted->salted_password.size);
     scram_make_keys((enum sasl_mechanism)change->mechanism, &salted, credential);
-    scram_forget(&salted, sizeof(salted));
+    scram_cleanse(&salted, sizeof(salted));
     record = record_list_add(decision->records, METADATA_USER_SCRAM_CREDENTIAL_RECORD);
     record->name = change->name;
     record->mechanism = change->mechanism;

@@ -59,7 +59,7 @@ struct controller_link {
     int64_t broker_epoch;
     int64_t told_offset; /* of the metadata, in the last heartbeat */
     int64_t synced_mark; /* the last unsynced mark that the node has dealt with; -1: none */
-    struct metadata_feed *feed;
+    struct metadata_fetcher *feed;
     struct uuid *offline_dirs;
     size_t offline_dir_count;
     bool offline_news; /* the controllers have not been told of the last one */
@@ -80,7 +80,7 @@ static void link_check_stopped(void *context)
     struct controller_link *link = context;
 
     if (link->stopped != NULL && link->control.client == NULL && link->forwarding.client == NULL &&
-        metadata_feed_idle(link->feed)) {
+        metadata_fetcher_idle(link->feed)) {
         void (*stopped)(void *context) = link->stopped;
 
         link->stopped = NULL;
@@ -203,7 +203,7 @@ static void link_closed(void *context, enum rpc_channel_state was, enum status w
     if (!link->again) {
         link->current = (link->current + 1) % link->options.controller_count;
     }
-    metadata_feed_pause(link->feed);
+    metadata_fetcher_pause(link->feed);
     env_timer_stop(link->env, &link->timer);
     if (++link->tried < link->options.controller_count) {
         rpc_channel_retry_in(&link->control, 0); /* one that is gone refuses at once, and the next may be active */
@@ -307,13 +307,13 @@ static void link_follow(struct controller_link *link, int16_t error)
     const bool differs = error == ERROR_OFFSET_OUT_OF_RANGE;
 
     if (differs && !link->history_differs) {
-        trace_error("metadata_lost", T_INT("offset", image_offset(metadata_feed_image(link->feed))),
+        trace_error("metadata_lost", T_INT("offset", image_offset(metadata_fetcher_image(link->feed))),
                     T_TEXT("why", "the controllers lack metadata that this node has, so the node does not follow them"),
                     T_TEXT("to_do", "restore the controllers' volumes, or restart the node to accept the loss"));
     }
     link->history_differs = differs;
     if (!differs) {
-        metadata_feed_start(link->feed, &link->options.controllers[link->current], link->cluster_id);
+        metadata_fetcher_start(link->feed, &link->options.controllers[link->current], link->cluster_id);
     }
 }
 
@@ -407,8 +407,8 @@ static void link_register(struct controller_link *link)
     request.broker_id = link->options.node_id;
     request.cluster_id = string_of(link->cluster_id);
     request.incarnation_id = link->options.incarnation_id;
-    request.metadata_offset = image_offset(metadata_feed_image(link->feed));
-    request.metadata_checksum = metadata_feed_checksum(link->feed);
+    request.metadata_offset = image_offset(metadata_fetcher_image(link->feed));
+    request.metadata_checksum = metadata_fetcher_checksum(link->feed);
     request.rack = string_of(link->options.rack);
     request.listeners_count = (int32_t)link->options.listener_count;
     request.listeners = arena_need(&arena, link->options.listener_count, sizeof(*request.listeners));
@@ -452,7 +452,7 @@ static void link_took_heartbeat(struct controller_link *link, bool fenced, bool 
         return;
     }
     if (link->offline_news || log_end_reports_waiting(&link->ends) ||
-        (link->fenced && image_offset(metadata_feed_image(link->feed)) > link->told_offset)) {
+        (link->fenced && image_offset(metadata_fetcher_image(link->feed)) > link->told_offset)) {
         /* There was news while this heartbeat was on its way, or more was read: that may be what unfences us. */
         link_later(link, 0);
     } else if (link->fenced || link->want_stop) {
@@ -511,7 +511,7 @@ static void link_heartbeat(struct controller_link *link)
     broker_heartbeat_request_init(&request);
     request.broker_id = link->options.node_id;
     request.broker_epoch = link->broker_epoch;
-    link->told_offset = image_offset(metadata_feed_image(link->feed));
+    link->told_offset = image_offset(metadata_fetcher_image(link->feed));
     request.current_metadata_offset = link->told_offset;
     request.synced_mark = link->synced_mark;
     request.interval_ms = (int32_t)link->options.heartbeat_ms;
@@ -554,7 +554,7 @@ static void link_feed_lost(void *context, enum status why)
     link_leave(link, why != STATUS_OK ? why : STATUS_NOT_LEADER);
 }
 
-static const struct metadata_feed_handler LINK_FEED_HANDLER = {
+static const struct metadata_fetcher_handler LINK_FEED_HANDLER = {
     .image = link_image, .lost = link_feed_lost, .idle = link_check_stopped};
 
 struct controller_link *controller_link_create(const struct controller_link_options *options,
@@ -576,8 +576,8 @@ struct controller_link *controller_link_create(const struct controller_link_opti
     env_timer_init(&link->timer, link_timer, link);
     env_timer_init(&link->keepalive_timer, keepalive_send, link);
     link_init_channels(link);
-    link->feed = metadata_feed_create(link->env, options->node_id, options->request_timeout_ms,
-                                      options->partitions_at_once, &LINK_FEED_HANDLER, link);
+    link->feed = metadata_fetcher_create(link->env, options->node_id, options->request_timeout_ms,
+                                         options->partitions_at_once, &LINK_FEED_HANDLER, link);
     link->current = (size_t)(env_random(link->env) % options->controller_count);
     link_begin_alone(link);
     rpc_channel_connect(&link->control);
@@ -588,7 +588,7 @@ void controller_link_stop(struct controller_link *link, void (*done)(void *conte
 {
     link->control_open = false;
     env_timer_stop(link->env, &link->timer);
-    metadata_feed_pause(link->feed);
+    metadata_fetcher_pause(link->feed);
     env_timer_stop(link->env, &link->keepalive_timer);
     rpc_channel_stop(&link->forwarding, link_check_stopped, link);
     rpc_channel_stop(&link->control, link_check_stopped, link);
@@ -601,7 +601,7 @@ void controller_link_stop(struct controller_link *link, void (*done)(void *conte
 void controller_link_destroy(struct controller_link *link)
 {
     ASSERT(link->control.client == NULL && link->forwarding.client == NULL);
-    metadata_feed_destroy(link->feed);
+    metadata_fetcher_destroy(link->feed);
     log_end_reports_deinit(&link->ends);
     memory_free(link->offline_dirs);
     memory_free(link->cluster_id);

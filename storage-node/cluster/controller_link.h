@@ -58,7 +58,7 @@ struct controller_link_options {
     uint32_t heartbeat_ms;
     uint32_t request_timeout_ms; /* of one request to a controller; then another controller is tried */
     uint32_t retry_backoff_ms;   /* before the first repetition; it grows up to ten times that */
-    uint32_t partitions_at_once; /* for metadata_feed_create */
+    uint32_t partitions_at_once; /* for metadata_fetcher_create */
     const struct rpc_feature *features;
     size_t feature_count;
 };

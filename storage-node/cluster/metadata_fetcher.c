@@ -37,18 +37,18 @@ struct feed_replay {
     bool busy; /* a worker has it */
 };
 
-struct metadata_feed {
+struct metadata_fetcher {
     struct env *env;
     int32_t node_id;
     uint32_t timeout_ms;
     size_t replay_at_once; /* bytes of records; more are a worker's */
-    const struct metadata_feed_handler *handler;
+    const struct metadata_fetcher_handler *handler;
     void *context;
     struct rpc_channel channel;
     struct rpc_call call;
     struct feed_replay replay;
     struct image *image;
-    int64_t checksum;   /* metadata_feed_checksum */
+    int64_t checksum;   /* metadata_fetcher_checksum */
     int64_t end_offset; /* of the controller's log, by its last response */
     bool current;       /* the image has reached end_offset once */
     const char *cluster_id;
@@ -62,9 +62,9 @@ struct metadata_feed {
 static void feed_fetch(void *context);
 
 /* Continues after a pause, once the connection is gone and no worker is replaying its last response. */
-static void feed_end(struct metadata_feed *feed)
+static void feed_end(struct metadata_fetcher *feed)
 {
-    if (!metadata_feed_idle(feed)) {
+    if (!metadata_fetcher_idle(feed)) {
         return;
     }
     if (feed->wanted) {
@@ -76,7 +76,7 @@ static void feed_end(struct metadata_feed *feed)
 
 static void feed_closed(void *context, enum rpc_channel_state was, enum status why)
 {
-    struct metadata_feed *feed = context;
+    struct metadata_fetcher *feed = context;
 
     feed->snapshot_end = -1;
     buffer_clear(&feed->snapshot);
@@ -90,7 +90,7 @@ static void feed_closed(void *context, enum rpc_channel_state was, enum status w
 
 static bool feed_address(void *context, struct rpc_client_options *client)
 {
-    const struct metadata_feed *feed = context;
+    const struct metadata_fetcher *feed = context;
 
     return controller_address(feed->controller, client);
 }
@@ -100,9 +100,9 @@ static const struct rpc_channel_options FEED_CHANNEL = {
     .address = feed_address, .opened = feed_fetch, .closed = feed_closed};
 
 /* Gives this controller up. */
-static void feed_give_up(struct metadata_feed *feed)
+static void feed_give_up(struct metadata_fetcher *feed)
 {
-    metadata_feed_pause(feed);
+    metadata_fetcher_pause(feed);
     feed->handler->lost(feed->context, STATUS_OK);
 }
 
@@ -140,7 +140,7 @@ static void replay_work(struct env_job *job)
     replay->status = replay_all(replay);
 }
 
-static void feed_publish(struct metadata_feed *feed)
+static void feed_publish(struct metadata_fetcher *feed)
 {
     feed->current = feed->current || image_offset(feed->image) + 1 >= feed->end_offset;
     if (feed->current) {
@@ -150,7 +150,7 @@ static void feed_publish(struct metadata_feed *feed)
 
 static void feed_replayed(struct env_job *job)
 {
-    struct metadata_feed *feed = CONTAINER_OF(job, struct metadata_feed, replay.job);
+    struct metadata_fetcher *feed = CONTAINER_OF(job, struct metadata_fetcher, replay.job);
     struct feed_replay *replay = &feed->replay;
     const bool news = rpc_channel_is_open(&feed->channel) && replay->status == STATUS_OK &&
                       image_offset(replay->image) != image_offset(feed->image);
@@ -178,7 +178,7 @@ static void feed_replayed(struct env_job *job)
 }
 
 /* Replays the records of the present answer, then goes on. */
-static void feed_replay(struct metadata_feed *feed, struct bytes records)
+static void feed_replay(struct metadata_fetcher *feed, struct bytes records)
 {
     struct feed_replay *replay = &feed->replay;
 
@@ -197,7 +197,7 @@ static void feed_replay(struct metadata_feed *feed, struct bytes records)
 
 static void feed_got_snapshot(struct rpc_call *call);
 
-static void feed_fetch_snapshot(struct metadata_feed *feed)
+static void feed_fetch_snapshot(struct metadata_fetcher *feed)
 {
     struct fetch_snapshot_request_topics_partitions partition;
     struct fetch_snapshot_request_topics topic;
@@ -226,7 +226,7 @@ static void feed_fetch_snapshot(struct metadata_feed *feed)
     rpc_client_call(feed->channel.client, &feed->call, API_FETCH_SNAPSHOT, version, &request, feed->timeout_ms);
 }
 
-static void feed_load_snapshot(struct metadata_feed *feed)
+static void feed_load_snapshot(struct metadata_fetcher *feed)
 {
     /* A snapshot's end offset is exclusive, the image names its last record. */
     const enum status status = image_load_snapshot(&feed->image, buffer_bytes(&feed->snapshot), feed->snapshot_end - 1,
@@ -249,7 +249,7 @@ static void feed_load_snapshot(struct metadata_feed *feed)
 
 static void feed_got_snapshot(struct rpc_call *call)
 {
-    struct metadata_feed *feed = call->context;
+    struct metadata_fetcher *feed = call->context;
     const struct fetch_snapshot_response *response = call->response;
     const struct fetch_snapshot_response_topics_partitions *partition = NULL;
     bool whole = false;
@@ -298,7 +298,7 @@ static const struct fetch_response_responses_partitions *feed_answer(const struc
 
 static void feed_got(struct rpc_call *call)
 {
-    struct metadata_feed *feed = call->context;
+    struct metadata_fetcher *feed = call->context;
     const bool followed = call->status == STATUS_OK && rpc_channel_is_open(&feed->channel);
     const struct fetch_response_responses_partitions *partition = followed ? feed_answer(call->response) : NULL;
 
@@ -323,7 +323,7 @@ static void feed_got(struct rpc_call *call)
 
 static void feed_fetch(void *context)
 {
-    struct metadata_feed *feed = context;
+    struct metadata_fetcher *feed = context;
     struct fetch_request_topics_partitions partition;
     struct fetch_request_topics topic;
     struct fetch_request request;
@@ -355,11 +355,12 @@ static void feed_fetch(void *context)
     rpc_client_call(feed->channel.client, &feed->call, API_FETCH, version, &request, feed->timeout_ms + FEED_WAIT_MS);
 }
 
-struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uint32_t timeout_ms,
-                                           uint32_t partitions_at_once, const struct metadata_feed_handler *handler,
-                                           void *context)
+struct metadata_fetcher *metadata_fetcher_create(struct env *env, int32_t node_id, uint32_t timeout_ms,
+                                                 uint32_t partitions_at_once,
+                                                 const struct metadata_fetcher_handler *handler,
+                                                 void *context)
 {
-    struct metadata_feed *feed = memory_alloc_zero(1, sizeof(*feed));
+    struct metadata_fetcher *feed = memory_alloc_zero(1, sizeof(*feed));
 
     feed->env = env;
     feed->node_id = node_id;
@@ -375,42 +376,42 @@ struct metadata_feed *metadata_feed_create(struct env *env, int32_t node_id, uin
     return feed;
 }
 
-void metadata_feed_destroy(struct metadata_feed *feed)
+void metadata_fetcher_destroy(struct metadata_fetcher *feed)
 {
-    ASSERT(metadata_feed_idle(feed));
+    ASSERT(metadata_fetcher_idle(feed));
     image_unref(feed->image);
     buffer_deinit(&feed->snapshot);
     memory_free(feed);
 }
 
-void metadata_feed_start(struct metadata_feed *feed, const struct controller_link_listener *controller,
-                         const char *cluster_id)
+void metadata_fetcher_start(struct metadata_fetcher *feed, const struct controller_link_listener *controller,
+                            const char *cluster_id)
 {
     feed->cluster_id = cluster_id;
     feed->controller = controller;
     feed->wanted = true;
-    if (metadata_feed_idle(feed)) {
+    if (metadata_fetcher_idle(feed)) {
         rpc_channel_connect(&feed->channel);
     }
 }
 
-void metadata_feed_pause(struct metadata_feed *feed)
+void metadata_fetcher_pause(struct metadata_fetcher *feed)
 {
     feed->wanted = false;
     rpc_channel_close(&feed->channel);
 }
 
-bool metadata_feed_idle(const struct metadata_feed *feed)
+bool metadata_fetcher_idle(const struct metadata_fetcher *feed)
 {
     return feed->channel.client == NULL && !feed->replay.busy;
 }
 
-struct image *metadata_feed_image(struct metadata_feed *feed)
+struct image *metadata_fetcher_image(struct metadata_fetcher *feed)
 {
     return feed->image;
 }
 
-int64_t metadata_feed_checksum(const struct metadata_feed *feed)
+int64_t metadata_fetcher_checksum(const struct metadata_fetcher *feed)
 {
     return feed->checksum;
 }

@@ -61,8 +61,8 @@ static bool fetch_state_is_throttled(const struct fetch_state *follow)
         ids_have(role->isr, role->isr_count, fetchers->options.node_id)) {
         return false;
     }
-    return throttle_names(image_config(fetchers->image, CONFIG_TOPIC, string_of(follow->partition->topic->name),
-                                       STRING("follower.replication.throttled.replicas")),
+    return throttle_list_has(image_config(fetchers->image, CONFIG_TOPIC, string_of(follow->partition->topic->name),
+                                          STRING("follower.replication.throttled.replicas")),
                           follow->partition->index, fetchers->options.node_id);
 }
 

@@ -116,7 +116,7 @@ static bool fetcher_address(void *context, struct rpc_client_options *client)
     const struct broker_image *broker =
         fetchers_own(fetcher->fetchers) != NULL ? image_broker(fetcher->fetchers->image, fetcher->node_id) : NULL;
     const struct endpoint_image *endpoint =
-        broker != NULL ? peer_endpoint_of(fetchers_own(fetcher->fetchers), broker, options->way.listener) : NULL;
+        broker != NULL ? peer_endpoint_of(fetchers_own(fetcher->fetchers), broker, options->network.listener) : NULL;
     const char *why;
 
     if (endpoint == NULL) {
@@ -127,7 +127,7 @@ static bool fetcher_address(void *context, struct rpc_client_options *client)
         }
         return false;
     }
-    why = peer_reach(endpoint, &options->way, fetcher->host, client);
+    why = peer_reach(endpoint, &options->network, fetcher->host, client);
     if (why != NULL) {
         trace_error("leader_unreachable", T_INT("leader", fetcher->node_id), T_TEXT("why", why));
         return false;

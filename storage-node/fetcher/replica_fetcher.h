@@ -30,7 +30,7 @@ struct replica_fetchers_options {
     struct disconnected_nodes *lost; /* receives the leaders whose connection breaks; shared by all loops */
     int32_t node_id;
     struct uuid incarnation_id;      /* of this process; fetching starts once the metadata has its registration */
-    struct peer_settings way;
+    struct peer_settings network;
     uint32_t wait_ms;                /* replica.fetch.wait.max.ms */
     uint32_t timeout_ms;             /* replica.socket.timeout.ms */
     uint32_t backoff_ms;             /* replica.fetch.backoff.ms: the longest back-off */

@@ -57,7 +57,7 @@ static bool peer_address(void *context, struct rpc_client_options *client)
     struct lag_peer *peer = context;
     const struct end_offset_client *asker = peer->asker;
 
-    return peer_endpoint(asker->image, asker->node_id, peer->node_id, &asker->way, peer->host, client);
+    return peer_endpoint(asker->image, asker->node_id, peer->node_id, &asker->network, peer->host, client);
 }
 
 static const struct rpc_channel_options PEER_CHANNEL = {.client_id = CLIENT_ID,

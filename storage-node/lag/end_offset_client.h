@@ -13,7 +13,7 @@
 struct end_offset_client {
     struct env *env;
     int32_t node_id;
-    struct peer_settings way;
+    struct peer_settings network;
     /* Called when all nodes have responded or the round has timed out; the table no longer changes. Never called inside
      * end_offset_client_request. */
     void (*answered)(void *context);

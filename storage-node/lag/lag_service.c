@@ -112,7 +112,7 @@ void lag_service_init(struct lag_service *lag, struct env *env, const struct ser
         lag->shares[i].context = lag;
     }
     lag->asker = (struct end_offset_client){
-        .env = env, .node_id = service->node_id, .way = service->way, .answered = lag_answered, .context = lag};
+        .env = env, .node_id = service->node_id, .network = service->network, .answered = lag_answered, .context = lag};
     end_offset_client_init(&lag->asker);
     env_timer_init(&lag->timer, lag_round, lag);
     env_post(env, &lag->start);

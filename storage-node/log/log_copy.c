@@ -485,7 +485,7 @@ static enum status copy_retire_source(struct log_copy *copy)
     return status == STATUS_OK ? disk_sync_parent(copy->disk, copy->source) : status;
 }
 
-enum status log_copy_settle(struct log_copy *copy)
+enum status log_copy_retire(struct log_copy *copy)
 {
     char path[DISK_PATH_MAX];
     enum status status;

@@ -41,13 +41,13 @@ uint64_t log_copy_size(const struct log_copy *copy);
 /* On a worker: copies, adding the number of bytes to *copied, until that reaches `bytes_max` or nothing is left. */
 MUST_USE enum status log_copy_run(struct log_copy *copy, uint64_t bytes_max, uint64_t *copied);
 /* On a worker, with the log detached: copies the remainder durably and switches the log to the new directory. The
- * caller then calls log_copy_settle. On failure the log stays in the old directory, where it is offline if it could not
+ * caller then calls log_copy_retire. On failure the log stays in the old directory, where it is offline if it could not
  * be synced. */
 MUST_USE enum status log_copy_finish(struct log_copy *copy, struct partition_log *log);
 /* On a worker, with the log still detached: retires the old directory durably, and then deletes .millrace_moved. Fails
  * if the new name is not durable or the old one cannot be freed; the marker then stays, and the move is valid. */
-MUST_USE enum status log_copy_settle(struct log_copy *copy);
-/* The path to which log_copy_settle renamed the old directory, which the caller deletes; else NULL. Borrowed. */
+MUST_USE enum status log_copy_retire(struct log_copy *copy);
+/* The path to which log_copy_retire renamed the old directory, which the caller deletes; else NULL. Borrowed. */
 const char *log_copy_retired(const struct log_copy *copy);
 
 #endif

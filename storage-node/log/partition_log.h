@@ -256,7 +256,7 @@ bool partition_log_retain(struct partition_log *log, int64_t now_ms, int64_t hig
  * unsynced data of an interval class, no files waiting for removal, no open segment that segment.ms will roll soon. */
 bool partition_log_quiet(const struct partition_log *log);
 /* Forgets producers without a transaction that appended nothing for `idle_ms`, however long the configuration would
- * keep them; nothing while something is queued. Returns how many it has looked at: of PRODUCERS_PER_LOOK there may be
+ * keep them; nothing while something is queued. Returns how many it has looked at: of PRODUCERS_PER_STEP there may be
  * more, which the next call looks at. */
 size_t partition_log_forget_producers(struct partition_log *log, int64_t idle_ms);
 /* The same for as long as the configuration says, to be called as often as partition_log_maintain. */

@@ -33,7 +33,7 @@ static void replication_create(struct shard *shard)
         .lost = &shard->service->lost,
         .node_id = shard->node_id,
         .incarnation_id = node_of_shard(shard)->incarnation.registration.incarnation_id,
-        .way = shard->service->way,
+        .network = shard->service->network,
         .wait_ms = (uint32_t)config_int32(config, "replica.fetch.wait.max.ms"),
         .timeout_ms = (uint32_t)config_int32(config, "replica.socket.timeout.ms"),
         .backoff_ms = (uint32_t)config_int32(config, "replica.fetch.backoff.ms"),
@@ -44,29 +44,29 @@ static void replication_create(struct shard *shard)
 
     shard_create_replicas(shard);
     shard->replicas.unregistered = true;
-    shard->feeds = replica_fetchers_create(&options);
+    shard->fetchers = replica_fetchers_create(&options);
 }
 
 static void replication_stop(struct shard *shard)
 {
-    replica_fetchers_stop(shard->feeds);
+    replica_fetchers_stop(shard->fetchers);
     replica_set_stop(&shard->replicas);
 }
 
 static void replication_destroy(struct shard *shard)
 {
-    replica_fetchers_destroy(shard->feeds);
+    replica_fetchers_destroy(shard->fetchers);
     replica_set_deinit(&shard->replicas);
 }
 
 static bool replication_idle(const struct shard *shard)
 {
-    return replica_set_settled(&shard->replicas) && replica_fetchers_idle(shard->feeds);
+    return replica_set_settled(&shard->replicas) && replica_fetchers_idle(shard->fetchers);
 }
 
 static void replication_on_image(struct shard *shard)
 {
-    if (replica_fetchers_set_image(shard->feeds, shard->image)) {
+    if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         shard->replicas.unregistered = false;
     }
 }
@@ -75,7 +75,7 @@ static void replication_on_image(struct shard *shard)
 static void replication_on_partition(struct shard *shard, struct partition *partition, enum partition_event event)
 {
     if (event != PARTITION_EVENT_OPENED) {
-        replica_fetchers_on_role_change(shard->feeds, partition);
+        replica_fetchers_on_role_change(shard->fetchers, partition);
     }
 }
 
@@ -114,10 +114,10 @@ static void transactions_create(struct shard *shard)
 {
     struct marker_sink markers;
 
-    shard->markers = marker_sender_create(shard->env, shard->node_id, &shard->service->way);
+    shard->markers = marker_sender_create(shard->env, shard->node_id, &shard->service->network);
     markers = marker_sender_sink(shard->markers);
     transaction_service_init(&shard->transactions, shard->service->config, shard->env, &shard->replicas, &markers);
-    transaction_verifier_init(&shard->gate, shard->env, shard->node_id, &shard->service->way, &shard->image);
+    transaction_verifier_init(&shard->gate, shard->env, shard->node_id, &shard->service->network, &shard->image);
 }
 
 static void transactions_stop(struct shard *shard)
@@ -162,7 +162,7 @@ static void produce_create(struct shard *shard)
     shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
     conversions_init(shard->conversions, shard->env);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
-    produce_relay_init(shard->relay, shard->env, shard->node_id, &shard->service->way);
+    produce_relay_init(shard->relay, shard->env, shard->node_id, &shard->service->network);
 }
 
 static void produce_stop(struct shard *shard)

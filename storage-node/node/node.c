@@ -353,7 +353,7 @@ void shard_create_replicas(struct shard *shard)
         .compaction = &shard->service->compaction,
         .node_id = node->id,
         .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
-        .isr_wished = shard_isr_wished,
+        .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
         .moved = shard_replica_moved,
         .move_throttle = &shard->service->move_throttle,
@@ -465,7 +465,7 @@ static enum status node_read_credentials(struct node *node, char problem[NODE_PR
     if (status != STATUS_OK) {
         snprintf(problem, NODE_PROBLEM_MAX, "%s", reason.text);
     }
-    node->service.way = (struct peer_settings){
+    node->service.network = (struct peer_settings){
         .listener = node_config_inter_broker(node->options.config), .security = node->security, .logins = node->logins};
     return status;
 }

@@ -86,7 +86,7 @@ void node_publish(struct node *node, struct image *image);
 void node_publish_end(struct node *node);
 
 /* replica_requests.c: a partition's wish for another ISR, as in struct replica_set_options. */
-void shard_isr_wished(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
+void shard_isr_proposed(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
 
 /* A replica has lost records, as in struct replica_set_options. */
 void shard_records_lost(void *context, struct partition *partition);

@@ -104,7 +104,7 @@ bool node_expects(const struct node *node, const struct net_accepted *accepted)
     return false;
 }
 
-void shard_isr_wished(void *context, struct partition *partition, const struct isr_member *isr, size_t count)
+void shard_isr_proposed(void *context, struct partition *partition, const struct isr_member *isr, size_t count)
 {
     struct shard *shard = context;
     struct isr_call *call;

@@ -33,7 +33,7 @@ const struct endpoint_image *peer_endpoint_of(const struct broker_image *own, co
     return endpoint;
 }
 
-const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_settings *way,
+const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_settings *network,
                        char host[PEER_HOST_MAX + 1], struct rpc_client_options *client)
 {
     const enum security_protocol protocol = (enum security_protocol)endpoint->security_protocol;
@@ -42,14 +42,14 @@ const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_
         return "the peer's host name is too long";
     }
     if (security_is_encrypted(protocol)) {
-        client->tls = way->security != NULL ? keystore_of_listener(way->security, endpoint->name) : NULL;
+        client->tls = network->security != NULL ? keystore_of_listener(network->security, endpoint->name) : NULL;
         if (client->tls == NULL) {
             return "the peer's listener uses TLS, but this node has no listener of that name with a certificate: check "
                    "listeners and inter.broker.listener.name";
         }
     }
     if (security_needs_sasl(protocol)) {
-        client->identity = way->logins != NULL ? credentials_identity(way->logins, endpoint->name) : NULL;
+        client->identity = network->logins != NULL ? credentials_identity(network->logins, endpoint->name) : NULL;
         if (client->identity == NULL) {
             return "the peer's listener requires SASL, but this node has no credentials in sasl.jaas.config";
         }
@@ -61,12 +61,12 @@ const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_
     return NULL;
 }
 
-bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_settings *way,
+bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_settings *network,
                    char host[PEER_HOST_MAX + 1], struct rpc_client_options *client)
 {
     const struct broker_image *broker = image != NULL ? image_broker(image, id) : NULL;
     const struct endpoint_image *endpoint =
-        broker != NULL ? peer_endpoint_of(image_broker(image, own_id), broker, way->listener) : NULL;
+        broker != NULL ? peer_endpoint_of(image_broker(image, own_id), broker, network->listener) : NULL;
 
-    return endpoint != NULL && peer_reach(endpoint, way, host, client) == NULL;
+    return endpoint != NULL && peer_reach(endpoint, network, host, client) == NULL;
 }

@@ -24,11 +24,11 @@ const struct endpoint_image *peer_endpoint_of(const struct broker_image *own, co
                                               struct string listener);
 /* Sets the host, port, TLS context and SASL identity of `client`. The host name is copied to `host`, which `client`
  * then points to. Returns NULL, or a static text that says why the endpoint cannot be used. */
-const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_settings *way,
+const char *peer_reach(const struct endpoint_image *endpoint, const struct peer_settings *network,
                        char host[PEER_HOST_MAX + 1], struct rpc_client_options *client);
 /* Combines peer_endpoint_of and peer_reach for two nodes of `image`, which may be NULL. False: node `id` has no known
  * or usable endpoint. */
-bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_settings *way,
+bool peer_endpoint(const struct image *image, int32_t own_id, int32_t id, const struct peer_settings *network,
                    char host[PEER_HOST_MAX + 1], struct rpc_client_options *client);
 
 #endif

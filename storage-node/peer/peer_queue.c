@@ -74,7 +74,7 @@ static bool peer_queue_address(void *context, struct rpc_client_options *client)
     struct peer_queue_node *node = context;
     const struct peer_queue_options *options = &node->queue->options;
 
-    if (!peer_endpoint(node->queue->image, options->node_id, node->node_id, &options->way, node->host, client)) {
+    if (!peer_endpoint(node->queue->image, options->node_id, node->node_id, &options->network, node->host, client)) {
         peer_queue_return(node->queue, &node->waiting, NULL, 0);
         return false;
     }

@@ -25,7 +25,7 @@ struct peer_queue_item {
 struct peer_queue_options {
     struct env *env;
     int32_t node_id;
-    struct peer_settings way;
+    struct peer_settings network;
     const char *client_id;
     uint32_t timeout_ms;    /* per request */
     uint32_t count_max;     /* the most items that one request carries */

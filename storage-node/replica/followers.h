@@ -105,7 +105,7 @@ bool followers_disconnected(struct followers *followers, int32_t id, const void 
  * that is about to join, or for a disconnected ISR member, is about to expire. */
 bool followers_have_deadline(const struct followers *followers, uint64_t now_ns);
 /* Whether a member of the ISR is disconnected. */
-bool followers_miss(const struct followers *followers);
+bool followers_any_gone(const struct followers *followers);
 
 /* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are fetching or in
  * sync. Deleted records below it do not reappear when one of these replicas becomes the leader. */
@@ -117,7 +117,7 @@ bool followers_starts_after(const struct followers *followers, int32_t id, int64
 int64_t followers_committed(const struct followers *followers, const struct leader_state *leader);
 /* Whether the ISR is too small for a write with acks=all. The minimum is `min_isr`, capped at the number of replicas
  * without those that a reassignment is adding. Also true while there are eligible leaders outside the ISR (F2). */
-bool followers_lack(const struct followers *followers, int32_t min_isr);
+bool followers_under_min(const struct followers *followers, int32_t min_isr);
 
 /* Returns true if a new ISR should be proposed: one without the followers that have lagged for longer than `lag_max_ns`
  * or are disconnected (FOLLOWER_GONE_NS), and with those that have caught up. `isr`, which needs capacity for all

@@ -16,7 +16,7 @@ struct marker_order {
     bool commit;
     const struct transaction_log_value_transaction_partitions *topics; /* borrowed */
     int32_t topic_count;
-    /* Called once, when all markers are committed. Never called from within `give`, or after `take_back`. */
+    /* Called once, when all markers are committed. Never called from within `give`, or after `cancel`. */
     void (*done)(struct marker_order *order);
     struct list markers; /* private to the sink: the markers that are not written yet */
 };
@@ -24,7 +24,7 @@ struct marker_order {
 /* The interface through which a coordinator reaches the marker sender of its own loop. */
 struct marker_sink {
     void (*give)(void *context, struct marker_order *order);
-    void (*take_back)(void *context, struct marker_order *order); /* cancels: the coordinator has resigned */
+    void (*cancel)(void *context, struct marker_order *order); /* cancels: the coordinator has resigned */
     void *context;
 };
 

@@ -83,7 +83,7 @@ static uint32_t replica_set_forget_producers(struct replica_walk *walk, struct p
     if (partition->state == PARTITION_ONLINE) {
         looked = partition_log_forget_producers(partition->log, PRODUCER_IDLE_MS);
     }
-    if (looked == PRODUCERS_PER_LOOK) {
+    if (looked == PRODUCERS_PER_STEP) {
         walk->next = &partition->set_link; /* it may have more */
     }
     return LOOK_COST + (uint32_t)(looked / PRODUCERS_PER_COST);

@@ -3,7 +3,7 @@
 #include "common/trace/trace.h"
 #include "storage-node/replica/replica_set.h"
 
-static void replica_set_compacted(struct compaction_place *place, const struct compaction_result *result)
+static void replica_set_compacted(struct compaction_slot *place, const struct compaction_result *result)
 {
     (void)place;
     if (result->status == STATUS_OK) {
@@ -18,7 +18,7 @@ static void replica_set_compacted(struct compaction_place *place, const struct c
 /* The longest throttle pause, so that a raised limit also applies to a compaction that is already waiting. */
 #define PAUSE_MAX_NS NS_PER_SECOND
 
-static uint64_t compaction_pause_ns(struct compaction_place *place, uint64_t moved)
+static uint64_t compaction_pause_ns(struct compaction_slot *place, uint64_t moved)
 {
     const struct replica_set *set = CONTAINER_OF(place, struct replica_set, compaction);
     struct throttle *throttle = &set->options.compaction->throttle;
@@ -60,7 +60,7 @@ static void replica_set_compact_next(struct replica_set *set)
     }
 }
 
-static void replica_set_compaction_released(struct compaction_place *place, uint64_t moved)
+static void replica_set_compaction_released(struct compaction_slot *place, uint64_t moved)
 {
     struct replica_set *set = CONTAINER_OF(place, struct replica_set, compaction);
 
@@ -71,7 +71,7 @@ static void replica_set_compaction_released(struct compaction_place *place, uint
 void replica_set_init_compaction(struct replica_set *set)
 {
     list_init(&set->compaction_queue);
-    set->compaction = (struct compaction_place){
+    set->compaction = (struct compaction_slot){
         .rest_ns = compaction_pause_ns, .ended = replica_set_compacted, .released = replica_set_compaction_released};
 }
 

@@ -56,7 +56,7 @@ struct replica_set_options {
     void (*moved)(void *context, struct partition *partition, uint16_t source, bool retired);
     /* `partition` asks for another ISR: itself and these. Tells what came of it by partition_set_role or
      * partition_isr_answered. NULL: nobody can be asked. */
-    void (*isr_wished)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
+    void (*isr_proposed)(void *context, struct partition *partition, const struct isr_member *isr, size_t count);
     struct throttle *move_throttle; /* of moves between log directories; NULL: none. Shared */
     void *context;
 };
@@ -66,7 +66,7 @@ struct replica_set {
     struct env *env;
     struct file_cache *files;
     struct producer_room producers;
-    struct compaction_place compaction;
+    struct compaction_slot compaction;
     struct list compaction_queue; /* partitions that are due for compaction, longest waiting first */
     struct refused_writes refusals;
     int64_t producers_swept_ms; /* wall clock: when the idle ones were last told to make room */
@@ -200,7 +200,7 @@ bool replica_set_move(struct replica_set *set, struct partition *partition, uint
 void replica_set_move_on(struct replica_set *set, struct partition *partition, uint16_t directory, const char *path,
                          struct uuid unique);
 /* A worker had the log for the last part of it, which was at `path`; it still is there if `status` is not OK.
- * `settled` is the result of log_copy_settle. */
+ * `settled` is the result of log_copy_retire. */
 void replica_move_finished(struct partition *partition, const char *path, enum status status, enum status settled);
 /* The log is cut: what was copied is worth nothing. */
 void replica_move_again(struct partition *partition);

@@ -42,7 +42,7 @@ void throttle_take(struct throttle *throttle, size_t bytes, uint64_t now_ns)
                                           __ATOMIC_RELAXED));
 }
 
-bool throttle_names(struct string list, int32_t partition, int32_t node_id)
+bool throttle_list_has(struct string list, int32_t partition, int32_t node_id)
 {
     char wanted[32];
     const size_t size = (size_t)snprintf(wanted, sizeof(wanted), "%d:%d", (int)partition, (int)node_id);

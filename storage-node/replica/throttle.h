@@ -24,6 +24,6 @@ uint64_t throttle_wait(const struct throttle *throttle, uint64_t now_ns);
 void throttle_take(struct throttle *throttle, size_t bytes, uint64_t now_ns);
 
 /* Whether a topic's list of throttled replicas, "*" or "PARTITION:NODE,...", includes this replica. */
-bool throttle_names(struct string list, int32_t partition, int32_t node_id);
+bool throttle_list_has(struct string list, int32_t partition, int32_t node_id);
 
 #endif

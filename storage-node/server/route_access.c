@@ -41,7 +41,7 @@ enum rpc_class write_txn_markers_access(const struct rpc_request *request)
 bool node_is_server_certificate(void *shard, uint32_t listener, struct string subject)
 {
     const struct service *service = ((const struct shard *)shard)->service;
-    struct tls *tls = keystore_of_listener(service->way.security, service->listener_names[listener]);
+    struct tls *tls = keystore_of_listener(service->network.security, service->listener_names[listener]);
 
     return tls != NULL && tls_is_own_subject(tls, subject);
 }

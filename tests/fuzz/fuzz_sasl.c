@@ -33,11 +33,11 @@ static void talk_to_server(enum sasl_mechanism mechanism, struct bytes input)
 {
     const struct sasl_users users = {.find = find, .secret = secret};
     struct sasl_server server;
-    enum sasl_result result = SASL_GO_ON;
+    enum sasl_result result = SASL_CONTINUE;
     struct bytes answer;
 
     sasl_server_init(&server, mechanism, number);
-    for (int i = 0; i < 3 && result == SASL_GO_ON; i++) {
+    for (int i = 0; i < 3 && result == SASL_CONTINUE; i++) {
         const struct bytes message = fuzz_take(&input, fuzz_u16(&input));
 
         result = sasl_server_step(&server, &users, message, &answer);

@@ -74,7 +74,7 @@ static void sent(struct send *send, enum status status)
     struct outgoing *out = CONTAINER_OF(send, struct outgoing, send);
 
     (void)status;
-    scram_forget(out->writer.buffer.data, out->writer.buffer.size);
+    scram_cleanse(out->writer.buffer.data, out->writer.buffer.size);
     writer_deinit(&out->writer);
     memory_free(out);
 }

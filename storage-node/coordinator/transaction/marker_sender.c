@@ -251,15 +251,15 @@ static void sender_cancel(void *context, struct marker_order *order)
 
 struct marker_sink marker_sender_sink(struct marker_sender *sender)
 {
-    return (struct marker_sink){.give = sender_give, .take_back = sender_cancel, .context = sender};
+    return (struct marker_sink){.give = sender_give, .cancel = sender_cancel, .context = sender};
 }
 
-struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way)
+struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *network)
 {
     struct marker_sender *sender = memory_alloc_zero(1, sizeof(*sender));
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
-                                               .way = *way,
+                                               .network = *network,
                                                .client_id = "transactions",
                                                .timeout_ms = MARKERS_TIMEOUT_MS,
                                                .count_max = MARKERS_PER_REQUEST,

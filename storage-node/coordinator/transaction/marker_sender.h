@@ -12,7 +12,7 @@ struct marker_sender;
 struct peer_settings;
 
 /* `way` says how to connect to other nodes. It is copied; what it points to is borrowed. */
-struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *way);
+struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, const struct peer_settings *network);
 /* The interface through which coordinators submit and cancel marker orders. */
 struct marker_sink marker_sender_sink(struct marker_sender *sender);
 /* Supplies the metadata with partition leaders and their endpoints. Takes a reference to `image`. */

@@ -128,7 +128,7 @@ static void ending_free(struct transaction *transaction)
     if (ending != NULL && !ending->marked) {
         const struct marker_sink *sink = &ending->transactions->service->markers;
 
-        sink->take_back(sink->context, &ending->order);
+        sink->cancel(sink->context, &ending->order);
     }
     transaction->owner = NULL;
     memory_free(ending);
@@ -194,7 +194,7 @@ static void change_written(void *context, int16_t error)
     struct transaction_coordinator *transactions = change->transactions;
     struct transaction *transaction = change->transaction;
     struct transaction_wait *wait = change->wait;
-    const struct transaction_producer producer = transaction_goes_on(&transaction->view.value);
+    const struct transaction_producer producer = transaction_next_producer(&transaction->view.value);
     const int16_t answer = error != ERROR_NONE ? error : change->answer;
 
     transaction->view.busy = false;
@@ -247,7 +247,7 @@ static void step_carry_out(struct transaction_coordinator *transactions, struct 
     }
     wait->lacks_id = step->lacks_id;
     wait_answer(wait, error,
-                transaction != NULL ? transaction_goes_on(&transaction->view.value)
+                transaction != NULL ? transaction_next_producer(&transaction->view.value)
                                     : (struct transaction_producer){.id = -1, .epoch = -1});
 }
 
@@ -335,7 +335,7 @@ static void transactions_tick(void *context)
         }
         /* Postpone rather than remove: if the abort, or the change already in flight, fails or leaves the transaction
          * open, it is due again. */
-        transaction_table_put_off(&transactions->table, transaction, now_ms + RETRY_MS);
+        transaction_table_postpone(&transactions->table, transaction, now_ms + RETRY_MS);
         if (transaction->view.busy) {
             continue;
         }

@@ -12,7 +12,7 @@ void transaction_coordinator_copy(struct transaction_coordinator *transactions, 
     wait->error = ERROR_TRANSACTIONAL_ID_NOT_FOUND;
     if (transaction != NULL && transaction->view.value.producer_id >= 0) {
         copy->value = transaction->view.value;
-        copy->memory = transaction_value_keep(&copy->value);
+        copy->memory = transaction_value_copy(&copy->value);
         copy->client = own_string(transaction->client);
         wait->error = ERROR_NONE;
     }

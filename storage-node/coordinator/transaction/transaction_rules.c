@@ -322,7 +322,7 @@ static bool is_sent_again(const struct transaction_log_value *value, struct tran
                      value->producer_epoch == 0;
 }
 
-struct transaction_producer transaction_goes_on(const struct transaction_log_value *value)
+struct transaction_producer transaction_next_producer(const struct transaction_log_value *value)
 {
     return value->next_producer_id != ID_NONE
                ? (struct transaction_producer){.id = value->next_producer_id, .epoch = 0}

@@ -70,7 +70,7 @@ int16_t transaction_verify(const struct transaction_view *present, struct transa
 int16_t transaction_end(const struct transaction_view *present, struct transaction_producer producer, bool commit,
                         int16_t version, struct transaction_step *step);
 /* The id and epoch that the producer must use once `value` is committed. */
-struct transaction_producer transaction_goes_on(const struct transaction_log_value *value);
+struct transaction_producer transaction_next_producer(const struct transaction_log_value *value);
 /* Aborts an ongoing transaction and fences its producer by bumping the epoch. */
 void transaction_fence(const struct transaction_view *present, struct transaction_step *step);
 /* Moves from a prepare state to its complete state, once all markers are committed. */

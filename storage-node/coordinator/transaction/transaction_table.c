@@ -71,7 +71,7 @@ void transaction_table_remove(struct transaction_table *table, struct transactio
 
 /* --- replay --- */
 
-void *transaction_value_keep(struct transaction_log_value *value)
+void *transaction_value_copy(struct transaction_log_value *value)
 {
     const int32_t count = value->transaction_partitions_count;
     struct transaction_topic *topics;
@@ -136,7 +136,7 @@ static bool replay_value(struct transaction_table *table, struct string id, int6
         transaction->view.busy = false;
     }
     memory_free(transaction->memory);
-    transaction->memory = transaction_value_keep(&value);
+    transaction->memory = transaction_value_copy(&value);
     transaction->view.value = value;
     transaction->offset = offset;
     return true;
@@ -200,7 +200,7 @@ void transaction_table_begin(struct transaction_table *table, int64_t now_ms)
     }
 }
 
-void transaction_table_put_off(struct transaction_table *table, struct transaction *transaction, int64_t at_ms)
+void transaction_table_postpone(struct transaction_table *table, struct transaction *transaction, int64_t at_ms)
 {
     heap_remove(&table->due, &transaction->due);
     transaction->due.key = (uint64_t)at_ms;

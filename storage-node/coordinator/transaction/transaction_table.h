@@ -48,13 +48,13 @@ void transaction_table_begin(struct transaction_table *table, int64_t now_ms);
 void transaction_table_schedule(struct transaction_table *table, struct transaction *transaction, int64_t now_ms,
                                 int64_t wall_ms);
 /* Postpones the timeout of an ongoing transaction to `at_ms` (monotonic). */
-void transaction_table_put_off(struct transaction_table *table, struct transaction *transaction, int64_t at_ms);
+void transaction_table_postpone(struct transaction_table *table, struct transaction *transaction, int64_t at_ms);
 /* Returns the transaction that times out first and sets `*at_ms` to that time; NULL if none is ongoing. */
 struct transaction *transaction_table_next(const struct transaction_table *table, int64_t *at_ms);
 
 /* Copies the partitions that `value` points to into one allocation, and points `value` at the copy. Returns the
  * allocation, which the caller releases with memory_free, or NULL if there are no partitions. */
-void *transaction_value_keep(struct transaction_log_value *value);
+void *transaction_value_copy(struct transaction_log_value *value);
 /* Appends the encoded key and value of a __transaction_state record to the writers. */
 void transaction_record(struct string id, const struct transaction_log_value *value, struct writer *key,
                         struct writer *body);

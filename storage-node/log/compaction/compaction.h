@@ -31,18 +31,18 @@ struct compaction_result {
 
 /* The compaction slot that the logs of one loop share, so that one is compacted at a time. Must outlive every
  * compaction. */
-struct compaction_place {
+struct compaction_slot {
     size_t map_size;  /* bytes for the key map */
     int64_t pause_ms; /* between two compactions of a log; a failure has its own back-off */
     bool taken;
     /* Throttles: called on the loop after a slice that read and wrote `moved` bytes. Returns 0 if the next slice may
      * start, or else the nanoseconds until it is called again, with `moved` 0. NULL: no throttle. */
-    uint64_t (*rest_ns)(struct compaction_place *place, uint64_t moved);
+    uint64_t (*rest_ns)(struct compaction_slot *place, uint64_t moved);
     /* Called on the loop with the outcome, unless the compaction was cancelled or the log has left the loop. */
-    void (*ended)(struct compaction_place *place, const struct compaction_result *result);
+    void (*ended)(struct compaction_slot *place, const struct compaction_result *result);
     /* Called on the loop as the last step, however the compaction ended; the next one may start. `moved`: the bytes of
      * the last slice, which were not passed to rest_ns. May be NULL. */
-    void (*released)(struct compaction_place *place, uint64_t moved);
+    void (*released)(struct compaction_slot *place, uint64_t moved);
 };
 
 enum compaction_need {
@@ -67,6 +67,6 @@ bool partition_log_cancel_compaction(struct partition_log *log, int64_t offset);
 /* Starts a compaction of a log whose need is COMPACTION_NOW. `place` must be free, and is taken until the last job
  * ends. */
 void partition_log_compact(struct partition_log *log, int64_t now_ms, int64_t committed_end,
-                           struct compaction_place *place);
+                           struct compaction_slot *place);
 
 #endif

@@ -38,7 +38,7 @@ static void job_copy_producers(struct compaction_job *job, const struct producer
 }
 
 struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t now_ms,
-                                             struct compaction_place *place)
+                                             struct compaction_slot *place)
 {
     struct compaction_job *job = memory_alloc_zero(1, sizeof(*job));
     const int64_t first = log->segments[0]->base_offset;

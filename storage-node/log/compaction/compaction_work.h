@@ -21,7 +21,7 @@ struct compaction_source {
 
 struct compaction_job {
     struct env_job job;
-    struct compaction_place *place;
+    struct compaction_slot *place;
     struct partition_log *log; /* only for the loop; NULL: the log has left its loop */
     bool cancelled;            /* atomic */
     struct log_files files;    /* with the job's own file cache and copy of the path */
@@ -65,7 +65,7 @@ struct compaction_job {
 
 /* Creates the job that compacts the first `count` segments. Call on the log's loop. */
 struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t now_ms,
-                                             struct compaction_place *place);
+                                             struct compaction_slot *place);
 void compaction_job_destroy(struct compaction_job *job);
 /* Runs one slice; the `work` function of the job. */
 void compaction_work(struct env_job *job);

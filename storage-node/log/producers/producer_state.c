@@ -456,7 +456,7 @@ size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int
     size_t looked = 0;
 
     ASSERT(state->undo_count == 0);
-    while (looked < PRODUCERS_PER_LOOK && (producer = map_next(&state->producers, &at)) != NULL) {
+    while (looked < PRODUCERS_PER_STEP && (producer = map_next(&state->producers, &at)) != NULL) {
         looked++;
         producer->seen_ms = producer->seen_ms == PRODUCER_UNSEEN ? clock_ms : producer->seen_ms;
         if (producer->txn_first_offset == OFFSET_NONE && clock_ms - producer->seen_ms >= expiry_ms) {
@@ -466,7 +466,7 @@ size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int
             at--;
         }
     }
-    if (looked == PRODUCERS_PER_LOOK) {
+    if (looked == PRODUCERS_PER_STEP) {
         state->expiry_at = (uint32_t)at;
         return looked;
     }

@@ -116,7 +116,7 @@ int64_t producer_state_last_marker(const struct producer_state *state, int64_t p
 void producer_state_commit(struct producer_state *state);
 void producer_state_rollback(struct producer_state *state);
 
-/* Forgets producers without a transaction that appended nothing for `expiry_ms`. Looks at PRODUCERS_PER_LOOK of them at
+/* Forgets producers without a transaction that appended nothing for `expiry_ms`. Looks at PRODUCERS_PER_STEP of them at
  * most, the next call at those behind them, and returns at how many. */
 size_t producer_state_expire(struct producer_state *state, int64_t clock_ms, int64_t expiry_ms);
 /* Whether the producer has a transaction open in this epoch. */

@@ -39,7 +39,7 @@ enum marker_verdict {
 };
 
 /* Producers that one call examines, in about 0.1 ms. The work is split because there may be 250,000. */
-#define PRODUCERS_PER_LOOK THRESHOLD("producers.per_look", 1024, 1, 4)
+#define PRODUCERS_PER_STEP THRESHOLD("producers.per_look", 1024, 1, 4)
 
 /* Active producers, for DescribeProducers. */
 struct producer_view {

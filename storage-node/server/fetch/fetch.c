@@ -274,7 +274,7 @@ static void fetch_update(struct rpc_request *request)
             subscribed_fetch_serve(request, fetch->session);
             break;
         }
-        fetch_session_set_news(fetch->session, NULL);
+        fetch_session_set_reader(fetch->session, NULL);
         rpc_request_look(request, fetch->home->image, fetch->session->by_partition.count, fetch_plan);
         break;
     case SESSION_UPDATING:

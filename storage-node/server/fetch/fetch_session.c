@@ -73,9 +73,9 @@ void fetch_session_name(struct fetch_session *session, struct session_partition 
     list_append(&session->named, &partition->named_link);
 }
 
-void fetch_session_set_news(struct fetch_session *session, struct session_news *news)
+void fetch_session_set_reader(struct fetch_session *session, struct session_reader *news)
 {
-    struct session_news *before = session->news;
+    struct session_reader *before = session->news;
 
     if (news == before) {
         return;
@@ -100,7 +100,7 @@ void fetch_session_cache_stop(struct fetch_session_cache *cache)
 {
     LIST_EACH(link, &cache->recency)
     {
-        fetch_session_set_news(LIST_ENTRY(link, struct fetch_session, link), NULL);
+        fetch_session_set_reader(LIST_ENTRY(link, struct fetch_session, link), NULL);
     }
 }
 

@@ -39,9 +39,9 @@ struct session_partition {
 
 /* What a session knows of partitions that have news (fetch/subscribed_fetch.c), so that a fetch need not look at
  * all. */
-struct session_news {
-    void (*forget)(struct session_news *news, const struct session_partition *partition);
-    void (*end)(struct session_news *news); /* the session has none any more, or goes */
+struct session_reader {
+    void (*forget)(struct session_reader *news, const struct session_partition *partition);
+    void (*end)(struct session_reader *news); /* the session has none any more, or goes */
 };
 
 struct fetch_session {
@@ -54,7 +54,7 @@ struct fetch_session {
     uint64_t used_ns; /* when its last request came */
     struct map by_partition;
     struct list partitions; /* of struct session_partition */
-    struct session_news *news; /* NULL: none */
+    struct session_reader *news; /* NULL: none */
     struct list named;         /* of struct session_partition: those that `news` is to hear of with the next fetch */
 };
 
@@ -93,7 +93,7 @@ enum session_update {
 enum session_update fetch_session_update(struct fetch_session_cache *cache, struct fetch_session *session,
                                          const struct fetch_request *request, struct session_place *place);
 /* From now on the session has these news; NULL: none. It hears of all its partitions first. */
-void fetch_session_set_news(struct fetch_session *session, struct session_news *news);
+void fetch_session_set_reader(struct fetch_session *session, struct session_reader *news);
 /* Its news are to hear of the partition with the next fetch. */
 void fetch_session_name(struct fetch_session *session, struct session_partition *partition);
 /* The partition that a reader of `topic_id` knows by this, or NULL. `topic` is its name. */

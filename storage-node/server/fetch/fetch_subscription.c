@@ -346,8 +346,8 @@ static bool followed_is_throttled(const struct followed *followed)
             return false;
         }
     }
-    return throttle_names(image_config(shard->image, CONFIG_TOPIC, string_of(followed->partition->topic->name),
-                                       STRING("leader.replication.throttled.replicas")),
+    return throttle_list_has(image_config(shard->image, CONFIG_TOPIC, string_of(followed->partition->topic->name),
+                                          STRING("leader.replication.throttled.replicas")),
                           followed->partition->index, shard->node_id);
 }
 

@@ -25,7 +25,7 @@
 #define SUBSCRIBE_WAIT_MIN_MS 10
 
 struct consumer {
-    struct session_news base;
+    struct session_reader base;
     struct fetch_subscriber reader;
     struct fetch_session *session;
     struct rpc_request *request; /* the waiting fetch; NULL: none */
@@ -267,7 +267,7 @@ static void consumer_send_positions(struct rpc_request *request)
 
 /* --- the session's subscription --- */
 
-static void consumer_forget(struct session_news *base, const struct session_partition *partition)
+static void consumer_forget(struct session_reader *base, const struct session_partition *partition)
 {
     struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
     struct fetch_position position = partition->position;
@@ -278,7 +278,7 @@ static void consumer_forget(struct session_news *base, const struct session_part
     }
 }
 
-static void consumer_end(struct session_news *base)
+static void consumer_end(struct session_reader *base)
 {
     struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
 
@@ -299,7 +299,7 @@ static struct consumer *consumer_create(struct shard *home, struct fetch_session
 {
     struct consumer *consumer = memory_alloc_zero(1, sizeof(*consumer));
 
-    consumer->base = (struct session_news){.forget = consumer_forget, .end = consumer_end};
+    consumer->base = (struct session_reader){.forget = consumer_forget, .end = consumer_end};
     consumer->reader = (struct fetch_subscriber){
         .home = home, .follower_id = -1, .broker_epoch = -1, .reported = consumer_reported, .ended = consumer_ended};
     fetch_subscriber_init(&consumer->reader);
@@ -316,7 +316,7 @@ void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *s
     struct consumer *consumer;
 
     if (session->news == NULL) {
-        fetch_session_set_news(session, &consumer_create(home, session)->base);
+        fetch_session_set_reader(session, &consumer_create(home, session)->base);
     }
     consumer = CONTAINER_OF(session->news, struct consumer, base);
     if (consumer->unserved_at != image_offset(home->image)) {

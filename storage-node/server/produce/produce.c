@@ -190,9 +190,9 @@ static uint32_t produce_item_lapse(struct produce_item *item)
     return cost;
 }
 
-static void produce_part_lapse(struct env_step *step)
+static void produce_part_expire(struct env_step *step)
 {
-    struct produce_part *part = CONTAINER_OF(step, struct produce_part, lapse);
+    struct produce_part *part = CONTAINER_OF(step, struct produce_part, expiry);
 
     while (part->lapsing != NULL) {
         const uint32_t cost = produce_item_lapse(part->lapsing);
@@ -211,13 +211,13 @@ static void produce_part_timeout(void *context)
 
     /* The step may also be queued after the last item, only to release the part. It runs once however often it is
      * queued, so it must not be counted in `pending` twice. */
-    if (!list_empty(&part->lapse.link)) {
+    if (!list_empty(&part->expiry.link)) {
         part->lapsing = part->base.first; /* something was appended after its time */
         return;
     }
     part->base.pending++;
     part->lapsing = part->base.first;
-    produce_part_lapse(&part->lapse);
+    produce_part_expire(&part->expiry);
 }
 
 static int16_t produce_verdict_error(enum append_verdict verdict)
@@ -519,8 +519,8 @@ static void produce_part_add(struct produce *produce, struct produce_item *item)
     if (part->count == 0) {
         part->produce = produce;
         part->shard = part->base.call.shard;
-        part->lapse.run = produce_part_lapse;
-        list_init(&part->lapse.link);
+        part->expiry.run = produce_part_expire;
+        list_init(&part->expiry.link);
         handover_part_init(part);
     } else {
         item->later = part->turn_count == PRODUCE_ITEMS_PER_TURN ||

@@ -43,7 +43,7 @@ struct produce_part {
     uint32_t turn_count;          /* of the items that start in the same loop iteration as the last */
     size_t turn_size;             /* of their batches */
     size_t invalid_count;         /* records in the lists of its items */
-    struct env_step lapse;        /* after the request's timeout: fails the waiting items incrementally */
+    struct env_step expiry;        /* after the request's timeout: fails the waiting items incrementally */
     struct produce_item *lapsing; /* where that continues; NULL: no item is left */
     /* Only handover.c writes these. */
     struct env_timer park_timer;

@@ -132,11 +132,12 @@ static void relay_answered(void *context, struct list *items, const void *respon
     }
 }
 
-void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_settings *way)
+void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id,
+                        const struct peer_settings *network)
 {
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
-                                               .way = *way,
+                                               .network = *network,
                                                .client_id = "produce relay",
                                                .timeout_ms = RELAY_TIMEOUT_MS,
                                                .count_max = 1,

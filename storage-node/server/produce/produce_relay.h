@@ -16,7 +16,8 @@ struct produce_relay {
 };
 
 /* Copies `way`; what it points to is borrowed. */
-void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id, const struct peer_settings *way);
+void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t node_id,
+                        const struct peer_settings *network);
 void produce_relay_set_image(struct produce_relay *relay, const struct image *image);
 /* Relays a Produce with acks != 0 whose response is already filled in and rejects all batches because node `leader`
  * leads their partitions. Always completes the request: with that node's results, with REQUEST_TIMED_OUT if it was sent

@@ -23,7 +23,7 @@ struct service {
     int32_t node_id;
     char cluster_id[SERVICE_CLUSTER_ID_MAX + 1]; /* written once, before any loop serves clients */
     const struct config *config;
-    struct peer_settings way; /* to other nodes */
+    struct peer_settings network; /* to other nodes */
     const struct string *listener_names; /* by the number that requests carry */
     size_t listener_count;
     bool auto_create; /* auto.create.topics.enable */

@@ -32,7 +32,7 @@ struct shard {
     int32_t node_id;
     struct image *image;  /* one reference; never NULL */
     struct replica_set replicas;
-    struct replica_fetchers *feeds; /* of partitions that others lead */
+    struct replica_fetchers *fetchers; /* of partitions that others lead */
     struct rpc_server *server;
     struct fetch_session_cache *sessions;
     struct conversions *conversions;

@@ -203,11 +203,11 @@ static void response_arrived(void *context, struct list *items, const void *resp
 /* --- the verifier --- */
 
 void transaction_verifier_init(struct transaction_verifier *verifier, struct env *env, int32_t node_id,
-                               const struct peer_settings *way, struct image *const *image)
+                               const struct peer_settings *network, struct image *const *image)
 {
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
-                                               .way = *way,
+                                               .network = *network,
                                                .client_id = "leader",
                                                .timeout_ms = REQUEST_TIMEOUT_MS,
                                                .count_max = INQUIRIES_PER_REQUEST,

@@ -50,7 +50,7 @@ struct verification {
 };
 
 void transaction_verifier_init(struct transaction_verifier *verifier, struct env *env, int32_t node_id,
-                               const struct peer_settings *way, struct image *const *image);
+                               const struct peer_settings *network, struct image *const *image);
 /* Call when the loop's image has changed. */
 void transaction_verifier_set_image(struct transaction_verifier *verifier);
 /* Fails all pending verifications and starts closing the connections. */

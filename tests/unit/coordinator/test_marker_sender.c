@@ -131,7 +131,7 @@ static int teardown(void **state)
 
     for (size_t i = 0; i < ARRAY_COUNT(fixture->orders); i++) {
         if (fixture->orders[i].order.done != NULL && fixture->orders[i].done == 0) {
-            fixture->way.take_back(fixture->way.context, &fixture->orders[i].order);
+            fixture->way.cancel(fixture->way.context, &fixture->orders[i].order);
         }
     }
     marker_sender_stop(fixture->sender);
@@ -264,7 +264,7 @@ static void what_is_taken_back_is_not_told_and_not_sent_again(void **state)
     struct fixture *fixture = *state;
     struct order *order = give_first(fixture);
 
-    fixture->way.take_back(fixture->way.context, &order->order);
+    fixture->way.cancel(fixture->way.context, &order->order);
     tell(fixture, &fixture->leader, ERROR_NOT_ENOUGH_REPLICAS, ERROR_NONE);
     world_sleep(&fixture->world, NS_PER_SECOND);
     assert_false(take(fixture, &fixture->leader));

@@ -200,7 +200,7 @@ static void each_end_of_version_2_gives_the_next_epoch(void **state)
     assert_int_equal(begin(fixture), ERROR_NONE);
     assert_int_equal(join(fixture, 70, 0, "a", 0, 2), ERROR_NONE);
     assert_int_equal(end(fixture, 70, 0, true, 2), ERROR_NONE);
-    next = transaction_goes_on(&view(fixture)->value);
+    next = transaction_next_producer(&view(fixture)->value);
     assert_int_equal(next.epoch, 1);
     assert_int_equal(join(fixture, 70, 1, "a", 0, 2), ERROR_CONCURRENT_TRANSACTIONS);
     complete(fixture);
@@ -247,7 +247,7 @@ static void who_has_used_up_his_epochs_gets_another_id(void **state)
     fixture->fresh_id = 71;
     assert_int_equal(end(fixture, 70, LAST_EPOCH, true, 2), ERROR_NONE);
     expect_state(fixture, 70, INT16_MAX, TRANSACTION_PREPARE_COMMIT);
-    next = transaction_goes_on(&view(fixture)->value);
+    next = transaction_next_producer(&view(fixture)->value);
     assert_int_equal(next.id, 71);
     assert_int_equal(next.epoch, 0);
     assert_int_equal(join(fixture, 71, 0, "a", 0, 2), ERROR_CONCURRENT_TRANSACTIONS);

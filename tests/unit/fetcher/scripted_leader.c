@@ -31,7 +31,7 @@ void follow_under(int32_t leader_id, int32_t epoch)
     const struct partition_role role = role_under(leader_id, epoch);
 
     partition_set_role(follower(), &role);
-    replica_fetchers_on_role_change(leader.feeds, follower());
+    replica_fetchers_on_role_change(leader.fetchers, follower());
     world_run(&leader.fixture->world);
 }
 
@@ -187,8 +187,8 @@ int setup_follower(void **state)
     all.throttle = &leader.throttle;
     all.lost = &leader.lost;
     all.incarnation_id = image_broker(leader.maker.image, OWN_ID)->incarnation_id;
-    leader.feeds = replica_fetchers_create(&all);
-    replica_fetchers_set_image(leader.feeds, leader.maker.image);
+    leader.fetchers = replica_fetchers_create(&all);
+    replica_fetchers_set_image(leader.fetchers, leader.maker.image);
     open_partition(leader.fixture, 1, false, 1);
     follow_under(LEADER_ID, EPOCH);
     greet();
@@ -198,11 +198,11 @@ int setup_follower(void **state)
 int teardown_follower(void **state)
 {
     leader.fixture->world.hold_jobs = false;
-    replica_fetchers_stop(leader.feeds);
+    replica_fetchers_stop(leader.fetchers);
     replica_set_stop(&leader.fixture->set);
     world_run(&leader.fixture->world);
-    assert_true(replica_fetchers_idle(leader.feeds));
-    replica_fetchers_destroy(leader.feeds);
+    assert_true(replica_fetchers_idle(leader.fetchers));
+    replica_fetchers_destroy(leader.fetchers);
     image_maker_deinit(&leader.maker);
     arena_deinit(&leader.arena);
     return teardown(state);

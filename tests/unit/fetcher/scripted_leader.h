@@ -18,7 +18,7 @@
 struct leader {
     struct fixture *fixture;
     struct image_maker maker;
-    struct replica_fetchers *feeds;
+    struct replica_fetchers *fetchers;
     struct fake_stream *stream; /* that it answers on */
     size_t at;                  /* of the requests that came there */
     struct arena arena;

@@ -361,7 +361,7 @@ static void a_disk_that_is_behind_does_not_stop_the_fetches_of_another(void **st
     buffer_deinit(&records);
     assert_false(take());
     replica_set_open(&fixture->set, &options);
-    replica_fetchers_on_role_change(leader.feeds, partition_of(fixture, 2));
+    replica_fetchers_on_role_change(leader.fetchers, partition_of(fixture, 2));
     world_run(&fixture->world);
     greet();
     assert_ptr_not_equal(leader.stream, first);
@@ -541,7 +541,7 @@ static void who_leads_follows_nobody(void **state)
 
     tell_five();
     follow_under(OWN_ID, EPOCH + 1);
-    assert_true(replica_fetchers_idle(leader.feeds));
+    assert_true(replica_fetchers_idle(leader.fetchers));
     append(*state, follower(), &wait, 1, false, NULL);
     world_run(&leader.fixture->world);
     assert_int_equal(partition_log_end_offset(follower()->log), 7);
@@ -610,7 +610,7 @@ static void a_failed_disk_is_told_to_the_leader(void **state)
     partition_set_role(partition, &(struct partition_role){.leader_id = LEADER_ID, .leader_epoch = EPOCH,
                                                            .replica_count = 3, .isr_count = 3, .replicas = MEMBERS,
                                                            .isr = MEMBERS});
-    replica_fetchers_on_role_change(leader.feeds, partition);
+    replica_fetchers_on_role_change(leader.fetchers, partition);
     partition->directory = 1;
     replica_set_fail_directory(&fixture->set, 0);
     world_run(&fixture->world);
@@ -629,7 +629,7 @@ static void throttle_the_topic(void)
     maker_add_topic(&leader.maker, "events", 1, 4, LEADER_ID);
     maker_add_config(&leader.maker, CONFIG_TOPIC, "events", "follower.replication.throttled.replicas", "2:1,3:1");
     maker_apply(&leader.maker);
-    replica_fetchers_set_image(leader.feeds, leader.maker.image);
+    replica_fetchers_set_image(leader.fetchers, leader.maker.image);
     throttle_set(&leader.throttle, 1000);
 }
 
@@ -670,12 +670,12 @@ static void who_is_in_sync_is_not_throttled(void **state)
 static void a_throttle_names_replicas(void **state)
 {
     (void)state;
-    assert_true(throttle_names(STRING("*"), 3, 1));
-    assert_true(throttle_names(STRING("0:1, 3:1,5:2"), 3, 1));
-    assert_true(throttle_names(STRING("3:1"), 3, 1));
-    assert_false(throttle_names(STRING("3:11,33:1"), 3, 1));
-    assert_false(throttle_names(STRING(""), 3, 1));
-    assert_false(throttle_names(STRING_NULL, 3, 1));
+    assert_true(throttle_list_has(STRING("*"), 3, 1));
+    assert_true(throttle_list_has(STRING("0:1, 3:1,5:2"), 3, 1));
+    assert_true(throttle_list_has(STRING("3:1"), 3, 1));
+    assert_false(throttle_list_has(STRING("3:11,33:1"), 3, 1));
+    assert_false(throttle_list_has(STRING(""), 3, 1));
+    assert_false(throttle_list_has(STRING_NULL, 3, 1));
 }
 
 static void a_follower_below_the_leaders_purged_end_copies_from_scratch(void **state)
@@ -713,7 +713,7 @@ static void a_deleted_partition_is_not_followed(void **state)
     replica_set_close(&fixture->set, follower(), true);
     fixture->world.hold_jobs = false;
     world_run(&fixture->world);
-    assert_true(replica_fetchers_idle(leader.feeds));
+    assert_true(replica_fetchers_idle(leader.fetchers));
 }
 
 int main(void)

@@ -30,7 +30,7 @@ struct model {
 };
 
 struct outcome {
-    struct compaction_place place;
+    struct compaction_slot place;
     int ended;
     enum status status;
     uint64_t bytes_before;
@@ -39,7 +39,7 @@ struct outcome {
     int rests;
 };
 
-static void note_outcome(struct compaction_place *place, const struct compaction_result *result)
+static void note_outcome(struct compaction_slot *place, const struct compaction_result *result)
 {
     struct outcome *outcome = CONTAINER_OF(place, struct outcome, place);
 
@@ -720,7 +720,7 @@ static void a_small_map_takes_more_rounds(void **state)
 }
 
 /* Each slice is followed by a rest of two halves. */
-static uint64_t rest_twice(struct compaction_place *place, uint64_t moved)
+static uint64_t rest_twice(struct compaction_slot *place, uint64_t moved)
 {
     struct outcome *outcome = CONTAINER_OF(place, struct outcome, place);
 

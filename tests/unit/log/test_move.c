@@ -135,7 +135,7 @@ static void sweep_last_part(bool fail_on)
         world->faults.fail_on = fail_on;
         status = log_copy_finish(copy, world->log);
         named = name_is_durable(world, TARGET "/" FIRST_SEGMENT); /* any later sync covers the whole memory disk */
-        (void)!log_copy_settle(copy);
+        (void)!log_copy_retire(copy);
         failed = world->faults.failed;
         world->faults.fail_at = 0;
         world->faults.fail_on = false;

@@ -498,7 +498,7 @@ static void idle_producers_are_forgotten_by_the_time_of_their_last_append(void *
 
 static void many_idle_producers_are_forgotten_by_and_by(void **state)
 {
-    const int64_t count = 10 * PRODUCERS_PER_LOOK;
+    const int64_t count = 10 * PRODUCERS_PER_STEP;
     struct producer_state producers;
     int passes = 0;
 
@@ -513,8 +513,8 @@ static void many_idle_producers_are_forgotten_by_and_by(void **state)
     while (passes < 2) {
         const size_t before = producers.producers.count;
 
-        assert_true(producer_state_expire(&producers, 1000, 1000) <= PRODUCERS_PER_LOOK);
-        assert_in_range(producers.producers.count, before - PRODUCERS_PER_LOOK, before);
+        assert_true(producer_state_expire(&producers, 1000, 1000) <= PRODUCERS_PER_STEP);
+        assert_in_range(producers.producers.count, before - PRODUCERS_PER_STEP, before);
         passes += producers.expiry_at == 0 ? 1 : 0;
     }
     assert_int_equal(producers.producers.count, count / 2);

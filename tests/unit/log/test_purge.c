@@ -10,20 +10,20 @@
 
 #define RETENTION_MS 1000
 
-static void on_ended(struct compaction_place *place, const struct compaction_result *result)
+static void on_ended(struct compaction_slot *place, const struct compaction_result *result)
 {
     (void)place;
     assert_int_equal(result->status, STATUS_OK);
 }
 
-static struct compaction_place place;
+static struct compaction_slot place;
 
 static int setup(void **state)
 {
     const int result = world_setup(state);
     struct world *world = *state;
 
-    place = (struct compaction_place){.map_size = 65536, .ended = on_ended};
+    place = (struct compaction_slot){.map_size = 65536, .ended = on_ended};
     world->config.segment_bytes = 1 << 20;
     world->config.compact = true;
     world->config.delete_old = false;

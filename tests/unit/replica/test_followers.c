@@ -135,18 +135,18 @@ static void test_stands_still_below_min_isr(void **given)
     const int32_t alone[] = {1};
 
     take_role(state, 2, 1, alone, 5, 1);
-    assert_true(followers_lack(state->followers, MIN_ISR));
+    assert_true(followers_under_min(state->followers, MIN_ISR));
     assert_int_equal(committed(state, 9, 5, MIN_ISR), 5);
-    assert_false(followers_lack(state->followers, 1));
+    assert_false(followers_under_min(state->followers, 1));
     assert_int_equal(committed(state, 9, 5, 1), 9);
     /* A topic with one replica gets two more. */
     state->role.adding_count = 2;
     take_role(state, 3, 1, alone, 5, 1);
-    assert_false(followers_lack(state->followers, MIN_ISR));
+    assert_false(followers_under_min(state->followers, MIN_ISR));
     state->role.adding_count = 0;
     /* More than there are replicas means all of them. */
     take_role(state, 4, 3, REPLICAS, 9, 1);
-    assert_false(followers_lack(state->followers, 5));
+    assert_false(followers_under_min(state->followers, 5));
 }
 
 /* The controllers have completed a reassignment, which raised the minimum to 3, and then shrunk the ISR. The leader has
@@ -157,10 +157,10 @@ static void test_an_eligible_replica_stops_commits_despite_a_stale_reassignment(
 
     state->role.adding_count = 1;
     take_role(state, 2, 2, REPLICAS, 0, 0);
-    assert_false(followers_lack(state->followers, 3));
+    assert_false(followers_under_min(state->followers, 3));
     state->role.has_eligible = true;
     take_role(state, 3, 2, REPLICAS, 0, 0);
-    assert_true(followers_lack(state->followers, 3));
+    assert_true(followers_under_min(state->followers, 3));
 }
 
 static void test_who_lags_leaves(void **given)
@@ -351,9 +351,9 @@ static void test_who_is_gone_is_not_waited_for_if_enough_are_left(void **given)
 
     hear(state, 2, 20, 20, 1);
     hear(state, 3, 20, 20, 1);
-    assert_false(followers_miss(state->followers));
+    assert_false(followers_any_gone(state->followers));
     assert_true(followers_disconnected(state->followers, 3, state, 100));
-    assert_true(followers_miss(state->followers));
+    assert_true(followers_any_gone(state->followers));
     assert_int_equal(followers_find_lost(state, 20, late), 0); /* nothing waits for it */
     assert_int_equal(followers_find_lost(state, 21, late - 1), 0);
     assert_int_equal(followers_find_lost(state, 21, late), 3);
@@ -363,7 +363,7 @@ static void test_who_is_gone_is_not_waited_for_if_enough_are_left(void **given)
     assert_int_equal(followers_find_lost(state, 21, late), 2);
     hear(state, 2, 21, 21, late);
     hear(state, 3, 21, 21, late);
-    assert_false(followers_miss(state->followers));
+    assert_false(followers_any_gone(state->followers));
 }
 
 static void test_the_same_role_again_forgets_no_wish(void **given)

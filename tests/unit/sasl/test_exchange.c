@@ -70,14 +70,14 @@ static void keep(struct world *world, enum sasl_mechanism mechanism)
 static enum sasl_result talk(struct world *world, enum sasl_mechanism mechanism, struct string name,
                              struct string password, enum status *client)
 {
-    enum sasl_result result = SASL_GO_ON;
+    enum sasl_result result = SASL_CONTINUE;
     struct bytes answer = bytes_of("", 0);
     struct bytes message;
 
     sasl_server_init(&world->server, mechanism, number);
     world->identity = (struct sasl_identity){mechanism, name, password, secret};
     sasl_client_init(&world->client, &world->identity, number);
-    while (result == SASL_GO_ON) {
+    while (result == SASL_CONTINUE) {
         *client = sasl_client_step(&world->client, answer, &message);
         assert_int_equal(*client, STATUS_OK);
         result = sasl_server_step(&world->server, &world->users, message, &answer);
@@ -203,7 +203,7 @@ static void nobody_has_a_salt_too(void **state)
 
         sasl_server_init(&world->server, SASL_SCRAM_SHA_512, (uint64_t[2]){(uint64_t)i, 0});
         assert_int_equal(sasl_server_step(&world->server, &world->users, bytes_of_string(message), &answer),
-                         SASL_GO_ON);
+                         SASL_CONTINUE);
         assert_int_equal(scram_read_challenge(arena_copy_string(&arena, (struct string){(const char *)answer.data,
                                                                                         answer.size}),
                                               &arena, &challenges[i]),
@@ -232,7 +232,7 @@ static void an_old_last_message_is_refused(void **state)
         if (i == 0) {
             assert_int_equal(sasl_client_step(&world->client, answer, &messages[0]), STATUS_OK);
         }
-        assert_int_equal(sasl_server_step(&world->server, &world->users, messages[0], &answer), SASL_GO_ON);
+        assert_int_equal(sasl_server_step(&world->server, &world->users, messages[0], &answer), SASL_CONTINUE);
         if (i == 0) {
             assert_int_equal(sasl_client_step(&world->client, answer, &messages[1]), STATUS_OK);
         }
@@ -253,7 +253,7 @@ static enum sasl_result finish_with_prefix(struct world *world, const char *pref
     enum sasl_result result;
 
     sasl_server_init(&world->server, SASL_SCRAM_SHA_256, number);
-    assert_int_equal(say(world, STRING("n,,n=node,r=abc")), SASL_GO_ON);
+    assert_int_equal(say(world, STRING("n,,n=node,r=abc")), SASL_CONTINUE);
     final = arena_format(arena, "c=biws,r=%s%.*s", prefix, STRING_ARGS(world->server.nonce));
     scram_salt_password(SASL_SCRAM_SHA_256, bytes_of_string(STRING("shared")), world->server.credential.salt,
                         world->server.credential.iterations, &salted);

@@ -164,7 +164,7 @@ static bool connects(struct fixture *fixture, bool resume)
     assert_int_equal(SSL_set_fd(client, fixture->sockets[1]), 1);
     for (int i = 0; i < 10 && progress == TLS_WANTS_READ; i++) {
         (void)SSL_connect(client);
-        progress = tls_session_shake(fixture->session);
+        progress = tls_session_handshake(fixture->session);
     }
     (void)SSL_read(client, &byte, 1); /* takes in the rest of the handshake, and the ticket */
     return progress == TLS_DONE;
@@ -364,7 +364,7 @@ static void a_request_for_new_keys_ends_a_session_that_the_kernel_encrypts(void 
 
     kernel_encrypts = true;
     assert_true(connects(fixture, false));
-    if (!tls_session_is_kernels(fixture->session)) {
+    if (!tls_session_uses_ktls(fixture->session)) {
         skip(); /* OpenSSL was built without kernel TLS */
     }
     assert_int_equal(update_keys(fixture, SSL_KEY_UPDATE_NOT_REQUESTED), TLS_WANTS_READ);

@@ -80,7 +80,7 @@ static const struct consumer_pattern *group_pattern(const struct consumer_group 
     return NULL;
 }
 
-bool consumer_group_alike(const struct consumer_group *group)
+bool consumer_group_homogeneous(const struct consumer_group *group)
 {
     const struct consumer_pattern *pattern = group_pattern(group);
     const struct read_topic *topic;

@@ -52,7 +52,7 @@ void consumer_pattern_set_topics(struct consumer_group *group, struct consumer_p
 bool consumer_group_owned(const struct consumer_group *group, struct uuid topic, int32_t partition);
 /* Whether the subscriptions are homogeneous by Kafka's definition: all members name the same topics, or all use the
  * same pattern and name none. */
-bool consumer_group_alike(const struct consumer_group *group);
+bool consumer_group_homogeneous(const struct consumer_group *group);
 /* Whether the member subscribes to the topic, by name or by pattern. */
 bool consumer_member_reads(const struct consumer_group *group, const struct consumer_member *member,
                            struct string topic);

@@ -236,7 +236,7 @@ static void member_gather_shares(struct target *target, int32_t number)
 static void gather_members(struct target *target)
 {
     const int32_t count = target->group->base.member_count;
-    target->assign.alike = consumer_group_alike(target->group);
+    target->assign.alike = consumer_group_homogeneous(target->group);
     target->assign.member_count = count;
     target->assign.members = arena_need(&target->arena, (size_t)count, sizeof(*target->assign.members));
     target->seen = arena_need(&target->arena, (size_t)target->assign.topic_count, sizeof(*target->seen));
