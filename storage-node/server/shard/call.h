@@ -18,7 +18,8 @@ struct shard_call {
     struct env_message message;
     struct shard *home;
     struct shard *shard; /* the target; may be `home` */
-    /* Called on the target, which calls shard_call_return exactly once: from `run` or later. */
+    /* Called on the target, which calls shard_call_return exactly once: from `run` or later. While the node stops, the
+     * home loop may have ended; the target may then free the call instead. */
     void (*run)(struct shard_call *call);
     void (*done)(struct shard_call *call); /* called on `home` */
     /* If the target is `home`, call `run` and `done` without messages. The call then overtakes the messages in the
