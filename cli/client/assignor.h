@@ -1,5 +1,5 @@
-/* What members of a group say to each other through its coordinator (the consumer protocol): the topics that they read,
- * and, from the leader, who reads which partitions. Pure. */
+/* The consumer protocol metadata that a group's members exchange through the coordinator: their subscriptions, and the
+ * assignments that the group's leader computes. Pure. */
 #ifndef CLI_ASSIGNOR_H
 #define CLI_ASSIGNOR_H
 
@@ -11,8 +11,8 @@
 
 struct assignor_member {
     struct string id;
-    struct bytes metadata;    /* as it told the group */
-    struct buffer assignment; /* made by assignor_range; the caller ends it */
+    struct bytes metadata;    /* its encoded subscription */
+    struct buffer assignment; /* filled by assignor_range; the caller frees it */
 };
 
 struct assignor_topic {
@@ -22,7 +22,7 @@ struct assignor_topic {
 
 /* The metadata of a member that reads one topic. */
 void assignor_subscribe(struct string topic, struct buffer *metadata);
-/* The topics that anybody reads, each once; their counts are for the caller to find. In the arena. */
+/* The distinct subscribed topics, in `arena`. The caller fills in their partition counts. */
 struct assignor_topic *assignor_topics(const struct assignor_member *members, size_t count, struct arena *arena,
                                        size_t *topic_count);
 /* Fills the members' assignments, and sorts the members. */

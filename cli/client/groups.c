@@ -23,14 +23,14 @@ static int16_t found_error(const void *response)
     return ((const struct find_coordinator_response *)response)->error_code;
 }
 
-/* Errors that pass while a group moves, or its topic is made. */
+/* Retriable errors: the coordinator is moving or loading, or its internal topic is being created. */
 static bool is_moving(int16_t code)
 {
     return code == ERROR_COORDINATOR_NOT_AVAILABLE || code == ERROR_NOT_COORDINATOR ||
            code == ERROR_COORDINATOR_LOAD_IN_PROGRESS;
 }
 
-/* Asks one server once. STATUS_OK: the answer has no error, or one that does not pass, which *code says. */
+/* Sends the request once and sets *code to the response's error, or to that of the failed call. */
 static bool try_call(struct server *server, int16_t key, int16_t version_max, const void *request,
                      int16_t (*error_of)(const void *response), struct reply *reply, int16_t *code)
 {
@@ -138,7 +138,7 @@ static int compare_positions(const void *a, const void *b)
     return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
-/* `rows` has room. */
+/* `rows` must have capacity for one more. */
 static void add_position(struct group_positions *positions, struct string topic, int32_t partition, int64_t committed)
 {
     positions->rows[positions->count++] =

@@ -1,4 +1,4 @@
-/* What the cluster tells of consumer groups, for the commands that show and change them. */
+/* Queries coordinators and committed offsets, for the commands that show and change consumer groups. */
 #ifndef CLI_GROUPS_H
 #define CLI_GROUPS_H
 
@@ -6,18 +6,18 @@
 #include "wire/describe_groups.h"
 #include "wire/offset_fetch.h"
 
-/* The node that coordinates the group; asks again while it is being found or made, for as long as the command's
- * timeout. NULL after an error line "cannot WHAT: ...". */
+/* The group's coordinator. Retries until the command's timeout while none is available. NULL after an error line
+ * "cannot WHAT: ...". */
 struct server *group_server(struct session *session, struct string group, const char *what);
-/* The same call at the group's coordinator, repeated while it moves or loads: *code gets what `error_of` finds in the
- * answer. False after an error line; the reply is for reply_deinit in any case. */
+/* Calls the group's coordinator, and retries while it moves or loads; `error_of` extracts a response's error code.
+ * False after an error line. Always release the reply with reply_deinit. */
 bool group_call(struct session *session, struct string group, const char *what, int16_t key, int16_t version_max,
                 const void *request, int16_t (*error_of)(const void *response), struct reply *reply);
-/* The same at the coordinator of a transactional id. */
+/* Like group_call, at the coordinator of a transactional id. */
 bool transaction_call(struct session *session, struct string id, const char *what, int16_t key, int16_t version_max,
                       const void *request, int16_t (*error_of)(const void *response), struct reply *reply);
 
-/* The first error of any partition in an answer to OffsetCommit, for group_call. */
+/* The first error of any partition in an OffsetCommit response, for group_call. */
 int16_t group_commit_error(const void *response);
 
 /* A partition that a group has committed an offset for, or is assigned. */
@@ -25,7 +25,7 @@ struct group_position {
     struct string topic; /* owned by the list */
     int32_t partition;
     int64_t committed;   /* -1: nothing */
-    int64_t start;       /* of the log; -1: not known, as the next */
+    int64_t start;       /* `start` and `end` of the log; -1: not known */
     int64_t end;
     int64_t lag;         /* records that are left to read; -1: not known */
     int64_t lag_ms;      /* since the first of them was written; 0 if there is none, -1: not known */
@@ -36,8 +36,8 @@ struct group_positions {
     size_t count;
 };
 
-/* What the group has committed, and how far its topics have come. `times`: lag_ms too, which costs further
- * requests. False after an error line. */
+/* Fetches the group's committed offsets and the logs' start and end offsets. With `times` it also fills lag_ms, which
+ * costs further requests. False after an error line. */
 bool group_positions_fetch(struct session *session, struct string group, bool times, struct group_positions *positions);
 /* The positions of `count` groups, one struct group_positions each, in requests that cover hundreds of groups. After an
  * error line all are empty. */

@@ -24,7 +24,7 @@ static bool take_mechanism(const struct property_options *given, bool plain, enu
     return false;
 }
 
-/* False after an error line; else `jaas` has what the text says, nothing if there is none. */
+/* Parses sasl.jaas.config into `jaas`, which stays empty if it is not set. False after an error line. */
 static bool take_jaas(const struct property_options *given, struct arena *arena, struct jaas *jaas)
 {
     const char *text = property_options_get(given, "sasl.jaas.config");

@@ -1,5 +1,5 @@
-/* As whom a command signs in, by the properties that the command line or the profile gives: sasl.mechanism with
- * sasl.username and sasl.password as librdkafka has them, or sasl.jaas.config as Kafka's own clients. */
+/* The SASL credentials with which a command authenticates, from the properties of the command line or the profile:
+ * sasl.mechanism with librdkafka's sasl.username and sasl.password, or with the Java client's sasl.jaas.config. */
 #ifndef CLI_IDENTITY_H
 #define CLI_IDENTITY_H
 
@@ -12,7 +12,7 @@ struct identity {
     struct arena arena;
 };
 
-/* `*identity` is for identity_destroy, or NULL if nobody has to sign in. False after an error line. Borrows `given`. */
+/* Free `*identity` with identity_destroy; it is NULL without SASL. False after an error line. Borrows `given`. */
 MUST_USE bool identity_read(const struct property_options *given, struct identity **identity);
 void identity_destroy(struct identity *identity); /* NULL is allowed */
 

@@ -34,7 +34,7 @@ static char *format_text(const char *format, va_list list)
     return text;
 }
 
-/* Servers and other people have written parts of `text`, so it is shown, not obeyed. */
+/* Parts of `text` come from servers and other users, so its control characters must not reach the terminal. */
 static void print_shown(const char *before, struct string text, const char *behind)
 {
     struct buffer line;

@@ -1,6 +1,6 @@
-/* Where a command finds its servers: options before environment before profile before localhost. The first that says
- * anything decides alone: nodes and controllers must be of one cluster, and a command that went on to the next after a
- * mistake would change another one. */
+/* Finds a command's servers in, by precedence: options, environment, profile, localhost. The first source that names
+ * any server is the only one used: nodes and controllers must belong to one cluster, and falling back after an error
+ * could make the command change another cluster. */
 #include "cli/client/cli.h"
 #include "cli/client/identity.h"
 #include "common/base/encoding.h"
@@ -14,7 +14,7 @@
 #define PORT_CONTROLLER 9093
 #define PROFILE_SIZE_MAX 65536
 
-/* Texts of lists; null: not told. */
+/* Address lists as text; null: not given. */
 struct server_names {
     struct string nodes;
     struct string controllers;
@@ -31,7 +31,7 @@ static enum status read_profile(const char *path, const char *shown, struct buff
     struct stat link;
     size_t size;
 
-    /* A link to nothing is a profile that somebody made, and cannot be used. */
+    /* A dangling symbolic link is an unusable profile, not a missing one. */
     if ((refused == ENOENT || refused == ENOTDIR) && lstat(path, &link) != 0) {
         return STATUS_NOT_FOUND;
     }
@@ -86,7 +86,7 @@ static enum status names_of_profile(const char *path, const char *shown, struct 
     return STATUS_OK;
 }
 
-/* What the cluster needs to be spoken to: client properties in the profile, where -X says nothing else. */
+/* Takes the TLS and SASL properties from the profile, unless -X sets them. */
 static void take_credentials(struct cli *cli, struct string lines)
 {
     static const char *const names[] = {

@@ -312,7 +312,7 @@ static struct reassignment_progress sum_up(const struct reassignment_progress *r
     return sum;
 }
 
-/* Time between the two looks by which the time left is judged. */
+/* The interval between the two samples from which the remaining time is estimated. */
 #define RATE_MS 1000
 
 static void print_time_left(struct cli *cli, const struct describe_cluster_response *cluster,

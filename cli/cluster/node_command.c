@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* Between two looks at how far the moves are. */
+/* The interval at which the progress of reassignments is polled. */
 #define POLL_MS 500
 
 /* The node's id from the command line; -1 after an error line. */
@@ -57,7 +57,7 @@ static bool cordon(struct server *server, int32_t id, bool cordoned)
     return configs_alter(server, cordoned ? "drain the node" : "undrain the node", &resource, false);
 }
 
-/* Replicas on the node, moves included; -1: nobody tells. */
+/* The number of replicas on the node, including those being reassigned; -1: the Metadata request failed. */
 static int64_t count_replicas(struct server *server, int32_t id)
 {
     struct reply reply = {.done = false};
@@ -145,7 +145,7 @@ int node_drain_command(struct cli *cli)
         return EXIT_FAILED;
     }
     if (!empty_node(cli, server, metadata, id)) {
-        /* What has begun goes on; but new replicas are as welcome as before. */
+        /* Reassignments that have started continue, but the node accepts new replicas again. */
         (void)cordon(server, id, false);
         return EXIT_FAILED;
     }
@@ -167,7 +167,7 @@ static bool leaves(const void *context, struct string topic,
     return ids_have(row->removing_replicas, row->removing_replicas_count, *(const int32_t *)context);
 }
 
-/* Takes back the moves that would take replicas from the node; false after an error line. */
+/* Cancels the reassignments that would remove replicas from the node; false after an error line. */
 static bool cancel_removals(const struct cli *cli, struct server *server, int32_t id)
 {
     size_t count;

@@ -32,7 +32,7 @@ static int16_t supported_max(const struct api_versions_response *body, struct st
     return 0;
 }
 
-/* What the first server tells; the others can only lower it. */
+/* Takes the features from the first server's response; the other servers can only lower their maximum levels. */
 static void learn_features(const struct api_versions_response *body, struct features *features)
 {
     for (int32_t i = 0; i < body->supported_features_count && features->count < FEATURES_MAX; i++) {
@@ -48,7 +48,7 @@ static void learn_features(const struct api_versions_response *body, struct feat
     }
 }
 
-/* From version 4 on servers also tell of features that may be absent; what a connection begins with is older. */
+/* Only version 4 and later list features with a minimum level of 0; a connection starts with an older version. */
 static const struct api_versions_response *get_versions(struct server *server, struct reply *reply)
 {
     struct api_versions_request request;
@@ -161,7 +161,7 @@ static void print_features(struct cli *cli, const struct features *features)
     cli_rows_end(cli, &table, true);
 }
 
-/* How many levels there are to raise; `updates` has room for all features. */
+/* Returns the number of levels to raise. `updates` must have capacity for all features. */
 static int32_t find_updates(const struct features *features, struct update_features_request_feature_updates *updates)
 {
     int32_t count = 0;

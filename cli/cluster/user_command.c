@@ -1,4 +1,4 @@
-/* millrace user create, ls, delete: who may sign in, with a password. */
+/* millrace user create, ls, delete: manages the SCRAM credentials with which users authenticate. */
 #include "cli/client/confirm.h"
 #include "cli/client/password.h"
 #include "cli/client/session.h"
@@ -209,7 +209,7 @@ int user_ls_command(struct cli *cli)
     return body != NULL ? EXIT_DONE : EXIT_FAILED;
 }
 
-/* Takes away what each user has; false after an error line for each that there is not. */
+/* Adds a deletion for each credential of each user; false after an error line for each unknown user. */
 static bool collect(const struct server *server, const struct describe_user_scram_credentials_response *body,
                     struct alter_user_scram_credentials_request *request)
 {

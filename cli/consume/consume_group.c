@@ -12,11 +12,11 @@
 #include "wire/sync_group.h"
 
 #define SESSION_MS 30000
-/* Others wait so long for us; less than a command waits for an answer. */
+/* The rebalance timeout; shorter than a command's default timeout for a response. */
 #define REBALANCE_MS 20000
 #define HEARTBEAT_NS (3 * NS_PER_SECOND)
 #define COMMIT_NS NS_PER_SECOND
-/* Without members' epochs and topics' ids. */
+/* The versions below have neither member epochs nor topic ids. */
 #define JOIN_VERSION 5
 #define SYNC_VERSION 3
 #define HEARTBEAT_VERSION 3
@@ -34,7 +34,7 @@ struct consume_group {
     uint64_t commit_ns;
 };
 
-/* The group has moved on, and takes us back if we ask. */
+/* Errors after which the member must rejoin the group. */
 static bool must_rejoin(int16_t code)
 {
     return code == ERROR_REBALANCE_IN_PROGRESS || code == ERROR_ILLEGAL_GENERATION ||
@@ -86,7 +86,7 @@ static const struct join_group_response *send_join(struct consume *consume, stru
     return body;
 }
 
-/* As the leader: who reads what. The assignments are for the caller to end. */
+/* Computes the assignments, as the group's leader. The caller frees them. */
 static void assign(struct consume *consume, const struct join_group_response *joined, struct arena *arena,
                    struct assignor_member **members)
 {
@@ -113,7 +113,7 @@ static void assign(struct consume *consume, const struct join_group_response *jo
     assignor_range(*members, count, topics, topic_count);
 }
 
-/* Brings the assignments if we lead, and gets ours. */
+/* SyncGroup: sends the assignments if this member is the leader, and receives its own. */
 static const struct sync_group_response *send_sync(struct consume *consume, const struct join_group_response *joined,
                                                    struct reply *reply)
 {
@@ -208,7 +208,7 @@ bool consume_group_join(struct consume *consume, const char *name)
         consume->group->name = string_of(name);
         set_member_id(consume->group, STRING(""));
     }
-    /* Answers that are still to come for the old ones are passed over. */
+    /* Pending responses for the previous partitions are ignored. */
     memory_free(consume->partitions);
     memory_free(consume->group->committed);
     consume->group->committed = NULL;
@@ -249,7 +249,7 @@ bool consume_group_resume(struct consume *consume)
 
 /* --- reading --- */
 
-/* What was printed is read. Returns the error code. */
+/* Commits the offsets of the records that were printed. Returns the error code. */
 static int16_t commit(struct consume *consume)
 {
     struct consume_group *group = consume->group;
@@ -301,7 +301,7 @@ bool consume_group_tend(struct consume *consume)
 
     if (now_ns >= group->commit_ns + COMMIT_NS) {
         group->commit_ns = now_ns;
-        (void)commit(consume); /* what keeps it from being taken the heartbeat tells */
+        (void)commit(consume); /* the heartbeat reports the cause of a failure */
     }
     if (now_ns < group->heartbeat_ns + HEARTBEAT_NS) {
         return true;

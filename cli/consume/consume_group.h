@@ -1,4 +1,4 @@
-/* `millrace consume --group`: the partitions are those that a group gives us, and begin where it has committed. */
+/* `millrace consume --group`: reads the partitions that the group assigns, from its committed offsets. */
 #ifndef CLI_CONSUME_GROUP_H
 #define CLI_CONSUME_GROUP_H
 
@@ -6,13 +6,13 @@
 
 struct consume_group;
 
-/* Joins the group, and waits until it has dealt out the partitions: they are consume->partitions then, without offsets.
- * There may be none. False after an error line. */
+/* Joins the group and waits for the rebalance. consume->partitions then holds the assigned partitions, possibly none,
+ * without offsets. False after an error line. */
 bool consume_group_join(struct consume *consume, const char *name);
-/* Has the partitions go on where the group has committed, if it has. */
+/* Positions each partition at the group's committed offset, if it has one. */
 bool consume_group_resume(struct consume *consume);
-/* To be called now and then: tells the group that we live and how far we have come. False: the group meets again, and
- * partitions have to be asked for anew with consume_group_join. */
+/* Call periodically: commits offsets and sends heartbeats when they are due. False: the group is rebalancing, and the
+ * caller must rejoin with consume_group_join. */
 bool consume_group_tend(struct consume *consume);
 /* Commits, and leaves the group. */
 void consume_group_leave(struct consume *consume);

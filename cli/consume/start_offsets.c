@@ -19,7 +19,7 @@ static bool list_offsets(struct consume *consume, const struct offset_lists *lis
                         consume->properties.read_committed, offsets);
 }
 
-/* Where a time, or the lack of records from it on, puts us. */
+/* The first offsets at or after a timestamp; the end offset where no record is that new. */
 static bool time_offsets(struct consume *consume, const struct offset_lists *lists, int64_t timestamp_ms,
                          int64_t *offsets,
                          int64_t *scratch)
@@ -62,7 +62,7 @@ static bool start_offsets(struct consume *consume, const struct position *start,
     return false;
 }
 
-/* Asks for the partitions in `lists` and notes what comes. */
+/* Queries and stores the positions of the partitions in `lists`. */
 static bool assign_offsets(struct consume *consume, const struct offset_lists *lists)
 {
     const struct positions *positions = consume->positions;
@@ -94,7 +94,7 @@ static bool assign_offsets(struct consume *consume, const struct offset_lists *l
     return true;
 }
 
-/* Those that wait are read once they have a leader, and it is asked again who that is. */
+/* Leaderless partitions are read once they have a leader, so the metadata must be refreshed. */
 static void report_leaderless(struct consume *consume, size_t leaderless)
 {
     consume->stale = consume->stale || leaderless > 0;
@@ -105,7 +105,7 @@ static void report_leaderless(struct consume *consume, size_t leaderless)
     }
 }
 
-/* `waits`: for leaders, too. */
+/* `waits`: also wait for partitions to get a leader. */
 static void find_positions(struct consume *consume, bool waits)
 {
     const size_t count = consume->partition_count;

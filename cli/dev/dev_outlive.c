@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* Until the other process has ended; its exit code. The end of the pipe tells it to. */
+/* Waits for the other process and returns its exit code. On a signal, closes the pipe so that it exits. */
 static int wait_for(pid_t other, int pipe_end, const sigset_t *signals)
 {
     int status;

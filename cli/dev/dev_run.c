@@ -1,9 +1,9 @@
-/* millrace dev run: a cluster that lives as long as somebody wants it, for the tests of applications. Whoever starts
- * the command holds the other end of its standard input; when he or the command is gone, however they went, the cluster
- * goes too.
+/* millrace dev run: a temporary cluster for the tests of applications. The parent process holds the other end of
+ * the command's standard input. The cluster is removed when that input closes or the command ends, even if either
+ * process is killed.
  *
- * Many may start at the same time: each port is bound here before its member is told of it, and stays bound, without
- * listening, so that nobody else gets it while the member is down. */
+ * Many may start at the same time: each port is bound here before its member is configured with it, and stays bound,
+ * without listening, so that no other process gets it while the member is down. */
 #include "cli/dev/dev_commands.h"
 #include "cli/dev/dev_control.h"
 #include "cli/dev/dev_create.h"
@@ -23,12 +23,12 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* A folder in memory is used if it has so much room: syncs cost nothing there. */
+/* A directory in memory, where syncs cost nothing, is used if it has MEMORY_BYTES_MIN free. */
 #define MEMORY_FOLDER "/dev/shm"
 #define MEMORY_BYTES_MIN ((uint64_t)1 << 30)
 #define KILL_TIMEOUT_MS 5000
 
-/* Small, and without the patience that pays off where members come one after the other. */
+/* A small cluster, without the initial rebalance delay, which would only slow tests down. */
 static const struct dev_default run_defaults[] = {
     {DEV_NODE, "num.loops", "1"},
     {DEV_NODE, "http.port", "0"},
@@ -45,7 +45,7 @@ static bool input_counts(void)
            (fstat(STDIN_FILENO, &info) == 0 && (S_ISFIFO(info.st_mode) || S_ISSOCK(info.st_mode)));
 }
 
-/* Until the command has ended, or is told to, or its standard input ends. */
+/* Waits until the command ends or is signalled, or its standard input closes. */
 static void await_end(int command)
 {
     struct pollfd watched[2] = {{.fd = command, .events = POLLIN}, {.fd = STDIN_FILENO, .events = POLLIN}};
@@ -61,7 +61,7 @@ static void await_end(int command)
     }
 }
 
-/* Adds a member at a port that nobody has. The socket that holds it is closed by the end of the process. */
+/* Adds a member on a free port. The socket that reserves the port stays open until the process exits. */
 static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -69,7 +69,7 @@ static bool add_member(struct dev_cluster *cluster, enum dev_role role, int id)
     const int reuse = 1;
     const int holder = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
 
-    /* A server may listen on a port that is only bound, if both sides have said so. */
+    /* A server can listen on a port that is bound without listening, if both sockets set SO_REUSEADDR. */
     if (holder < 0 || setsockopt(holder, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse)) != 0 ||
         bind(holder, (const struct sockaddr *)&address, size) != 0 ||
         getsockname(holder, (struct sockaddr *)&address, &size) != 0) {
@@ -131,7 +131,7 @@ static bool make_directory(const struct cli *cli, struct dev_cluster *cluster)
     return true;
 }
 
-/* All at once; nothing that they have is needed any more. */
+/* Kills all members at once: their data is no longer needed. */
 static bool kill_all(const struct dev_cluster *cluster)
 {
     struct process_id ids[DEV_MEMBERS_MAX];
@@ -158,7 +158,7 @@ int dev_run_command(struct cli *cli)
     bool ok;
     int code;
 
-    /* Whoever kills the command leaves nothing behind. */
+    /* Continue in a child process, which cleans up even if the command is killed. */
     const int command = dev_outlive(&code);
 
     if (command < 0) {

@@ -1,10 +1,9 @@
-/* What a local cluster has that was made with --secure: members and clients speak TLS and sign in, the members as
- * "member", clients as "client". Below its directory, for the owner alone:
+/* The files of a local cluster created with --secure. Connections use TLS and SASL: members authenticate as
+ * "member", clients as "client". The files are in the cluster's directory, readable by the owner only:
  *
- *     tls/authority.pem      whom all trust; tls/authority.key signs more certificates
+ *     tls/authority.pem      the trusted CA certificate; tls/authority.key signs further certificates
  *     tls/server.pem         key and certificate of all members, for this machine's loopback
- *     client.properties      all that a client has to know, in Kafka's words
- */
+ *     client.properties      a client's complete configuration, with Kafka's keys */
 #ifndef CLI_DEV_SECURE_H
 #define CLI_DEV_SECURE_H
 
@@ -17,9 +16,9 @@ bool dev_secure_make(const struct dev_cluster *cluster);
 void dev_secure_remove(const struct dev_cluster *cluster);
 /* Lines of a member's properties. */
 void dev_secure_member_lines(const struct dev_cluster *cluster, struct buffer *out);
-/* The lines by which a client gets in. */
+/* The properties with which a client connects and authenticates. */
 void dev_secure_client_lines(const struct dev_cluster *cluster, struct buffer *out);
-/* This command speaks to the cluster as such a client. */
+/* Makes this command connect with the client's properties. */
 void dev_secure_use(struct cli *cli, const struct dev_cluster *cluster);
 
 /* dev_files.c: writes a file that its owner alone can read, if `secret`. False after an error line. */

@@ -1,4 +1,4 @@
-/* millrace group seek: has a group without members go on elsewhere. Shows what will change before it does it. */
+/* millrace group seek: resets the offsets of a group without members. Shows the changes before it makes them. */
 #include "cli/client/confirm.h"
 #include "cli/client/groups.h"
 #include "cli/client/offsets.h"
@@ -53,7 +53,7 @@ static bool seek_find(struct seek *seek)
             offset = end[i] - seek->to.value;
             break;
         case POSITION_TIME:
-            offset = offset < 0 ? end[i] : offset; /* nothing is so new */
+            offset = offset < 0 ? end[i] : offset; /* no record is that new */
             break;
         }
         seek->offsets[i] = offset < start[i] ? start[i] : offset > end[i] ? end[i] : offset;

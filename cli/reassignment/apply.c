@@ -1,4 +1,4 @@
-/* Moves, as requests. */
+/* The requests that start, list and cancel reassignments; see apply.h. */
 #include "cli/reassignment/apply.h"
 
 #include "cli/client/configs.h"

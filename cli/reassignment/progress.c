@@ -1,4 +1,4 @@
-/* How far moves are. */
+/* The progress of reassignments; see progress.h. */
 #include "cli/reassignment/progress.h"
 
 #include "cli/client/cluster.h"
@@ -6,13 +6,13 @@
 #include "common/base/memory.h"
 #include "wire/describe_log_dirs.h"
 
-/* What the nodes told of one partition. */
+/* The replica sizes that the nodes reported for one partition. */
 struct sizes {
     int64_t largest;
     int64_t joined; /* by the joining replicas together */
 };
 
-/* The sizes that a node tells of one moving topic; `sizes` begins with the topic's first partition. */
+/* Adds the sizes that a node reports for one topic; `sizes` begins with the topic's first partition. */
 static void take_topic(const struct describe_log_dirs_response_results_topics *reported, int32_t node,
                        const struct list_partition_reassignments_response_topics *topic, struct sizes *sizes)
 {

@@ -1,4 +1,4 @@
-/* How far moves are: what the joining replicas have of what the others have, as the nodes tell it of their disks. */
+/* Measures the progress of reassignments by comparing the sizes of new and existing replicas (DescribeLogDirs). */
 #ifndef CLI_REASSIGNMENT_PROGRESS_H
 #define CLI_REASSIGNMENT_PROGRESS_H
 
@@ -12,7 +12,7 @@ struct reassignment_progress {
     int64_t total;  /* that they will have */
 };
 
-/* Rows for all partitions of `moves`, for memory_free. Nodes that do not answer have copied nothing. */
+/* Rows for all partitions of `moves`, for memory_free. A node that does not respond counts as having copied nothing. */
 struct reassignment_progress *reassignments_measure(struct cli *cli, const struct describe_cluster_response *cluster,
                                                     const struct list_partition_reassignments_response *moves,
                                                     size_t *count);

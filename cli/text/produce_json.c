@@ -9,7 +9,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-/* Members that a record may have. The second half is told by `consume -J` and of no use here. */
+/* The members that a record may have. `consume -J` prints those from "topic" on, which are ignored here. */
 static const char *const known_names[] = {"key",       "value", "payload", "headers", "partition",
                                           "timestamp", "ts",    "topic",   "offset",  "tstype",
                                           "broker"};
@@ -117,7 +117,7 @@ static enum status read_headers(const struct json_value *value, struct arena *ar
     return STATUS_OK;
 }
 
-/* Behind the headers that the record has already. */
+/* Appends the headers to those that the record already has. */
 static enum status add_headers(const struct json_value *value, struct arena *arena, struct record_draft *draft,
                                const char **why)
 {
@@ -183,7 +183,7 @@ static const char *explain(struct arena *arena, const char *format, struct strin
     return explained;
 }
 
-/* A record without a value deletes what its key had. Whoever means that writes null, or the key alone. */
+/* A record without a value is a tombstone, so the value may be omitted only if no member is unknown (misspelt). */
 static enum status check_absence(const struct json_value *object, struct arena *arena, const char **why)
 {
     const struct json_value *unknown = find_unknown(object);

@@ -42,7 +42,7 @@ bool duration_parse(const char *text, int64_t *ms)
     return false;
 }
 
-/* Exactly `count` digits at *at, which moves behind them; false if there are not, or they make more than `max`. */
+/* Reads exactly `count` digits and advances *at. False if there are fewer, or their value exceeds `max`. */
 static bool take_digits(const char **at, int count, int max, int *number)
 {
     *number = 0;
@@ -64,8 +64,8 @@ static bool take(const char **at, char c)
     return true;
 }
 
-/* Days since 1970 of a day in the Gregorian calendar. Years begin in March, so that the day that comes and goes is
- * their last. */
+/* Days since 1970 of a date in the Gregorian calendar. Years begin in March here, so that the leap day is their last
+ * day. */
 static int64_t day_number(int year, int month, int day)
 {
     const int from_march = (month + 9) % 12;

@@ -1,5 +1,5 @@
-/* millrace generate grafana and alerts: a dashboard, and rules that tell when something is wrong. Both ask for series
- * that /metrics has; docs/monitoring.md describes them. */
+/* millrace generate grafana and alerts: a Grafana dashboard and Prometheus alerting rules. Both query the series of
+ * /metrics; docs/monitoring.md describes them. */
 #include "cli/tools/tools_commands.h"
 
 #define PANEL_WIDTH 8

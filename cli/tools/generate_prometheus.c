@@ -43,7 +43,7 @@ static int64_t assumed_http_port(const struct describe_cluster_response *nodes,
     return HTTP_PORT;
 }
 
-/* The node's own http.port; 0: it has none; a guess if it does not tell. */
+/* The node's http.port; 0: it has no HTTP listener. A guess if the node does not report it. */
 static int64_t node_http_port(struct session *session, const struct describe_cluster_response *nodes,
                               const struct describe_cluster_response_brokers *node)
 {
@@ -69,7 +69,7 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
     return port;
 }
 
-/* Controllers do not tell. Where a node is on the same machine, its neighbour's port is taken. */
+/* A guess, since controllers do not report it: derived from the controller's port if a node shares its host. */
 static int64_t controller_http_port(const struct describe_cluster_response *nodes, struct string host, uint16_t port)
 {
     for (int32_t i = 0; i < nodes->brokers_count; i++) {
@@ -138,7 +138,7 @@ static void write_nodes(struct session *session, const struct describe_cluster_r
     }
 }
 
-/* As any server tells them, a node too: clients may have no way in to the controllers. */
+/* Lists the controllers with DescribeQuorum, which nodes serve too: clients may be unable to reach controllers. */
 static void write_controllers(struct server *server, const struct describe_cluster_response *nodes,
                               const struct output *out)
 {

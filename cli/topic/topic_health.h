@@ -1,5 +1,5 @@
-/* What Metadata does not tell of a topic's replicas: who may lead when nobody is in sync (KIP-966), and how many have
- * to be in sync for a write with acks=all. */
+/* What Metadata omits about a topic's replicas: the eligible leader replicas (KIP-966), and how many replicas must be
+ * in sync for a write with acks=all. */
 #ifndef CLI_TOPIC_HEALTH_H
 #define CLI_TOPIC_HEALTH_H
 
@@ -14,13 +14,13 @@ struct eligible_ids {
 };
 
 struct topic_health {
-    int32_t minimum; /* min.insync.replicas; 0: nobody told */
+    int32_t minimum; /* min.insync.replicas; 0: not known */
     int32_t count;
     struct eligible_ids *eligible; /* by index of the partition, `count` of them */
     bool any_eligible;
 };
 
-/* Asks a node; what it does not tell stays empty, and nothing is printed. */
+/* Queries a node. Values that it does not return stay empty, and no error is printed. */
 void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *topic, struct topic_health *health);
 void topic_health_deinit(struct topic_health *health);
 /* Never NULL. */

@@ -1,4 +1,4 @@
-/* millrace txn ls and abort: which transactions go on, and an end for those that hold readers up. */
+/* millrace txn ls and abort: lists open transactions, and aborts those that block read_committed consumers. */
 #include "cli/client/cluster.h"
 #include "cli/client/confirm.h"
 #include "cli/client/groups.h"
@@ -59,7 +59,7 @@ static void list_one(struct listing *listing, const struct describe_transactions
     buffer_deinit(&partitions);
 }
 
-/* Of transactions that the node coordinates. One that has ended since is not worth a word. */
+/* Describes transactions that the node coordinates. One that has ended meanwhile is omitted. */
 static bool list_some(struct listing *listing, struct server *node, int32_t node_id, struct string *ids, int32_t count)
 {
     const struct describe_transactions_request request = {.transactional_ids = ids, .transactional_ids_count = count};
@@ -135,7 +135,7 @@ static int16_t begun_error(const void *response)
     return error == ERROR_CONCURRENT_TRANSACTIONS ? (int16_t)ERROR_NONE : error;
 }
 
-/* A new producer takes the id, which ends what the old one has begun and fences him. */
+/* Initializes a new producer with the id, which aborts the open transaction and fences the old producer. */
 static bool abort_one(struct session *session, struct string id)
 {
     const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
@@ -166,7 +166,7 @@ static bool abort_one(struct session *session, struct string id)
     return true;
 }
 
-/* An id that nobody knows is not to be made by this, and a producer that has nothing open is left alone. */
+/* Checks first, so that an unknown id is not created and a producer without an open transaction is not fenced. */
 static bool abort_if_open(struct session *session, struct string id)
 {
     const struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};

@@ -30,7 +30,7 @@ static size_t sign_matches(const struct sign *sign, const uint8_t *at, size_t si
     return i;
 }
 
-/* Looks at the first bytes, which are held; *mark is for the caller to leave out once `begun`. */
+/* Detects the encoding from the buffered first bytes. Once `begun` is set, the caller skips *mark bytes. */
 static void recognize(struct text_decoder *decoder, size_t *mark)
 {
     bool open = false;

@@ -1,6 +1,6 @@
-/* Text as editors, Windows and spreadsheets save it: a byte-order mark in front, and perhaps UTF-16 behind it. The
- * decoder gives UTF-8 without the mark, however the bytes are cut; what is neither passes through as it is. UTF-16
- * without a mark is known by its first two characters, if both are ASCII: no other text has a zero beside each. */
+/* Decodes text as editors, Windows and spreadsheets save it: with a byte-order mark, and perhaps in UTF-16. The output
+ * is UTF-8 without the mark, however the input is split; other bytes pass through unchanged. UTF-16 without a mark is
+ * recognized if its first two characters are ASCII: no other text has a zero byte beside each. */
 #ifndef BASE_ENCODING_H
 #define BASE_ENCODING_H
 
@@ -10,13 +10,13 @@ enum encoding { ENCODING_PLAIN, ENCODING_UTF16_LE, ENCODING_UTF16_BE };
 
 struct text_decoder {
     enum encoding encoding; /* of no meaning until `begun` */
-    bool begun;             /* the first bytes have told the encoding */
-    uint8_t held[4];        /* of them, or of a character: what came while the rest did not */
+    bool begun;             /* the encoding has been detected */
+    uint8_t held[4];        /* the first bytes until `begun`; then an incomplete character */
     size_t held_size;
 };
 
 void text_decoder_init(struct text_decoder *decoder);
-/* Appends to `out` what `bytes` say. Half a surrogate pair becomes U+FFFD. */
+/* Decodes `bytes` and appends the result to `out`. A lone surrogate becomes U+FFFD. */
 void text_decoder_add(struct text_decoder *decoder, struct bytes bytes, struct buffer *out);
 /* No more bytes will come: what is held counts as it is. */
 void text_decoder_end(struct text_decoder *decoder, struct buffer *out);

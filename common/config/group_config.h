@@ -1,6 +1,6 @@
-/* Configs of single consumer and streams groups (resource type GROUP), which stand above the nodes' group.consumer.*
- * and group.streams.* keys. A node refuses what passes its own limits, group.consumer.min.* and so on, and holds within
- * them what was set at a controller, or under other limits. */
+/* Configs of single consumer and streams groups (resource type GROUP), which override the nodes' group.consumer.* and
+ * group.streams.* keys. A node rejects values outside its own limits (group.consumer.min.* and so on), and clamps those
+ * that were set at a controller or under other limits. */
 #ifndef CONFIG_GROUP_CONFIG_H
 #define CONFIG_GROUP_CONFIG_H
 
@@ -9,7 +9,7 @@
 struct group_config_definition {
     struct config_definition definition;
     const char *node_key; /* what counts where the group has none */
-    const char *min_key; /* NULL: the node has no such limit, as the next */
+    const char *min_key; /* `min_key` and `max_key` are NULL if the node has no such limit */
     const char *max_key;
 };
 

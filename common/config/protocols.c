@@ -7,8 +7,8 @@
 
 #define MAP "listener.security.protocol.map"
 
-/* What the map says behind "NAME:"; null if it does not have the name. Without a map a listener that is named like a
- * protocol speaks that. */
+/* The protocol that the map gives the listener; null if it lacks the name. Without a map, a listener that is named
+ * after a protocol uses that protocol. */
 static struct string map_find(const struct config *config, struct string name)
 {
     enum security_protocol named;
@@ -32,7 +32,7 @@ static struct string map_find(const struct config *config, struct string name)
     return STRING_NULL;
 }
 
-/* Whether a listener of this process is more than PLAINTEXT: then nothing is plain that was not said to be. */
+/* Whether any listener of this process uses TLS or SASL. If so, the controllers' listener has no default protocol. */
 static bool any_is_secured(const struct config *config)
 {
     size_t count;

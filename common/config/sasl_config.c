@@ -34,7 +34,7 @@ static enum status read_jaas(const struct config *config, struct string listener
                           why);
 }
 
-/* The mechanism by which members sign in at a listener of this name. */
+/* The mechanism with which cluster members authenticate on a listener of this name. */
 static enum sasl_mechanism mechanism_of(const struct config *config, struct string listener)
 {
     const bool controllers = string_equal(listener, server_config_controller_listener(config));
@@ -61,7 +61,7 @@ enum status sasl_config_read(const struct config *config, struct string listener
     return status == STATUS_OK ? read_jaas(config, listener, SASL_PLAIN, arena, &login->plain, problem) : status;
 }
 
-/* Nodes and controllers have to know as whom they sign in to each other. */
+/* Nodes and controllers need credentials to authenticate to each other. */
 static enum status check_identity(const struct sasl_listener *login, struct config_problem *problem)
 {
     if (login->identity.name.data != NULL) {

@@ -14,7 +14,7 @@ static struct tls_source source_of(const struct config *config, struct string li
     const struct string given = config_of_listener(config, listener, text)->value.text;
     const char *secret = config_of_listener(config, listener, password)->value.text.data;
 
-    /* The text is for those who have no file, so it wins. */
+    /* Inline PEM text takes precedence over a file. */
     return given.data != NULL ? (struct tls_source){.text = given, .name = text}
                               : (struct tls_source){.path = path, .name = file, .password = secret};
 }

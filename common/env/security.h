@@ -22,7 +22,7 @@ static inline bool security_is_encrypted(enum security_protocol protocol)
     return protocol == SECURITY_SSL || protocol == SECURITY_SASL_SSL;
 }
 
-/* Clients have to sign in before anything else. */
+/* Whether clients must authenticate with SASL first. */
 static inline bool security_needs_sasl(enum security_protocol protocol)
 {
     return protocol == SECURITY_SASL_PLAINTEXT || protocol == SECURITY_SASL_SSL;

@@ -1,6 +1,5 @@
-/* A process's HTTP listener: pages for machines that watch it, later for people. One thread of its own serves it, so a
- * page may take its time and no event loop knows of it. Answers GET and HEAD. Built on libmicrohttpd, which nobody else
- * includes. */
+/* A process's HTTP listener, for metrics and health probes. It runs on its own thread, so a slow page delays no event
+ * loop. Serves GET and HEAD. Built on libmicrohttpd, which no other module includes. */
 #ifndef HTTP_HTTP_H
 #define HTTP_HTTP_H
 
@@ -11,7 +10,7 @@ struct http_server;
 
 struct http_request {
     const char *path;   /* without the query */
-    const char *accept; /* "" if it does not say */
+    const char *accept; /* the Accept header; "" if there is none */
     void *connection;   /* private */
 };
 
@@ -38,7 +37,7 @@ uint16_t http_server_port(const struct http_server *server);
 /* Waits for the request that is being handled, closes all connections. NULL is allowed. */
 void http_server_stop(struct http_server *server);
 
-/* What the query says of `name`: "" if it only names it, NULL if not even that. Borrowed for the request. */
+/* The query parameter `name`: "" if it has no value, NULL if it is absent. Borrowed for the request. */
 const char *http_request_argument(const struct http_request *request, const char *name);
 
 #endif

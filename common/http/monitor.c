@@ -1,4 +1,4 @@
-/* Pages for those who watch a server: see monitor.h. */
+/* A server's monitoring pages; see monitor.h. */
 #include "common/http/monitor.h"
 
 #include "common/base/memory.h"

@@ -1,12 +1,12 @@
-/* What every server shows to those who watch it, on its HTTP listener:
+/* The monitoring pages on every server's HTTP listener:
  *
- *     /metrics              of the process and its topics
+ *     /metrics              metrics of the process and its topics
  *     /metrics/partitions   a line for each partition; large
- *     /livez                it works: if not, start it anew
+ *     /livez                the process is responsive; if not, restart it
  *     /startupz             it has started
  *     /readyz, /health      clients are served, and the next member may be taken down
  *
- * Health is 200 or 503; `?verbose` tells why, as JSON. */
+ * Probes return 200 or 503; `?verbose` adds the reasons, as JSON. */
 #ifndef HTTP_MONITOR_H
 #define HTTP_MONITOR_H
 
@@ -40,8 +40,8 @@ struct monitor_pages {
 
 struct monitor;
 
-/* Listens as the config says (http.*). NULL: not wanted, or not possible, which the log says: a server serves without
- * being watched. Borrows all but `config`. */
+/* Listens as http.* configures it. NULL: the listener is disabled, or has failed, which is logged; the server then runs
+ * without it. Borrows all but `config`. */
 struct monitor *monitor_start(const struct config *config, const struct monitor_pages *pages, void *context);
 void monitor_stop(struct monitor *monitor); /* NULL is allowed */
 

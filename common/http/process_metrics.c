@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-/* Fields of /proc/self/stat behind the program's name, which may have blanks and brackets in it. */
+/* Fields of /proc/self/stat after the program's name, which may contain spaces and parentheses. */
 enum { STAT_START_TIME = 19, STAT_VIRTUAL = 20, STAT_RESIDENT = 21, STAT_FIELDS = 22 };
 
 static bool read_stat(unsigned long long fields[STAT_FIELDS])
@@ -65,7 +65,7 @@ static void write_descriptors(struct exposition *out)
             count++;
         }
         (void)closedir(directory);
-        /* Without the directory itself, its parent and this look. */
+        /* Excludes ".", ".." and the descriptor of this listing. */
         write_gauge(out, "process_open_fds", "Open file descriptors.", count > 3 ? (double)(count - 3) : 0);
     }
     if (getrlimit(RLIMIT_NOFILE, &limit) == 0) {

@@ -1,4 +1,4 @@
-/* What the system says of this process, under the names that all Prometheus libraries give it. */
+/* The operating system's statistics of this process, under the standard names of Prometheus client libraries. */
 #ifndef HTTP_PROCESS_METRICS_H
 #define HTTP_PROCESS_METRICS_H
 

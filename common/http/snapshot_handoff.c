@@ -1,4 +1,4 @@
-/* Facts from loops to another thread: see snapshot_handoff.h. */
+/* Passes snapshots from event loops to another thread; see snapshot_handoff.h. */
 #include "common/http/snapshot_handoff.h"
 
 #include "common/base/assert.h"
@@ -97,7 +97,7 @@ void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns)
             env_post(handoff->env, &handoff->message);
         }
     }
-    /* Of those who gave late last time a post may be left: it only costs a look. */
+    /* A snapshot that came late last time may have left a post on the semaphore; that only costs one more check. */
     while (!handoffs_have_all(handoffs)) {
         if (sem_clockwait(&handoffs->given_any, CLOCK_MONOTONIC, &end) != 0 && errno == ETIMEDOUT) {
             return;

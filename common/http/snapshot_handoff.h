@@ -1,10 +1,10 @@
-/* How a loop hands facts to a thread that is none: that thread asks, the loop gathers when its turn comes, in as many
- * turns as it needs, and gives. What is asked for belongs to the loop until then and to the asker afterwards, so
- * nothing is locked and nothing is counted for both.
+/* Passes a snapshot from an event loop to a thread that is not a loop. The thread requests it, and the loop collects
+ * it, over several iterations if necessary. The snapshot belongs to the loop until handoff_give and to the requester
+ * afterwards, so it needs neither a lock nor a reference count.
  *
- *     asker: handoffs_request --message--> loop: gather ... handoff_give --semaphore--> asker: handoff_take
+ *     requester: handoffs_request --message--> loop: gather ... handoff_give --semaphore--> requester: handoff_take
  *
- * A loop that does not answer in time still has the question; it is not asked again before it has given. */
+ * If a loop does not deliver in time, its request stays pending, and it gets no new one until it has delivered. */
 #ifndef HTTP_SNAPSHOT_HANDOFF_H
 #define HTTP_SNAPSHOT_HANDOFF_H
 
@@ -21,7 +21,7 @@ struct handoff {
     struct env_message message;
     sem_t *given_any;
     uint64_t asked_ns; /* monotonic */
-    bool taken;        /* the asker has seen what was given last */
+    bool taken;        /* the requester has taken the last snapshot */
     atomic_bool pending;
 };
 
@@ -34,20 +34,20 @@ struct handoffs {
 };
 
 void handoffs_init(struct handoffs *handoffs);
-/* Borrows it, with `env` and `gather` set. Before the first question. */
+/* Borrows `handoff`, whose `env` and `gather` must be set. Call before the first request. */
 void handoffs_add(struct handoffs *handoffs, struct handoff *handoff);
 /* When the loops have ended and delivered their messages. */
 void handoffs_deinit(struct handoffs *handoffs);
 
-/* For the asker's thread. Asks all that have no question, then waits until every one has given, `timeout_ns` at
- * most. */
+/* On the requester's thread. Sends a request to each loop that has none pending, then waits until all have delivered,
+ * for at most `timeout_ns`. */
 void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns);
-/* Whether something was given since the last call that is the asker's now. */
+/* Whether a snapshot was delivered since the last call; the requester now owns it. */
 bool handoff_take(struct handoff *handoff);
-/* For how long it has owed an answer; 0: it does not. */
+/* How long the request has been pending; 0: none is. */
 uint64_t handoff_pending_ns(const struct handoff *handoff);
 
-/* For the loop. */
+/* On the loop: delivers the snapshot. */
 void handoff_give(struct handoff *handoff);
 
 #endif

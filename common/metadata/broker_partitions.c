@@ -1,7 +1,7 @@
-/* What each node holds of the partitions. Kept up to date with every record, so that a node's partitions are found, and
- * counted, without a look at everybody's.
+/* The index of partitions by broker. Every record updates it, so that a node's partitions can be found and counted
+ * without scanning those of all nodes.
  *
- * An item has its node's topics as a set of its own, whose items are the topics' keys: one pointer for each. */
+ * Each item has the set of its node's topics, whose items are the topics' keys: one pointer for each. */
 #include "common/metadata/parts.h"
 
 #include "common/base/assert.h"
@@ -165,8 +165,8 @@ static void remove_topic(struct image *image, struct uuid topic, int32_t id)
     }
 }
 
-/* Whoever is moved away from goes through a topic's partitions in their order, most probably: so the next one of the
- * topic on that node is near. */
+/* Partitions are usually reassigned away from a node in order, so a search that starts at `from` soon finds the topic's
+ * next replica on that node. */
 static bool topic_is_on(const struct topic_image *topic, int32_t from, int32_t id)
 {
     for (int32_t i = 0; i < topic->partition_count; i++) {

@@ -1,5 +1,5 @@
-/* How other machines reach this one: by what the system says of its interfaces, routes and name. Nothing is sent but a
- * question for the name, if the system asks a server for names. */
+/* Finds this machine's reachable address from its interfaces, routes and host name. The only network traffic is the
+ * lookup of that name, if the system uses a name server. */
 #include "common/runtime/machine.h"
 
 #include "common/base/bytes.h"

@@ -10,7 +10,7 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-/* Pages that one question is about. */
+/* The most pages that one mincore call checks. */
 #define PAGES_MAX 64
 
 /* After a refusal. What is swapped out of a file system in memory counts as there. */
@@ -53,7 +53,7 @@ static size_t page_cache_count(int descriptor, _Atomic(enum page_source) *source
     return count * page - before < size ? count * page - before : size;
 }
 
-/* The same, held within the file. False: the file ends at or before `offset`. */
+/* Reduces *size to the bytes from `offset` on that are in memory. False: the file ends at or before `offset`. */
 static bool page_cache_probe(int descriptor, _Atomic(enum page_source) *source, uint64_t offset, size_t *size)
 {
     struct stat info;

@@ -1,7 +1,7 @@
-/* What of a file is in memory, found out without waiting for the disk. Private to common/runtime.
+/* Finds out which parts of a file are in the page cache, without waiting for the disk. Private to common/runtime.
  *
- * Most file systems tell by a read that does not wait (RWF_NOWAIT). Overlays, file systems in memory and some of the
- * network refuse such reads: there a mapping that lives for the question tells which pages are in memory. */
+ * Most file systems support non-blocking reads (RWF_NOWAIT). Overlay, in-memory and some network file systems
+ * reject them; there, mincore on a temporary mapping shows which pages are in memory. */
 #ifndef RUNTIME_PAGE_CACHE_H
 #define RUNTIME_PAGE_CACHE_H
 

@@ -1,13 +1,13 @@
 /* Streams with TLS.
  *
- * Sending: what is queued is encrypted a piece at a time into memory that all streams of the loop share, and leaves
- * with one call. What the system does not take of it is kept with the stream, which encrypts no more until it is gone:
+ * Sending: queued data is encrypted piece by piece into a buffer that all streams of the loop share, and sent with
+ * one call. The stream stores what the kernel does not accept, and encrypts no more until that has been sent:
  *
  *     sends:   [ taken | encrypted: `sent` | plain: `sends` ]
- *                        its rest: `left`
+ *                        its remainder: `left`
  *
- * Handshakes: a worker has the socket for one step, up to a millisecond; meanwhile the loop does not look at it and
- * does not close it. */
+ * Handshakes: a worker owns the socket for one step, up to a millisecond; meanwhile the loop neither polls nor
+ * closes it. */
 #include "common/runtime/secure.h"
 
 #include "common/base/assert.h"
@@ -18,20 +18,20 @@
 #include <errno.h>
 #include <unistd.h>
 
-/* Encrypted at once. */
+/* The most plaintext that is encrypted at once. */
 #define PIECE_BYTES (8 * TLS_RECORD_BYTES)
-/* In one turn, of one stream: a tenth of a millisecond. */
+/* One stream's limit per loop iteration, which takes about a tenth of a millisecond. */
 #define WRITE_BYTES_PER_TURN (2 * PIECE_BYTES)
-/* Answers of the protocol itself that a peer has us keep without reading them. */
+/* Limits the TLS protocol messages that are buffered for a peer that does not read them. */
 #define LEFT_BYTES_MAX (2 * PIECE_BYTES)
-/* What a worker brings into memory. */
+/* The most bytes that a worker prefetches into the page cache at once. */
 #define PREFETCH_BYTES ((size_t)1024 * 1024)
 /* For a handshake, from the first byte to the last. */
 #define HANDSHAKE_TIMEOUT_NS (10 * NS_PER_SECOND)
-/* While fewer steps of a loop's handshakes are under way, each lets others have the processor first: the loop would
- * else wait for a run of them. Not when more are: beside a loop that never sleeps, giving way costs a whole slice. */
+/* While a loop has fewer handshake steps in flight, each first yields the CPU, so that the loop does not wait for a
+ * series of them. With more they do not yield: beside a loop that never sleeps, that costs a whole time slice. */
 #define YIELDING_STEPS_MAX 128
-/* So long a client that was refused may take to read why. */
+/* How long a rejected client has to read the TLS alert. */
 #define LINGER_NS NS_PER_SECOND
 /* The first byte of every client that speaks TLS. */
 #define TLS_HANDSHAKE_RECORD 0x16
@@ -56,11 +56,11 @@ struct secure {
     struct tls_session *session; /* NULL before the handshake */
     struct env_job job;          /* the handshake's next step */
     bool busy;                   /* a worker has the socket */
-    bool yields;                 /* ... and gives way first */
+    bool yields;                 /* that worker yields the CPU first */
     enum tls_progress progress;
     struct env_timer timer;
-    enum status refusal;         /* not OK: why the client is refused, who has not gone yet */
-    bool more;                   /* the session may have bytes that the socket does not tell of */
+    enum status refusal;         /* not OK: why the client was rejected; it is still connected */
+    bool more;                   /* the session may have buffered bytes that polling does not show */
     struct list sent;            /* encrypted, but the last byte is not taken */
     uint8_t *left;               /* encrypted bytes that the system did not take; NULL: none */
     size_t left_at;
@@ -84,14 +84,14 @@ static struct tls_output secure_output(struct secure_desk *desk)
 
 /* --- the handshake --- */
 
-/* Who calls is told by the stream's end; who is called has only the log. */
+/* Logs for accepted connections only: the owner of an outgoing one gets the reason when its stream closes. */
 static void secure_log_refusal(const struct secure *secure, const char *why)
 {
     struct address own = {.size = sizeof(own.as)};
     char text[ADDRESS_TEXT_MAX] = "";
 
     if (secure->host[0] != '\0' || (secure->session != NULL && tls_session_why(secure->session) == STATUS_END)) {
-        return; /* who goes by himself was not turned away */
+        return; /* an outgoing connection, or the client has disconnected by itself */
     }
     if (getsockname(secure->stream->descriptor, &own.as.any, &own.size) == 0) {
         address_format(&own, text);
@@ -99,8 +99,8 @@ static void secure_log_refusal(const struct secure *secure, const char *why)
     trace_info("tls_refused", T_TEXT("peer", secure->stream->peer), T_TEXT("listener", text), T_TEXT("why", why));
 }
 
-/* Refuses a client. What he has sent already is read and thrown away until he goes: closing at once would have the
- * system take back the alert that tells him why. */
+/* Rejects a client. Its input is read and discarded until it disconnects: closing with unread input would reset the
+ * connection, and the client could lose the alert that gives the reason. */
 static void secure_refuse(struct secure *secure, enum status why, const char *text)
 {
     struct tcp_stream *stream = secure->stream;
@@ -228,8 +228,8 @@ void secure_begin(struct tcp_stream *stream)
     stream_watch(stream);
 }
 
-/* Whoever speaks no TLS is not answered in TLS, which he would take for the size of a frame. False: the stream has
- * ended, or there is nothing yet. */
+/* Checks that the client starts with TLS. A plaintext client gets no alert, which it would read as a frame size. False:
+ * the stream has ended or was rejected, or no byte has arrived yet. */
 static bool secure_peek_hello(struct secure *secure)
 {
     struct tcp_stream *stream = secure->stream;
@@ -314,7 +314,7 @@ void secure_detach(struct tcp_stream *stream)
 
 /* --- receiving --- */
 
-/* The protocol's own answers leave before what is encrypted next. */
+/* Queues messages that TLS itself produced during a read; they are sent before the next encrypted data. */
 static void secure_queue_output(struct secure *secure, const struct tls_output *output)
 {
     struct tcp_stream *stream = secure->stream;
@@ -420,7 +420,7 @@ static enum status secure_take(const struct send_part *part, uint8_t *plain, siz
         const enum status status = file_read_cached(part->file, part->offset, plain + *size, wanted, &got);
 
         if (status != STATUS_OK || got < wanted) {
-            /* A file that is shorter than what was promised to the peer, who can only be told by closing. */
+            /* The file is shorter than the size announced to the peer, so the connection has to be closed. */
             return status != STATUS_OK ? status : STATUS_IO;
         }
     }
@@ -428,8 +428,8 @@ static enum status secure_take(const struct send_part *part, uint8_t *plain, siz
     return STATUS_OK;
 }
 
-/* The next plain bytes to send: memory where it lies if it is large, else a piece gathered on the desk. None and OK: a
- * worker reads them first. */
+/* The next plaintext to send: a large part in place, or else a piece gathered in `plain`. OK with an empty piece:
+ * nothing is left, or a worker is prefetching the data. */
 static enum status secure_gather(struct secure *secure, uint8_t *plain, struct bytes *piece)
 {
     struct tcp_stream *stream = secure->stream;
@@ -477,7 +477,7 @@ static enum write_result secure_hand_over(const struct tcp_stream *stream, const
     return (size_t)count < size ? WRITE_WAITS : WRITE_GOES_ON;
 }
 
-/* What an earlier turn has left over. */
+/* Sends the encrypted bytes that the kernel did not accept earlier. */
 static enum write_result secure_write_left(struct secure *secure)
 {
     enum write_result result;

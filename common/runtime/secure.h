@@ -1,35 +1,35 @@
-/* What a stream with TLS has beside the others. Private to common/runtime.
+/* The TLS part of a stream. Private to common/runtime.
  *
  *     SHAKING   the handshake, a step at a time on workers: the loop only watches the socket
- *     OPEN      records are decrypted and encrypted on the loop, a part of them a turn; parts of files are read
- *               first, by a worker if they are not in memory
+ *     OPEN      records are decrypted and encrypted on the loop, a limited amount per iteration; file ranges are
+ *               read first, by a worker if they are not in the page cache
  *
- * Where the kernel encrypts, an open stream sends as if it was plain. */
+ * With kernel TLS, an open stream sends like a plaintext one. */
 #ifndef RUNTIME_SECURE_H
 #define RUNTIME_SECURE_H
 
 #include "common/runtime/stream.h"
 
-/* The stream will have TLS. `host`: whom it connects to; NULL: it was accepted. */
+/* Enables TLS on the stream. `host` is the server that it connects to; NULL for an accepted connection. */
 void secure_attach(struct tcp_stream *stream, struct tls *tls, const char *host);
-/* The socket is there: the stream begins to be SHAKING, then OPEN. */
+/* Call when the socket is connected: the stream becomes SHAKING, then OPEN. */
 void secure_begin(struct tcp_stream *stream);
 /* The socket of a SHAKING stream is ready. */
 void secure_handle(struct tcp_stream *stream);
-/* The stream was SHAKING and closes: it lets go of the socket, perhaps later. */
+/* Call when a SHAKING stream closes. Releases the socket, at once or after the worker's step. */
 void secure_stop(struct tcp_stream *stream);
-/* It was OPEN and closes: says farewell, if nothing is half sent. */
+/* Call when an OPEN stream closes. Sends close_notify, unless a record is partly sent. */
 void secure_end(struct tcp_stream *stream);
 /* Puts what was encrypted, but not taken by the system, back among the stream's sends. */
 void secure_requeue_sends(struct tcp_stream *stream);
-/* When the stream is gone. */
+/* Frees the stream's TLS state. */
 void secure_detach(struct tcp_stream *stream);
 
-/* As recv. If the stream cannot go on it is closed, and there is nothing (EAGAIN). */
+/* Like recv. After a TLS error it closes the stream and fails with EAGAIN. */
 ssize_t secure_receive(struct tcp_stream *stream, void *into, size_t size);
-/* After that: if there are bytes that the socket will not tell of, the stream's turn comes again. */
+/* Call after secure_receive. Schedules another read if the session may have buffered bytes, which polling misses. */
 void secure_read_more(struct tcp_stream *stream);
-/* Encrypts and writes until everything is taken, the system has enough, or the turn's share is used up. */
+/* Encrypts and writes until everything is sent, the socket is full, or the limit per loop iteration is reached. */
 enum write_result secure_write(struct tcp_stream *stream, struct list *taken);
 /* Encrypted bytes that the system has not taken. */
 size_t secure_unsent(const struct tcp_stream *stream);

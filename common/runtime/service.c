@@ -1,5 +1,5 @@
-/* Datagrams to the service manager: see service.h. A beat is a message that goes to a loop and comes back; the manager
- * hears of life when all beats are back. */
+/* Datagrams to the service manager: see service.h. A beat is a message that goes to a loop and comes back; the next
+ * watchdog notification is sent only when all beats have returned. */
 #include "common/runtime/service.h"
 
 #include "common/base/memory.h"
@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #define SECOND_NS 1000000000ULL
-/* Whoever has started the process waits for the end of the start. */
+/* The polling interval during start-up; short, because the service manager is waiting for READY=1. */
 #define START_NS (SECOND_NS / 20)
 #define TEXT_MAX 256
 
@@ -31,7 +31,7 @@ struct service_watch {
     int socket;
     struct service_report sent; /* `doing` is in `text` */
     char text[TEXT_MAX];
-    uint64_t interval_ns; /* between signs of life; 0: none are wanted */
+    uint64_t interval_ns; /* between watchdog notifications; 0: no watchdog */
     uint64_t next_ns;     /* when the next one is due */
     uint32_t pending;     /* beats that are not back */
     uint32_t beat_count;
@@ -79,7 +79,7 @@ static void service_send_status(struct service_watch *watch)
         return;
     }
     snprintf(text, sizeof(text), "%sSTATUS=%.*s", same_phase ? "" : words[report.phase], TEXT_MAX - 1, report.doing);
-    /* What did not get through is tried again at the next turn. */
+    /* A failed send is retried at the next tick. */
     if (service_send(watch, text)) {
         watch->sent = report;
         snprintf(watch->text, sizeof(watch->text), "%s", report.doing);
@@ -126,7 +126,7 @@ static void service_tick(void *context)
     env_timer_start(watch->env, &watch->timer, watch->sent.phase == SERVICE_STARTING ? START_NS : SECOND_NS);
 }
 
-/* How often to say that the process lives: three times before the manager loses patience. */
+/* The interval between watchdog notifications: a third of the manager's timeout. */
 static uint64_t service_interval_ns(void)
 {
     const char *wanted_us = getenv("WATCHDOG_USEC");

@@ -1,6 +1,5 @@
-/* What the process tells the service manager that started it (systemd, Type=notify): that it is ready, what it is
- * doing, that its loops still take turns. Without NOTIFY_SOCKET in the environment there is nobody to tell, and all of
- * this does nothing.
+/* Notifies the service manager (systemd, Type=notify) that the process is ready, of its status, and that its event
+ * loops are still running. Does nothing without NOTIFY_SOCKET in the environment.
  *
  *     watch = service_watch_create(loops, count, report, context);    before the loops run
  *     ... the loops run and end, and are destroyed ...
@@ -16,11 +15,11 @@ enum service_phase { SERVICE_STARTING, SERVICE_READY, SERVICE_STOPPING };
 
 struct service_report {
     enum service_phase phase;
-    const char *doing; /* a few words; they only need to last for the turn */
+    const char *doing; /* a short status; must stay valid for the loop iteration */
 };
 
-/* `report` is asked on the first loop, once a second when the start is over. If the manager wants signs of life
- * (WATCHDOG_USEC), it gets them as long as all loops answer. NULL: there is no manager. */
+/* `report` is called on the first loop, once a second after start-up. With WATCHDOG_USEC, watchdog notifications are
+ * sent as long as all loops respond. NULL: there is no service manager. */
 struct service_watch *service_watch_create(struct runtime_loop *const *loops, uint32_t count,
                                            struct service_report (*report)(void *context), void *context);
 /* Frees it; NULL does nothing. */

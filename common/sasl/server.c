@@ -1,9 +1,9 @@
-/* PLAIN and SCRAM, the answering side. */
+/* The server side of PLAIN and SCRAM. */
 #include "common/sasl/server.h"
 
 /* Enough for the messages of an exchange, which are bounded themselves. */
 #define ARENA_MAX ((size_t)256 * 1024)
-/* What the salt of nobody's credential has. */
+/* The salt size of a decoy credential. */
 #define SALT_SIZE 24
 /* "NUL authorization NUL name NUL password" has three parts. */
 #define PLAIN_PARTS 3
@@ -26,7 +26,7 @@ static enum sasl_result refuse(struct sasl_server *server, const char *why)
     return SASL_REFUSED;
 }
 
-/* The secret mixed with a text: nobody else can make it. */
+/* An HMAC of `text`, which cannot be computed without the process's secret. */
 static void make_secret(const uint8_t *secret, struct bytes text, struct scram_key *out)
 {
     scram_hmac(SASL_SCRAM_SHA_512, bytes_of(secret, SASL_SECRET_SIZE), text, out);
@@ -48,7 +48,7 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
     }
 }
 
-/* A credential that no password fits and that looks like anybody's: the same name gets the same salt. */
+/* A credential for an unknown user. No password matches it, and like a real one it has a constant salt per name. */
 static void make_decoy(struct sasl_server *server, const struct sasl_users *users, struct string name)
 {
     struct scram_key salt;
@@ -66,7 +66,7 @@ static bool is_member(const struct sasl_users *users, struct string name)
     return users->member != NULL && string_equal(users->member->name, name);
 }
 
-/* The member's credential, or the user's, or nobody's. */
+/* Selects the member's credential, the user's stored one, or a decoy. */
 static void find_credential(struct sasl_server *server, const struct sasl_users *users, struct string name)
 {
     struct scram_credential *credential = &server->credential;
@@ -159,7 +159,7 @@ static enum sasl_result handle_final(struct sasl_server *server, struct string m
     return SASL_DONE;
 }
 
-/* Hashes the password as the user's stored credential was, or as nobody's: the time does not tell who exists. */
+/* Checks a password against the stored credential or a decoy, so that timing does not reveal which users exist. */
 static bool check_stored(struct sasl_server *server, const struct sasl_users *users, struct string name,
                          struct string password)
 {
@@ -182,7 +182,7 @@ static bool check_stored(struct sasl_server *server, const struct sasl_users *us
     return scram_equal(made.stored_key.data, credential->stored_key.data, scram_key_size(mechanism)) && known;
 }
 
-/* Passwords that are there in plain text. Hashed before they are compared, so that the time does not tell a length. */
+/* Compares plaintext passwords by their hashes, so that timing does not reveal their length. */
 static bool passwords_equal(const struct sasl_users *users, struct string a, struct string b)
 {
     struct scram_key x;

@@ -16,14 +16,14 @@ struct credentials {
     size_t count;
     const struct sasl_rules **rules;
     struct membership *members;
-    bool to_controllers; /* they want it */
+    bool to_controllers; /* the controllers require SASL */
 };
 
 static bool is_offered(const struct config *config, const struct config_listener *listener, int mechanism)
 {
     const struct config_entry *entry = config_of_listener(config, listener->name, "sasl.enabled.mechanisms");
 
-    /* A password in plain text on a plain connection is for those who ask for it. */
+    /* Without TLS, PLAIN exposes the password, so it is offered only if it is configured explicitly. */
     if (mechanism == SASL_PLAIN && entry->source == CONFIG_SOURCE_DEFAULT &&
         !security_is_encrypted(listener->protocol)) {
         return false;

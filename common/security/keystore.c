@@ -7,9 +7,9 @@
 #include "common/config/tls_config.h"
 #include "common/trace/trace.h"
 
-/* Files are small, and a certificate that was renewed has time. */
+/* The files are small, and a renewed certificate is not urgent. */
 #define RELOAD_INTERVAL_NS (10 * NS_PER_SECOND)
-/* An operator has a week, and is told every day. */
+/* A certificate's expiry is logged daily during its last week. */
 #define EXPIRES_SOON_MS (INT64_C(7) * 86400000)
 #define WARN_INTERVAL_MS INT64_C(86400000)
 

@@ -8,7 +8,7 @@
 
 #include <stdint.h>
 
-/* What a certificate is to say. */
+/* The contents of a certificate to be issued. */
 struct certificate_request {
     const char *name;             /* its subject's CN */
     const char *const *hosts;     /* names and addresses that it is for, NULL at the end; NULL: none, as for a client */

@@ -37,7 +37,7 @@ static enum status refuse(char problem[TLS_PROBLEM_MAX], const struct tls_source
     return STATUS_INVALID;
 }
 
-/* What OpenSSL says was wrong first; never NULL. */
+/* The reason of the first error in OpenSSL's queue; never NULL. */
 static const char *reason(void)
 {
     const char *text = ERR_reason_error_string(ERR_peek_error());
@@ -148,7 +148,7 @@ static enum status use_identity(SSL_CTX *context, const struct tls_settings *set
     return status;
 }
 
-/* Whom the context trusts. A listener names them to its clients, which choose their certificate by that. */
+/* Loads the trusted CAs. A listener sends their names to its clients, which choose their certificate by them. */
 static enum status use_authorities(SSL_CTX *context, const struct tls_settings *settings,
                                    const struct tls_material *material, char problem[TLS_PROBLEM_MAX])
 {
@@ -308,7 +308,7 @@ static SSL_CTX *make(const struct tls_settings *settings, const struct tls_mater
     }
     /* Idle connections hold no buffers. What did not fit into the socket may lie elsewhere at the next try. */
     SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-    /* Sessions are resumed by tickets, which the clients keep: nothing is kept here. */
+    /* Sessions are resumed by tickets, which the clients store, so the server needs no session cache. */
     (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
     (void)SSL_CTX_set_num_tickets(context, 1);
     if (accepting) {

@@ -198,7 +198,7 @@ static void session_fail(struct tls_session *session, int error, int system_erro
     ERR_clear_error();
 }
 
-/* What a call's result `done` means for whoever called. */
+/* Translates `done`, the result of an OpenSSL call. */
 static enum tls_progress session_progress(struct tls_session *session, int done)
 {
     const int system_error = errno;
@@ -257,7 +257,7 @@ enum tls_progress tls_session_handshake(struct tls_session *session)
     if (progress == TLS_FAILED && session->connecting &&
         (session->why == STATUS_END || session->why == STATUS_CLOSED) &&
         BIO_number_read(SSL_get_rbio(session->ssl)) == 0) {
-        /* It has said nothing to our greeting: a server without TLS takes that for a request that makes no sense. */
+        /* No byte came in response to the ClientHello: a server without TLS rejects that as a malformed request. */
         session->why = STATUS_NO_TLS;
     }
     return progress;
@@ -307,7 +307,7 @@ enum tls_progress tls_session_read(struct tls_session *session, void *into, size
         progress = session_progress(session, done);
         *got += count;
         if (progress == TLS_DONE && count < TLS_RECORD_BYTES && *got < size && SSL_has_pending(session->ssl) == 0) {
-            progress = TLS_WANTS_READ; /* most likely: it need not be asked, the loop is told if there is more */
+            progress = TLS_WANTS_READ; /* the socket is probably empty; if not, the loop's poll reports it */
         }
     }
     session->output = NULL;

@@ -56,13 +56,13 @@ const char *tls_session_peer(const struct tls_session *session);
 bool tls_session_uses_ktls(const struct tls_session *session);
 
 /* Receives and decrypts until `into` is full or the socket is empty. DONE: it is full. WANTS_READ: `*got` bytes came,
- * perhaps none. FAILED with the status END: the other side has closed; `*got` bytes came before. Answers of the
- * protocol itself may be added to `output`. Where the kernel encrypts, a request for new keys fails the session. */
+ * perhaps none. FAILED with the status END: the peer has closed, after `*got` bytes. TLS protocol messages may be added
+ * to `output`. With kernel TLS, a request for new keys fails the session. */
 enum tls_progress tls_session_read(struct tls_session *session, void *into, size_t size, size_t *got,
                                    struct tls_output *output);
 /* Encrypts all of `data`; `output` must have TLS_ENCRYPTED_MAX(size) bytes free. False: the session cannot go on. */
 bool tls_session_write(struct tls_session *session, const void *data, size_t size, struct tls_output *output);
-/* Adds the farewell, so that the other side knows that nothing was cut off. */
+/* Adds the close_notify alert, by which the peer knows that the data was not truncated. */
 void tls_session_end(struct tls_session *session, struct tls_output *output);
 
 #endif

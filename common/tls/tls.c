@@ -12,12 +12,12 @@
 #include <pthread.h>
 #include <stdio.h>
 
-/* Authorities' certificates of a whole system are less. */
+/* More than a system's whole CA bundle. */
 #define FILE_BYTES_MAX ((size_t)4 * 1024 * 1024)
 
 struct tls {
     struct tls_settings settings;
-    struct tls_material material; /* that the contexts were made from; only creating and reloading look at it */
+    struct tls_material material; /* the source of the contexts; used only to create and reload */
     pthread_mutex_t mutex;        /* for what follows */
     struct tls_contexts contexts;
 };

@@ -1,7 +1,7 @@
-/* The credentials of one listener or of one calling program: its key and certificate, whom it trusts, what it allows.
+/* The TLS credentials of one listener or client: key, certificate, trusted CAs, and allowed versions and suites.
  *
- * Files may change: tls_reload reads them again, connections that are made from then on have the new ones, others live
- * on with the old. New sessions may be made on any thread while that happens. */
+ * tls_reload reads the files again. New connections then use the new credentials, and existing ones keep the old.
+ * Sessions may be created on any thread during a reload. */
 #ifndef TLS_TLS_H
 #define TLS_TLS_H
 

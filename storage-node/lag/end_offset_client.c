@@ -1,4 +1,4 @@
-/* Questions to leaders: see end_offset_client.h. A node that leads something itself is asked like the others. */
+/* See end_offset_client.h. This node's own partitions are queried over a connection too, like all others. */
 #include "storage-node/lag/end_offset_client.h"
 
 #include "common/base/memory.h"
@@ -10,7 +10,7 @@
 #define CLIENT_ID "lag"
 #define CONNECT_TIMEOUT_MS 3000
 #define CALL_TIMEOUT_MS 10000
-/* So long a round waits for answers. */
+/* How long a round waits for responses. */
 #define ROUND_NS (700 * NS_PER_MS)
 /* Partitions in a request, and offsets whose times are asked for with each. */
 #define CALL_PARTITIONS THRESHOLD("lag.partitions_per_request", 2000, 1, 3)
@@ -26,7 +26,7 @@ struct lag_peer {
     int32_t node_id;
     struct rpc_channel channel;
     char host[PEER_HOST_MAX + 1];
-    uint32_t in_flight;        /* answers, of whatever round */
+    uint32_t in_flight;        /* pending responses, of any round */
     struct lag_call *draft;    /* the next request; NULL: none */
 };
 
@@ -38,7 +38,7 @@ struct lag_lookup {
     size_t offset_count;
 };
 
-/* A request and its answer. */
+/* A request and its response. */
 struct lag_call {
     struct rpc_call call;
     struct lag_peer *peer;
@@ -86,7 +86,7 @@ static struct lag_peer *find_peer(struct end_offset_client *asker, int32_t node_
     return peer;
 }
 
-/* --- answers --- */
+/* --- responses --- */
 
 static void round_end(void *context)
 {
@@ -115,7 +115,7 @@ static void take_result(const struct end_offset_client *asker, int32_t pass, str
     for (size_t i = 0; i < count && result->error_code == ERROR_NONE; i++) {
         const int32_t slot = rows[i].asked - 1 - pass * CALL_TIMES;
 
-        /* A row keeps the end that came with its time: by a later one it could have a lag and no time. */
+        /* A row keeps the end offset that came with its timestamp: with a later one it could have a lag but no time. */
         if (rows[i].end < 0 || (slot >= 0 && slot < CALL_TIMES)) {
             rows[i].end = result->offset;
         }
@@ -147,7 +147,7 @@ static void call_done(struct rpc_call *base)
     memory_free(call);
 }
 
-/* --- questions --- */
+/* --- requests --- */
 
 static void peer_send(struct lag_peer *peer)
 {
@@ -227,7 +227,7 @@ static int32_t leader_of(const struct image *image, const struct lag_row *row)
     return partition.leader;
 }
 
-/* Asks all questions once; moves those with offsets left to the front, and returns how many they are. */
+/* Runs one pass over the lookups; moves those with offsets left to the front, and returns their number. */
 static size_t round_pass(struct end_offset_client *asker, int32_t pass, struct lag_lookup *lookups, size_t count)
 {
     size_t left = 0;
@@ -279,7 +279,7 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
     env_at_turn_end(asker->env, &asker->hook);
 }
 
-/* --- life --- */
+/* --- life cycle --- */
 
 void end_offset_client_init(struct end_offset_client *asker)
 {

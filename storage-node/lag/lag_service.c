@@ -15,7 +15,7 @@ static void lag_answered(void *context)
     lag->draft = NULL;
 }
 
-/* Names move into the table, which lives on when the shares are asked again. */
+/* The table takes over the names, because it outlives the shards' next scan. */
 static void lag_collect(struct lag_service *lag)
 {
     struct lag_table *table = lag_table_create();
@@ -57,7 +57,7 @@ static void lag_gathered(struct shard_commits *share)
     }
 }
 
-/* A round that has not ended yet goes on alone. */
+/* Starts a round, unless the previous one is still running. */
 static void lag_round(void *context)
 {
     struct lag_service *lag = context;

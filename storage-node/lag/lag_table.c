@@ -51,7 +51,7 @@ static int compare_rows(const void *a, const void *b)
     return order != 0 ? order : (x->committed > y->committed) - (x->committed < y->committed);
 }
 
-/* A group that moved within its table while it was read may have been told of twice: what it committed last counts. */
+/* A scan can visit a group twice if the group table changes meanwhile. The highest committed offset counts. */
 static void drop_repeated(struct lag_table *table)
 {
     size_t count = 0;

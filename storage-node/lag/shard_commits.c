@@ -4,7 +4,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 
-/* Offsets that are told of in a turn, and what each costs: one (env_spend) for so many. */
+/* The offsets scanned per loop iteration, and per unit of cost (env_spend). */
 #define OFFSETS_PER_TURN THRESHOLD("lag.offsets_per_turn", 512, 1, 4)
 #define OFFSETS_PER_COST 8
 
@@ -53,7 +53,7 @@ static void scan_resume(struct env_step *step)
     bool loading;
 
     if (share->groups != NULL && !group_service_has(groups, share->groups)) {
-        share->groups = NULL; /* it has left since the last turn */
+        share->groups = NULL; /* the coordinator has ended since the last iteration */
     }
     for (;;) {
         if (share->groups == NULL) {

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-/* What the lines of a group, and of each topic that it reads, take without names. */
+/* The size of the series of a group, and of each of its topics, without the names. */
 #define GROUP_BYTES 180
 #define TOPIC_BYTES 70
 
-/* A group, or a topic of a group. One partition that is not known makes what it is part of unknown: -1. */
+/* The lag of a group, or of one of its topics. It is unknown (-1) if that of any partition is. */
 struct lag_sum {
     struct string group;
     struct string topic;

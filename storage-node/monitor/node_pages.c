@@ -1,4 +1,4 @@
-/* What /metrics says of a node: see node_pages.h. */
+/* A node's /metrics page; see node_pages.h. */
 #include "storage-node/monitor/node_pages.h"
 
 #include "storage-node/monitor/group_metrics.h"
@@ -40,7 +40,7 @@ static void write_replicas(const struct node_sums *sums, struct exposition *out)
     exposition_rows(out, rows, ARRAY_COUNT(rows));
 }
 
-/* Kafka's two pools of threads are one thing here. */
+/* The event loops stand for both of Kafka's thread pools: network threads and request handlers. */
 static void write_loops(const struct node_view *view, struct exposition *out)
 {
     double idle = 0;

@@ -1,5 +1,5 @@
-/* What /metrics/partitions says of a node: a line for each partition in each family. Of a partition with several
- * replicas its leader tells, so that sums over all nodes are right. */
+/* A node's /metrics/partitions page: a line for each partition in each family. Only the leader reports the values of a
+ * whole partition, so that sums over all nodes are correct. */
 #include "storage-node/monitor/node_pages.h"
 
 #include "common/base/arena.h"

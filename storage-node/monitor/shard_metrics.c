@@ -1,12 +1,12 @@
-/* Gathering what a loop knows of itself: see shard_metrics.h. */
+/* Collects one loop's metrics snapshot; see shard_metrics.h. */
 #include "storage-node/monitor/shard_metrics.h"
 
 #include "common/base/memory.h"
 
-/* What copying a topic's counters costs (env_step_spend): one for so many. */
+/* The topics whose counters are copied per unit of cost (env_step_spend). */
 #define TOPICS_PER_COST 8
 
-/* What comes while the walk is under way is not visited, so there is room for all from the start. */
+/* Partitions that are added during the walk are not visited, so the initial count is enough capacity. */
 static void report_reserve(struct shard_report *report, size_t count)
 {
     if (count > report->partition_capacity) {

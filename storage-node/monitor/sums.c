@@ -1,4 +1,4 @@
-/* Adding up what loops tell: see sums.h. */
+/* Adds up the loops' metrics snapshots; see sums.h. */
 #include "storage-node/monitor/sums.h"
 
 #include "common/base/hash.h"
@@ -71,7 +71,7 @@ static struct topic_sums *sum_topic(struct node_sums *sums, struct map *known, c
     return found;
 }
 
-/* Only what the image knows has a name. */
+/* Skips topics that are not in the image, because their names are unknown. */
 static void sum_shard_topics(const struct image *image, const struct shard_report *shard, struct map *known,
                              struct node_sums *sums)
 {

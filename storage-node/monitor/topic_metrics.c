@@ -3,13 +3,13 @@
 
 #include "common/base/memory.h"
 
-/* What a topic's lines take without its name. */
+/* The size of a topic's series, without its name. */
 #define LINES_BYTES 860
 
 struct chosen_topic {
     struct uuid id;
     size_t bytes;
-    uint64_t round; /* in which it was there last */
+    uint64_t round; /* the last round in which the topic existed */
 };
 
 /* A family and where its value is. */
@@ -90,7 +90,7 @@ static bool lines_choose(struct topic_metrics *lines, const struct topic_sums *t
     return true;
 }
 
-/* Topics that are gone leave their place to others. */
+/* Drops deleted topics, so that others can get series of their own. */
 static void lines_forget(struct topic_metrics *lines)
 {
     struct chosen_topic *topic;
@@ -120,8 +120,8 @@ static uint64_t family_value(const struct topic_family *family, const struct top
     return *(const uint64_t *)(const void *)((const char *)topic + family->offset);
 }
 
-/* A topic that is deleted takes its counts with it, and one of the others may get lines of its own: the sum goes on
- * from where it was. */
+/* The raw sum drops when a topic is deleted or gets series of its own. The exported sum must not decrease, so it
+ * continues from its previous value. */
 static void steady_sum_take(struct steady_sum *steady, struct topic_sums *sums)
 {
     const struct topic_sums exported = {.traffic = steady->exported};
@@ -180,7 +180,7 @@ void topic_metrics_write(struct topic_metrics *lines, const struct node_sums *su
         if (!all_own) {
             exposition_count(out, &others_label, 1, family_value(&families[i], &others));
         }
-        /* As Kafka has it, whose counters are there for all topics together, too. */
+        /* As in Kafka, each counter also has a total over all topics. */
         if (families[i].kind == METRIC_COUNTER) {
             exposition_count(out, NULL, 0, family_value(&families[i], &all));
         }

@@ -139,7 +139,7 @@ struct replica_report {
     uint16_t source; /* of a move */
     bool lost;  /* the replica has lost records */
     bool moved; /* the replica has just moved to `directory` */
-    bool twice; /* ... and its old copy may still be in `source` */
+    bool twice; /* after a move, the old copy may still be in `source` */
     bool noted; /* in the outcome of a loss: the controllers have recorded it */
 };
 

@@ -22,8 +22,8 @@ struct partition;
  * the likeliest to fail again; if it then lost what it had only just fetched, it would have to start from scratch. */
 #define REPLICAS_SETTLE_NS UINT64_C(5000000000)
 
-/* Recomputes partition->replicated_end if this node leads a compacted partition with followers. True if it changed, so
- * that the followers have to be told. */
+/* Recomputes partition->replicated_end if this node leads a compacted partition with followers. True if it changed and
+ * must be sent to the followers. */
 bool partition_update_replicated_end(struct partition *partition);
 
 /* Records that a follower's log was empty when the leader of this epoch had purged up to purged_end. Initially zero. */

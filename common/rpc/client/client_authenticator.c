@@ -166,8 +166,8 @@ static void step_done(struct env_job *job)
     stream_resume(auth->stream);
 }
 
-/* The next step of the exchange, which may take milliseconds. Meanwhile there is no room for what comes, and the frame
- * stays. */
+/* Runs the next step of the exchange on a worker, because it may take milliseconds. Meanwhile nothing is received, so
+ * the frame stays valid. */
 static void submit_step(struct authenticator *auth, struct bytes challenge)
 {
     auth->challenge = challenge;
@@ -355,7 +355,7 @@ bool rpc_session_is_due(const struct stream *stream)
 {
     const struct authenticator *auth = stream->net == &USER_NET ? authenticator_of(stream) : NULL;
 
-    /* Not the turn's clock: a command that was blocked on its output calls with a time that is long past. */
+    /* Not the loop's cached time, which is stale in a command that was blocked on its output. */
     return auth != NULL && auth->renewal_ns != 0 && env_clock_ns(auth->env) >= auth->renewal_ns;
 }
 

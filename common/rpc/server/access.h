@@ -1,4 +1,4 @@
-/* Who may call a route. Every request of both servers is checked once, after decoding and before its handler: the
+/* Route access control. Every request of both servers is checked once, after decoding and before its handler: the
  * route's `access` function names the class of the request, and the caller's role (common/sasl/membership.h) must
  * reach it. Per-resource rules would be a further class, checked by the handler against the metadata image. */
 #ifndef RPC_ACCESS_H

@@ -23,7 +23,7 @@ struct rpc_authenticator {
     bool reauthenticating;
     enum sasl_mechanism mechanism;
     struct sasl_server exchange; /* while EXCHANGE */
-    struct image *image;         /* that the worker looks at */
+    struct image *image;         /* in which the worker finds the user's credential */
     enum sasl_result result;
     struct bytes message;
     uint64_t begun_ns;
@@ -103,13 +103,13 @@ static void complete_failure(void *context)
 
     login->delayed = NULL;
     if (login->tokens) {
-        rpc_request_complete_by_closing(request); /* there is no way to say it */
+        rpc_request_complete_by_closing(request); /* raw tokens cannot carry an error */
     } else {
         rpc_request_complete_and_close(request);
     }
 }
 
-/* The client has gone, or memory is short. */
+/* The client has disconnected, or memory is short. */
 static void cancel_delay(struct rpc_request *request)
 {
     struct rpc_authenticator *login = login_of(request);
@@ -219,7 +219,7 @@ static bool find_credential(const void *context, enum sasl_mechanism mechanism, 
 
 static void fail_authentication(struct rpc_request *request, struct string why)
 {
-    /* No name: people type their password there. */
+    /* The user name is not logged: it may be a password that was typed in the wrong field. */
     trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
                T_TEXT("mechanism", sasl_mechanism_name(login_of(request)->mechanism)));
     refuse(request, ERROR_SASL_AUTHENTICATION_FAILED, why);
@@ -266,7 +266,7 @@ static void stepped(struct rpc_request *request)
                                                                 phase, sasl_mechanism_name(login->mechanism)));
         return;
     }
-    /* The exchange may be gone before the answer is encoded. */
+    /* The exchange may be freed before the response is encoded. */
     response->auth_bytes = bytes_of_string(arena_copy_string(
         &request->arena, (struct string){(const char *)login->message.data, login->message.size}));
     if (login->result == SASL_DONE) {
@@ -276,7 +276,7 @@ static void stepped(struct rpc_request *request)
     }
 }
 
-/* On a worker: nobody else looks at the exchange meanwhile. */
+/* On a worker, which has exclusive use of the exchange meanwhile. */
 static void step(struct rpc_request *request)
 {
     struct rpc_authenticator *login = request->aside;

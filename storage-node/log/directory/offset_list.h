@@ -1,4 +1,4 @@
-/* Offsets as the names of a directory's files tell them. */
+/* The offsets in the names of a directory's files. */
 #ifndef LOG_OFFSET_LIST_H
 #define LOG_OFFSET_LIST_H
 

@@ -378,7 +378,7 @@ static void subscription_throttle_expired(void *context)
 
 /* A follower refuses a batch above the epoch of its fetch, as a sign that the log was rewritten under the response. But
  * the log really has such batches if the controllers were restored from a backup, which lowers the leader epoch. Read
- * now, while this node leads, the epoch of the first batch tells the follower which case it is. */
+ * now, while this node leads, the epoch of the first batch lets the follower distinguish the two cases. */
 static int32_t followed_first_epoch(const struct followed *followed, const struct log_slice *slice)
 {
     uint8_t bytes[RECORD_BATCH_HEADER_SIZE];

@@ -88,7 +88,7 @@ static void response_add_error(struct response_builder *builder, const struct co
     partition->sent_high_watermark = -1;
 }
 
-/* Refines an owning loop's NOT_LEADER_OR_FOLLOWER with the metadata, which can tell that the topic is unknown. */
+/* Refines an owning loop's NOT_LEADER_OR_FOLLOWER with the metadata, which may show that the topic is unknown. */
 static int16_t consumer_error(const struct consumer *consumer, const struct session_partition *partition, int16_t error)
 {
     const struct shard *home = consumer->reader.home;

@@ -23,9 +23,9 @@ struct produce_item {
     struct conversion *conversion;  /* NULL: the producer's bytes are stored */
     struct invalid_records invalid; /* until the response is made */
     bool waiting;
-    bool crc_checked; /* it matches; false: not known */
+    bool crc_checked; /* the checksum is known to match */
     bool admitted;    /* the partition takes part in its transaction; checked again at the append */
-    bool later;       /* too much for the loop iteration in which the previous item starts */
+    bool later;       /* starts in a later loop iteration than the previous item, to limit the work */
     /* Only handover.c writes these. */
     bool parked; /* `load` waits for the partition */
     bool moved;  /* another node became the partition's leader a moment ago */
@@ -40,11 +40,11 @@ struct produce_part {
     struct produce *produce;
     struct shard *shard;
     uint32_t count;
-    uint32_t turn_count;          /* of the items that start in the same loop iteration as the last */
-    size_t turn_size;             /* of their batches */
+    uint32_t turn_count;          /* items that start in the same loop iteration as the last one added */
+    size_t turn_size;             /* the bytes of the batches in `turn_count` */
     size_t invalid_count;         /* records in the lists of its items */
     struct env_step expiry;        /* after the request's timeout: fails the waiting items incrementally */
-    struct produce_item *lapsing; /* where that continues; NULL: no item is left */
+    struct produce_item *lapsing; /* the next item that `expiry` examines; NULL: none is left */
     /* Only handover.c writes these. */
     struct env_timer park_timer;
     bool park_expired;
