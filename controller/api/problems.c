@@ -13,10 +13,10 @@ static void check_quorum(const struct machine *machine, struct problems *problem
     quorum_status_get(machine->quorum, &status);
     if (machine->orphaned) {
         problems_add(problems, PROBLEM_UNHEALTHY, "no_quorum",
-                     "it has no contact with an active controller: see its log");
+                     "the controller has no contact with an active controller: see its log");
     } else if (!status.caught_up) {
         problems_add(problems, PROBLEM_UNHEALTHY, "controller_behind",
-                     "it has not caught up with the active controller: do not stop another controller yet");
+                     "the controller has not caught up with the active one: do not stop another controller yet");
     }
 }
 

@@ -476,13 +476,13 @@ void node_report_strays(struct node *node, struct problems *problems)
     }
     if (unknown.count > 0) {
         problems_add(problems, PROBLEM_UNHEALTHY, "unknown_partitions",
-                     "it retains %zu partition%s missing from the metadata, such as %s: restore the controllers' "
-                     "metadata, or remove the directories if they are not needed",
+                     "the node retains %zu partition%s missing from the metadata, such as %s: restore the "
+                     "controllers' metadata, or remove the directories if they are not needed",
                      unknown.count, unknown.count == 1 ? "" : "s", unknown.example);
     }
     if (nameless.count > 0) {
         problems_add(problems, PROBLEM_NOTICE, "partitions_set_aside",
-                     "it has set aside %zu partition%s, such as %s: remove the "
+                     "the node has set aside %zu partition%s, such as %s: remove the "
                      "directories if other replicas have the records",
                      nameless.count, nameless.count == 1 ? "" : "s", nameless.example);
     }
