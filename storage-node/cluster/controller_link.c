@@ -22,10 +22,10 @@
 #define LINK_PATIENCE_MIN_MS 1000
 #define LINK_RETRY_GROWTH 10
 #define LINK_RESPONSE_MAX (64 * 1024 * 1024)
-/* While fenced, heartbeats follow each other this fast: becoming available should not wait for the ordinary beat. */
 /* Without a controller: when the log says so first, and how often then. */
 #define LINK_COMPLAIN_FIRST_NS (3 * NS_PER_SECOND)
 #define LINK_COMPLAIN_AGAIN_NS (30 * NS_PER_SECOND)
+/* While fenced, heartbeats follow each other this fast: becoming available should not wait for the ordinary beat. */
 #define LINK_EAGER_HEARTBEAT_NS (50 * NS_PER_MS)
 #define LINK_ENDPOINT_CONTROLLERS 2
 #define LINK_GATHER_NS (2 * NS_PER_MS)

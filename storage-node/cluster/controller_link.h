@@ -1,11 +1,11 @@
 /* A storage node's tie to the controllers, on its first loop: registration, heartbeats, producer id blocks, requests
  * passed on, and the metadata log, followed by fetching (KIP-631, KIP-595).
  *
- * Three connections go to one controller, because answers come in order and a heartbeat's must not wait: `control` for
- * registration and heartbeats, `feed` for the long polls of the metadata log, `forwarding` for what is asked on behalf
- * of clients, which may take the controllers seconds. When one of the first two fails, or the controller says that it
- * is not the active one, the next controller is tried; but where only a connection broke the same one comes first,
- * because the next may be a machine that swallows everything.
+ * Three connections go to one controller, because responses arrive in order and a heartbeat's must not wait: `control`
+ * for registration and heartbeats, `feed` for the metadata fetcher's long polls, and `forwarding` for client requests,
+ * which may take seconds. ISR changes have a fourth (alter_partition_sender.h). When one of the first two fails, or the
+ * controller is not the active one, the next controller is tried. If only a connection broke, the same controller is
+ * tried first, because the next may be unreachable without refusing the connection.
  *
  *     CONNECT -> (cluster id unknown: DescribeCluster) -> REGISTER -> heartbeats: fenced -> caught up -> unfenced
  */

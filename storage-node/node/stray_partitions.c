@@ -2,7 +2,7 @@
  * topic was deleted, or that the replica was reassigned and the partition has a leader elsewhere; that the metadata
  * does not know them proves nothing (docs/decisions/0014-delete-on-proof.md). Without proof a directory stays under its
  * name, is reported, and is judged again whenever the metadata changes. It is set aside if a new topic needs the name,
- * or if it has records and does not say whose they are (docs/decisions/0008-whose-directory.md).
+ * or if it has records and does not say whose they are (docs/decisions/0008-directory-ownership.md).
  *
  * A topic of the same name may have come since. Its partition waits for the name (see replica_set.c) and asks for it;
  * what counts as found at the start was never opened, since the places of deletions that this process has seen are

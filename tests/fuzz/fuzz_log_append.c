@@ -60,7 +60,7 @@ static bool records_promised(const struct world *world)
 }
 
 /* The log opens, once its disk works. Records that a power cut left without saying whose they are belong to nobody
- * (docs/decisions/0008-whose-directory.md): the owner puts them away and begins anew. None of them was promised.
+ * (docs/decisions/0008-directory-ownership.md): the owner puts them away and begins anew. None of them was promised.
  * False: not at the first attempt, which may have left a torn end. */
 static bool world_open(struct world *world)
 {

@@ -6,7 +6,7 @@
  *     11  topic_id: AAAAAAAAAAAAAAAAAAAAAQ
  *     44  millrace: AAAAAAAAAAAAAAAAAAAAAQ 0b1cb6a2
  *
- * What is to be done with a directory that does not say whose it is: docs/decisions/0008-whose-directory.md. */
+ * What is to be done with a directory that does not say whose it is: docs/decisions/0008-directory-ownership.md. */
 #ifndef LOG_PARTITION_METADATA_H
 #define LOG_PARTITION_METADATA_H
 

@@ -6,7 +6,7 @@
 #include "storage-node/log/directory/partition_metadata.h"
 
 /* A directory that does not say whose it is may be what a power cut has left of a deleted namesake, and must not be
- * guessed about: docs/decisions/0008-whose-directory.md. An empty one is anybody's. */
+ * guessed about: docs/decisions/0008-directory-ownership.md. An empty one is anybody's. */
 static enum status recovery_claim(struct recovery *recovery, const char *path)
 {
     struct partition_log *log = recovery->log;

@@ -285,7 +285,7 @@ static void name_seen(void *context, const char *name, enum disk_kind kind)
     }
 }
 
-/* See docs/decisions/0008-whose-directory.md. */
+/* See docs/decisions/0008-directory-ownership.md. */
 static void records_that_do_not_say_whose_they_are_are_set_aside_and_kept(void **state)
 {
     struct fixture *fixture = *state;
