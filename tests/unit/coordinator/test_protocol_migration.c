@@ -48,16 +48,17 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Restores a classic group whose only member, "m", subscribes to the topic "t" and owns no partition. */
-static void restore_one_member(struct fixture *fixture, struct string protocol)
+/* Restores a classic group whose only member is "m". */
+static void restore_member(struct fixture *fixture, struct string protocol, struct bytes subscription,
+                           struct bytes assignment)
 {
-    static const uint8_t subscription[] = {0, 0, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff};
     struct group_metadata_value_members member = {.member_id = STRING("m"),
                                                   .client_id = STRING("c"),
                                                   .client_host = STRING("/h"),
                                                   .rebalance_timeout = REBALANCE_MS,
                                                   .session_timeout = SESSION_MS,
-                                                  .subscription = bytes_of(subscription, sizeof(subscription))};
+                                                  .subscription = subscription,
+                                                  .assignment = assignment};
     const struct group_metadata_value value = {.protocol_type = STRING("consumer"),
                                                .generation = GENERATION,
                                                .protocol = protocol,
@@ -66,6 +67,14 @@ static void restore_one_member(struct fixture *fixture, struct string protocol)
                                                .members = &member};
 
     classic_group_restore(&fixture->classic, &value);
+}
+
+/* The member subscribes to the topic "t" and owns no partition. */
+static void restore_one_member(struct fixture *fixture, struct string protocol)
+{
+    static const uint8_t subscription[] = {0, 0, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff};
+
+    restore_member(fixture, protocol, bytes_of(subscription, sizeof(subscription)), BYTES_NULL);
 }
 
 /* A new coordinator knows only the record. Unless it rebalances, the topic's partitions never get an owner. */
@@ -103,11 +112,37 @@ static void a_member_without_protocols_prevents_an_upgrade(void **state)
     assert_false(consumer_group_from_classic(fixture->consumer, &fixture->classic, &fixture->step));
 }
 
+/* After the first round of a cooperative rebalance, "m" is assigned partition 0 and still owns partition 1. */
+static void an_upgrade_keeps_a_cooperative_revocation_pending(void **state)
+{
+    static const uint8_t owns_both[] = {0, 1, 0, 0, 0, 1, 0, 1, 't', 0xff, 0xff, 0xff, 0xff, 0, 0, 0,
+                                        1, 0, 1, 't', 0, 0, 0, 2, 0, 0, 0, 0, 0, 0, 0, 1};
+    static const uint8_t first_only[] = {0, 1, 0, 0, 0, 1, 0, 1, 't', 0, 0, 0, 1, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff};
+    struct fixture *fixture = *state;
+    const struct uuid topic = topic_image_id(image_topic_by_name(fixture->maker.image, STRING("t")));
+    const struct heartbeat_request heartbeat = {.member_id = STRING("m"), .generation_id = GENERATION};
+    struct consumer_member *member;
+
+    restore_member(fixture, STRING("cooperative-sticky"), bytes_of(owns_both, sizeof(owns_both)),
+                   bytes_of(first_only, sizeof(first_only)));
+    assert_true(consumer_group_from_classic(fixture->consumer, &fixture->classic, &fixture->step));
+    assert_true(consumer_group_owned(fixture->consumer, topic, 1));
+    assert_int_equal(consumer_group_heartbeat_classic(fixture->consumer, &heartbeat, &fixture->step),
+                     ERROR_REBALANCE_IN_PROGRESS);
+
+    /* It rejoins with only its assignment, which releases the other partition. */
+    member = epoch_member_find(&fixture->consumer->base, STRING("m"));
+    (void)consumer_member_reconcile(fixture->consumer, member, member->assigned, false, &fixture->step);
+    assert_true(consumer_group_owned(fixture->consumer, topic, 0));
+    assert_false(consumer_group_owned(fixture->consumer, topic, 1));
+}
+
 int test_protocol_migration(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_downgraded_group_rebalances_after_a_failover, setup, teardown),
         cmocka_unit_test_setup_teardown(a_member_without_protocols_prevents_an_upgrade, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_upgrade_keeps_a_cooperative_revocation_pending, setup, teardown),
     };
 
     return cmocka_run_group_tests_name("protocol_migration", tests, NULL, NULL);

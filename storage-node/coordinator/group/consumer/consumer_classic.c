@@ -222,12 +222,10 @@ void consumer_group_leave_classic(void *state, const struct leave_group_request 
 
 /* --- upgrade and downgrade --- */
 
-static bool take_classic(struct consumer_group *group, const struct classic_group *classic,
-                         const struct classic_member *from, const struct group_step *step, struct arena *arena)
+static bool read_subscription(const struct classic_group *classic, const struct classic_member *from,
+                              const struct group_step *step, struct arena *arena,
+                              struct classic_subscription *subscription)
 {
-    struct classic_subscription subscription;
-    const struct member_assignment *assigned;
-    struct consumer_member *member;
     struct bytes metadata;
 
     if (from->protocol_count < 1) {
@@ -235,7 +233,17 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
     }
     metadata = classic->protocol.data != NULL ? classic_member_metadata(from, classic->protocol)
                                               : from->protocols[0].metadata;
-    if (!classic_subscription_read(metadata, step->image, arena, &subscription) ||
+    return classic_subscription_read(metadata, step->image, arena, subscription);
+}
+
+static bool take_classic(struct consumer_group *group, const struct classic_group *classic,
+                         const struct classic_member *from, const struct group_step *step, struct arena *arena)
+{
+    struct classic_subscription subscription;
+    const struct member_assignment *assigned;
+    struct consumer_member *member;
+
+    if (!read_subscription(classic, from, step, arena, &subscription) ||
         !classic_assignment_read(from->assignment, classic->protocol, step->image, arena, &assigned)) {
         return false;
     }
@@ -259,6 +267,44 @@ static bool take_classic(struct consumer_group *group, const struct classic_grou
     return true;
 }
 
+/* A cooperative rebalance (KIP-429) moves a partition in two rounds. The first assigns it to no member, and its owner
+ * goes on consuming and committing until it has revoked it and rejoins. Only the subscription of the owner's last
+ * JoinGroup shows such a partition. It must stay pending revocation, or another member would get it at once. Call when
+ * all members have their assignments. */
+static void take_revocations(struct consumer_group *group, const struct classic_group *classic,
+                             const struct classic_member *from, const struct group_step *step, struct arena *arena)
+{
+    struct consumer_member *member = epoch_member_find(&group->base, from->id);
+    struct classic_subscription subscription;
+    struct member_assignment *revoking;
+    struct assigned_topic *topics;
+
+    if (!read_subscription(classic, from, step, arena, &subscription) || subscription.owned == NULL) {
+        return;
+    }
+    topics = arena_need(arena, (size_t)subscription.owned->count, sizeof(*topics));
+    for (int32_t i = 0; i < subscription.owned->count; i++) {
+        const struct assigned_topic *owned = &subscription.owned->topics[i];
+        struct assigned_topic *topic = &topics[i];
+
+        *topic = (struct assigned_topic){.id = owned->id, .partitions = assigned_topic_copy(owned, arena)};
+        for (int32_t k = 0; k < owned->count; k++) {
+            if (!consumer_group_owned(group, owned->id, owned->partitions[k])) {
+                topic->partitions[topic->count++] = owned->partitions[k];
+            }
+        }
+        assigned_topic_complete(topic, 0, classic->generation, arena);
+    }
+    revoking = assignment_make(topics, subscription.owned->count);
+    if (revoking != NULL) {
+        struct member_assignment *assigned =
+            member->assigned != NULL ? assignment_make(member->assigned->topics, member->assigned->count) : NULL;
+
+        consumer_member_set_assignment(group, member, assigned, revoking);
+        epoch_member_advance(&member->base, MEMBER_UNREVOKED, classic->generation, step->now_ms);
+    }
+}
+
 bool consumer_group_from_classic(struct consumer_group *group, const struct classic_group *classic,
                                  const struct group_step *step)
 {
@@ -273,6 +319,9 @@ bool consumer_group_from_classic(struct consumer_group *group, const struct clas
     LIST_EACH(link, &classic->members)
     {
         good = good && take_classic(group, classic, LIST_ENTRY(link, struct classic_member, link), step, &arena);
+    }
+    for (const struct list *link = classic->members.next; good && link != &classic->members; link = link->next) {
+        take_revocations(group, classic, LIST_ENTRY(link, struct classic_member, link), step, &arena);
     }
     arena_deinit(&arena);
     return good;
