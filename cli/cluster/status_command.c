@@ -1,5 +1,5 @@
 /* millrace status: one sentence, then the numbers behind it. Healthy means: every registered node and every known
- * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its copies in
+ * controller answers, controllers have a leader, nodes can write, every partition has a leader and all its replicas in
  * sync, and no server reports a problem that makes it unhealthy (common/rpc/problems.h). */
 #include "cli/client/cluster.h"
 #include "cli/cluster/cluster_commands.h"
@@ -26,6 +26,7 @@ struct health {
     int32_t leader; /* of the controllers, -1: none or unknown */
     int64_t nodes;
     int64_t nodes_up;
+    bool topics_known; /* a node has returned the metadata behind `totals` */
     struct partition_totals totals;
     struct problem_list problems;
     char cluster_id[64];
@@ -167,6 +168,7 @@ static void look_at_topics(struct server *server, struct health *health)
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
         partition_totals_add(&health->totals, &body->topics[i]);
     }
+    health->topics_known = body != NULL;
     if (health->totals.leaderless > 0) {
         reason(health, "%" PRId64 " partition%s no leader", health->totals.leaderless,
                health->totals.leaderless == 1 ? " has" : "s have");
@@ -274,13 +276,18 @@ static void print_health(struct cli *cli, const struct health *health)
     }
     buffer_append_format(&cli->text, "Nodes         %" PRId64 " of %" PRId64 " serve\n", health->nodes_up,
                          health->nodes);
-    buffer_append_format(&cli->text,
-                         "Topics        %" PRId64 " with %" PRId64 " partitions, %" PRId64 " without leader, %" PRId64
-                         " under-replicated\n",
-                         health->totals.topics, health->totals.partitions, health->totals.leaderless,
-                         health->totals.under_replicated);
-    buffer_append_format(&cli->text, "Access        %s has full access\n",
-                         cli->session->identity != NULL ? "every authenticated client" : "every client that connects");
+    if (health->topics_known) {
+        buffer_append_format(&cli->text,
+                             "Topics        %" PRId64 " with %" PRId64 " partition%s, %" PRId64
+                             " without leader, %" PRId64 " under-replicated\nAccess        %s has full access\n",
+                             health->totals.topics, health->totals.partitions,
+                             health->totals.partitions == 1 ? "" : "s", health->totals.leaderless,
+                             health->totals.under_replicated,
+                             cli->session->identity != NULL ? "every authenticated client"
+                                                            : "every client that connects");
+    } else {
+        buffer_append_format(&cli->text, "Topics        unknown\nAccess        unknown\n");
+    }
     problem_list_notices(&health->problems, &cli->text);
     (void)cli_print(buffer_bytes(&cli->text));
     buffer_clear(&cli->text);
