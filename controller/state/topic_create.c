@@ -61,10 +61,11 @@ static bool check_name(struct creation *creation, struct new_topic *topic)
     }
     other = topic_name_collision(&creation->names, name);
     if (other.data != NULL || topic->collides) {
+        other = other.data != NULL ? arena_format(arena, "'%.*s'", STRING_ARGS(other))
+                                   : STRING("another topic in this request");
         fail(topic, ERROR_INVALID_TOPIC_EXCEPTION,
-             arena_format(arena, "Topic '%.*s' collides with '%.*s': '.' and '_' are treated as the same character.",
-                          STRING_ARGS(name),
-                          STRING_ARGS(other.data != NULL ? other : STRING("another topic in this request"))));
+             arena_format(arena, "Topic '%.*s' collides with %.*s: '.' and '_' are treated as the same character.",
+                          STRING_ARGS(name), STRING_ARGS(other)));
         return false;
     }
     return true;
