@@ -390,7 +390,7 @@ const struct command command_table[] = {
      "first line of standard input or of a file. It is not accepted as an argument, because other users\n"
      "of the machine can read arguments.",
      user_create_options, user_create_examples, user_create_command},
-    {"user ls", "", 0, 0, "List users with passwords", NULL, NULL, NULL, user_ls_command},
+    {"user ls", "", 0, 0, "List users and their SCRAM mechanisms", NULL, NULL, NULL, user_ls_command},
     {"user delete", "NAME...", 1, ARGUMENTS_ANY, "Delete users", NULL, user_delete_options, NULL, user_delete_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
@@ -423,7 +423,8 @@ const struct command command_table[] = {
      "cluster automatically.",
      dev_up_options, dev_up_examples, dev_up_command},
     {"dev run", "", 0, 0, "Run a cluster for a test, and remove it when standard input ends",
-     "The cluster uses free ports, so several can run in parallel. It is removed however the test ends.",
+     "The cluster uses free ports, so several can run in parallel. It is removed however the test ends.\n"
+     "If standard input is not a pipe, socket or terminal (/dev/null, a file), it runs until a signal.",
      dev_run_options, dev_run_examples, dev_run_command},
     {"dev down", "", 0, 0, "Stop the local cluster", NULL, dev_down_options, NULL, dev_down_command},
     {"dev status", "", 0, 0, "Show which servers of the local cluster are running", NULL, dev_options, NULL,

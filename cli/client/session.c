@@ -398,10 +398,18 @@ static void complain_unreachable(struct session *session, const char *kind, cons
     session_tell_why(session, list, &text);
     cli_error("cannot reach a %s: %.*s (addresses from %s)", kind, (int)text.size, (const char *)text.data,
               session->cli->servers_from);
+    buffer_deinit(&text);
+    for (size_t i = 0; i < list->count; i++) {
+        const enum status why = server_find(session, &list->items[i])->why;
+
+        if (why == STATUS_LOGIN_REFUSED || why == STATUS_LOGIN_UNKNOWN) {
+            cli_hint("check sasl.username, sasl.password and sasl.mechanism");
+            return;
+        }
+    }
     cli_hint("check that the cluster is running%s; or specify another: %s HOST:PORT",
              strcmp(session->cli->servers_from, CLI_LOCAL_PROFILE) == 0 ? ": millrace dev status" : "",
              list == &session->cli->controllers ? "--controllers" : "--bootstrap");
-    buffer_deinit(&text);
 }
 
 /* The active controller as `any` knows it, or `any` itself where that question is not understood. */

@@ -192,7 +192,10 @@ int quorum_command(struct cli *cli)
     const struct describe_quorum_response *body =
         server_call_or_complain(server, what, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
 
-    if (body != NULL && server_check(server, what, body->error_code, body->error_message)) {
+    if (body != NULL && body->error_code == ERROR_NOT_LEADER_OR_FOLLOWER) {
+        cli_error("cannot %s: NOT_LEADER_OR_FOLLOWER (6) from %s: no active controller was found", what, server->name);
+        cli_hint("a majority of the controllers must be running and connected; check them: millrace status");
+    } else if (body != NULL && server_check(server, what, body->error_code, body->error_message)) {
         const struct describe_quorum_response_topics_partitions *quorum =
             body->topics_count == 1 && body->topics[0].partitions_count == 1 ? &body->topics[0].partitions[0] : NULL;
 

@@ -10,6 +10,7 @@
 #include "common/base/encoding.h"
 #include "common/base/memory.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -58,7 +59,8 @@ static bool fill_plan(struct reassignment_plan *plan, int64_t from, int64_t repl
         reassignment_plan_balance(plan);
     }
     if (!complete) {
-        cli_error("not enough available nodes for the replication factor");
+        cli_error("not enough available nodes for the replication factor%s",
+                  from >= 0 ? " without the node that --from excludes" : "");
         cli_hint("add nodes, or lower the replication factor with --replicas");
         return false;
     }
@@ -204,7 +206,7 @@ static bool read_file(const char *name, struct buffer *text)
     size_t size;
 
     if (file == NULL) {
-        cli_error("cannot read %s", name);
+        cli_error("cannot read %s: %s", name, strerror(errno));
         return false;
     }
     text_decoder_init(&decoder);

@@ -187,6 +187,9 @@ static int raise_levels(struct cli *cli, struct server *server, struct features 
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.feature_updates = updates;
     request.feature_updates_count = find_updates(features, updates);
+    if (request.feature_updates_count == 0 && !cli->json) {
+        cli_note("nothing to upgrade: every feature is at the highest level that all servers support");
+    }
     if (request.feature_updates_count == 0 || arguments_has(&cli->arguments, "dry-run")) {
         return EXIT_DONE;
     }

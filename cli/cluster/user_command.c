@@ -220,7 +220,9 @@ static bool collect(const struct server *server, const struct describe_user_scra
 
         if (body->results[i].error_code != ERROR_NONE) {
             snprintf(text, sizeof(text), "cannot delete user %.*s", STRING_ARGS(body->results[i].user));
-            cli_server_error(text, server->name, body->results[i].error_code, body->results[i].error_message);
+            cli_server_error(text, server->name, body->results[i].error_code,
+                             body->results[i].error_code == ERROR_RESOURCE_NOT_FOUND ? STRING("there is no such user")
+                                                                                     : body->results[i].error_message);
             good = false;
         }
         for (int32_t j = 0; j < body->results[i].credential_infos_count && j < CREDENTIALS_MAX; j++) {

@@ -198,7 +198,7 @@ int dev_down_command(struct cli *cli)
     } else {
         cli_note("%zu of %zu processes stopped", stopped, cluster.member_count);
         if (remove_all && ok) {
-            cli_note("the data in %s is removed", cluster.directory);
+            cli_note("removed the data in %s", cluster.directory);
         } else if (ok) {
             cli_note("the data in %s is kept; to remove it: millrace dev down --purge%s", cluster.directory,
                      cluster.option);

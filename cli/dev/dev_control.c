@@ -181,7 +181,7 @@ bool dev_start(const struct dev_cluster *cluster, const struct dev_member *membe
 }
 
 /* Members that were started and run no more: says so with the end of their logs. */
-static bool all_alive(const struct dev_cluster *cluster, const bool *expected)
+static bool all_alive(const struct cli *cli, const struct dev_cluster *cluster, const bool *expected)
 {
     bool alive = true;
 
@@ -199,7 +199,11 @@ static bool all_alive(const struct dev_cluster *cluster, const bool *expected)
         cli_error("%s has exited; the last lines of %s:", dev_member_name(member, name), log);
         dev_print_tail(log, "    ", LOG_LINES_DEFAULT, stderr);
         dev_member_path(cluster, member, ".properties", log);
-        cli_hint("fix the cause (its settings are in %s), then run: millrace dev up%s", log, cluster->option);
+        if (strcmp(cli->arguments.command->name, "dev run") == 0) { /* which removes the files */
+            cli_hint("fix the cause, such as a value of --set or --set-controller, and repeat the command");
+        } else {
+            cli_hint("fix the cause (its settings are in %s), then run: millrace dev up%s", log, cluster->option);
+        }
     }
     return alive;
 }
@@ -344,7 +348,7 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
         if (unready == NULL) {
             return true;
         }
-        if (!all_alive(cluster, expected)) {
+        if (!all_alive(cli, cluster, expected)) {
             return false;
         }
         if (dev_now_ms() > deadline) {

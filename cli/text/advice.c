@@ -73,7 +73,7 @@ static const struct advice advices[] = {
     {ERROR_INVALID_REPLICA_ASSIGNMENT, "the replica assignment is invalid",
      "list only registered nodes, each at most once per partition"},
     {ERROR_INVALID_CONFIG, "a setting has an invalid name or value",
-     "list the settings: millrace config get topic NAME --all"},
+     "list the settings of the topic, node, cluster or group with --all; see: millrace config get --help"},
     {ERROR_NOT_CONTROLLER, "this controller is not the active controller", WAIT},
     {ERROR_INVALID_REQUEST, "the request is malformed or has an invalid argument",
      "read the server's message and check the arguments, such as node ids and names"},

@@ -53,6 +53,17 @@ class Commands:
         self.refused('missing', 'move', 'cancel', 'missing')
         self.refused('no node 9', 'move', 'plan', '--from', '9')
 
+    def errors_name_their_cause(self):
+        self.refused('No such file', 'move', 'apply', os.path.join(self.cluster.directory, 'missing'))
+        self.refused('that --from excludes', 'move', 'plan', '--from', '2', '--replicas', '2')
+        self.refused('config get --help', 'config', 'set', 'group', 'billing', 'consumer.session.timeout.ms=1')
+        self.refused('collides with another topic', 'topic', 'create', 'a.b', 'a_b')
+        self.refused('there is no such user', 'user', 'delete', 'al', '--yes')
+        self.result('topic', 'delete', 'a.b', '--yes')
+        done = subprocess.run([MILLRACE, 'dev', 'run', '--set', 'foo=1'], input='', capture_output=True, text=True,
+                              timeout=SECONDS, check=False)
+        expect_in('hint of dev run', 'a value of --set', done.stderr)
+
     def plan_with_log_dirs(self):
         def plan(log_dirs):
             rows = [{'topic': 'orders', 'partition': i, 'replicas': [1], 'log_dirs': log_dirs} for i in range(4)]
@@ -141,7 +152,8 @@ def run(suite):
         try:
             commands.start()
             for test in (commands.unknown_names_fail, commands.one_kind_of_address, commands.plan_with_log_dirs,
-                         commands.drained_node_gets_no_replicas, commands.aborted_transaction, commands.node_commands):
+                         commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
+                         commands.aborted_transaction, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')

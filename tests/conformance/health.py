@@ -42,6 +42,21 @@ def check_opens_key_files():
         expect_in(f'errors of the {role}', 'absent.pem', errors)
 
 
+def quorum_asks_for_a_majority():
+    with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
+        cluster = Cluster(directory=os.path.join(folder, 'cluster'))
+        try:
+            command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1',
+                     '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+            for member in cluster.members('controller')[:2]:
+                cluster.kill('controller', member)
+            words = [MILLRACE, 'quorum', '--controllers', cluster.controllers, '--timeout', '1']
+            wait_until('a hint about the majority', SECONDS, lambda: 'a majority of the controllers' in subprocess.run(
+                words, capture_output=True, text=True, timeout=SECONDS, check=False).stderr)
+        finally:
+            cluster.dev('down')
+
+
 class Health:
     """A cluster of one controller and one node. `status` is given only the node's address."""
 
@@ -97,6 +112,9 @@ class Health:
         self.wait_until_well()
         command([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], SECONDS)
         wait_until('no notice', SECONDS, lambda: 'millrace upgrade' not in self.status().stdout)
+        done = subprocess.run([MILLRACE, 'upgrade', '--bootstrap', self.cluster.bootstrap], capture_output=True,
+                              text=True, timeout=SECONDS, check=True)
+        expect_in('a second upgrade', 'nothing to upgrade', done.stderr)
 
     def status_is_unhealthy_without_controllers(self):
         done = self.status()
@@ -106,13 +124,17 @@ class Health:
     def node_is_not_ready_without_controllers(self):
         wait_until('a node that is not ready', SECONDS, lambda: self.readiness() == http.client.SERVICE_UNAVAILABLE)
 
+    def status_knows_nothing_of_a_stopped_cluster(self):
+        self.cluster.kill('node', self.cluster.members('node')[0])
+        expect_in('status', 'Topics        unknown\nAccess        unknown\n', self.status().stdout)
+
     def both_recover_with_the_controller(self):
         self.cluster.restart('controller', self.cluster.members('controller')[0])
         self.wait_until_well()
 
 
 def run(suite):
-    for test in (check_reports_all_problems, check_opens_key_files):
+    for test in (check_reports_all_problems, check_opens_key_files, quorum_asks_for_a_majority):
         suite.test(test.__name__, test)
     with tempfile.TemporaryDirectory(prefix='health-', dir=BUILD) as folder:
         health = Health(folder)
@@ -122,7 +144,7 @@ def run(suite):
             suite.test('status_names_a_pending_upgrade', health.status_names_a_pending_upgrade)
             health.cluster.kill('controller', health.cluster.members('controller')[0])
             for test in (health.node_is_not_ready_without_controllers, health.status_is_unhealthy_without_controllers,
-                         health.both_recover_with_the_controller):
+                         health.both_recover_with_the_controller, health.status_knows_nothing_of_a_stopped_cluster):
                 suite.test(test.__name__, test)
         finally:
             health.cluster.dev('down')

@@ -97,6 +97,7 @@ def commands_sign_in(cluster):
                           timeout=UP_SECONDS)
     expect('code with a wrong password', 1, done.returncode)
     expect_in('what is told', 'invalid user name or password', done.stderr)
+    expect_in('the hint', 'check sasl.username, sasl.password', done.stderr)
     done = subprocess.run([MILLRACE, '-b', cluster.bootstrap, 'status'], check=False, capture_output=True, text=True,
                           timeout=UP_SECONDS)
     expect_in('status without credentials', 'requires SASL', done.stdout)

@@ -151,7 +151,7 @@ static void scripts_purge_without_being_asked(void **state)
     struct fixture *fixture = *state;
 
     assert_int_equal(run(fixture, "dev down --purge --dir c"), 0);
-    assert_non_null(strstr(fixture->errors, "/c is removed\n"));
+    assert_non_null(strstr(fixture->errors, "removed the data in /"));
     assert_int_equal(access("c", F_OK), -1);
 }
 
