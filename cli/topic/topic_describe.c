@@ -209,17 +209,14 @@ static void partition_row(struct cli *cli, struct table *table,
 }
 
 /* Who writes with acks=all is refused there. */
-static void tell_under_minimum(const struct metadata_response_topics *topic, const struct topic_health *health)
+static void tell_under_minimum(struct cli *cli, const struct metadata_response_topics *topic, int32_t minimum)
 {
-    int32_t under = 0;
+    const int32_t under = topic_health_count_under(cli, topic, minimum);
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        under += topic_health_is_under(health, &topic->partitions[i]);
-    }
     if (under > 0) {
         cli_note("%d partition%s of %.*s ha%s fewer in-sync replicas than min.insync.replicas (%d): writes with "
                  "acks=all are rejected",
-                 under, under == 1 ? "" : "s", STRING_ARGS(topic->name), under == 1 ? "s" : "ve", health->minimum);
+                 under, under == 1 ? "" : "s", STRING_ARGS(topic->name), under == 1 ? "s" : "ve", minimum);
     }
 }
 
@@ -258,7 +255,7 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         table_deinit(&table);
     } else {
         cli_table_end(cli, &table);
-        tell_under_minimum(topic, &health);
+        tell_under_minimum(cli, topic, health.minimum);
     }
     topic_health_deinit(&health);
     memory_free(range.start);

@@ -4,6 +4,7 @@
 #include "cli/client/configs.h"
 #include "common/base/memory.h"
 #include "wire/describe_topic_partitions.h"
+#include "wire/list_partition_reassignments.h"
 
 #include <stdlib.h>
 
@@ -95,10 +96,40 @@ const struct eligible_ids *topic_health_eligible(const struct topic_health *heal
     return partition >= 0 && partition < health->count ? &health->eligible[partition] : &none;
 }
 
-bool topic_health_is_under(const struct topic_health *health,
-                           const struct metadata_response_topics_partitions *partition)
+/* `moves` may be NULL. The rule is the leader's: replicas that are being added do not raise the minimum. */
+static int32_t count_under(const struct metadata_response_topics *topic, int32_t minimum,
+                           const struct list_partition_reassignments_response *moves)
 {
-    const int32_t possible = partition->replica_nodes_count;
+    int32_t under = 0;
 
-    return partition->isr_nodes_count < (health->minimum < possible ? health->minimum : possible);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct metadata_response_topics_partitions *partition = &topic->partitions[i];
+        int32_t settled = partition->replica_nodes_count;
+
+        for (int32_t t = 0; moves != NULL && t < moves->topics_count; t++) {
+            const struct list_partition_reassignments_response_topics *moving = &moves->topics[t];
+
+            for (int32_t p = 0; p < moving->partitions_count && string_equal(moving->name, topic->name); p++) {
+                if (moving->partitions[p].partition_index == partition->partition_index) {
+                    settled -= moving->partitions[p].adding_replicas_count;
+                }
+            }
+        }
+        under += partition->isr_nodes_count < (minimum < settled ? minimum : settled);
+    }
+    return under;
+}
+
+int32_t topic_health_count_under(struct cli *cli, const struct metadata_response_topics *topic, int32_t minimum)
+{
+    const struct list_partition_reassignments_request request = {.timeout_ms = 1000, .topics_count = -1};
+    int32_t under = count_under(topic, minimum, NULL);
+    struct server *server = under > 0 ? session_find_node(cli->session) : NULL;
+    struct reply reply;
+
+    if (server != NULL) {
+        under = count_under(topic, minimum, server_query(server, API_LIST_PARTITION_REASSIGNMENTS, &request, &reply));
+        reply_deinit(&reply);
+    }
+    return under;
 }
