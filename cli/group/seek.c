@@ -5,12 +5,14 @@
 #include "cli/group/group_commands.h"
 #include "cli/text/position.h"
 #include "common/base/memory.h"
+#include "common/wire/error.h"
 #include "wire/offset_commit.h"
 
 #include <inttypes.h>
 
 /* With names of topics. */
 #define COMMIT_VERSION 9
+#define TOPIC_PATIENCE_MS 2000
 
 struct seek {
     struct cli *cli;
@@ -112,6 +114,12 @@ static void seek_show(struct seek *seek)
     cli_rows_end(cli, &table, true);
 }
 
+/* UNKNOWN_MEMBER_ID is left to seek_commit, because the usual advice for it is meant for members. */
+static int16_t seek_error(const void *response)
+{
+    return group_commit_error(response) == ERROR_UNKNOWN_MEMBER_ID ? (int16_t)ERROR_NONE : group_commit_error(response);
+}
+
 static bool seek_commit(struct seek *seek)
 {
     struct offset_commit_request_topics topic;
@@ -132,8 +140,13 @@ static bool seek_commit(struct seek *seek)
         topic.partitions[i].partition_index = seek->partitions[i];
         topic.partitions[i].committed_offset = seek->offsets[i];
     }
-    done = group_call(seek->session, request.group_id, "reset the offsets (the group must have no members)",
-                      API_OFFSET_COMMIT, COMMIT_VERSION, &request, group_commit_error, &reply);
+    done = group_call(seek->session, request.group_id, "reset the offsets", API_OFFSET_COMMIT, COMMIT_VERSION, &request,
+                      seek_error, &reply);
+    if (done && group_commit_error(reply_body(&reply)) != ERROR_NONE) {
+        cli_error("cannot reset the offsets of group %s: the group must have no members", seek->group);
+        cli_hint("stop its consumers first; list them: millrace group describe %s", seek->group);
+        done = false;
+    }
     reply_deinit(&reply);
     memory_free(topic.partitions);
     return done;
@@ -144,7 +157,7 @@ static bool seek_choose(struct seek *seek)
 {
     int64_t only;
 
-    if (!routes_learn(seek->session, &seek->routes, seek->cli->timeout_ms) ||
+    if (!routes_learn(seek->session, &seek->routes, TOPIC_PATIENCE_MS) ||
         !cli_option_integer(seek->cli, "partition", 0, seek->routes.partition_count - 1, -1, &only)) {
         return false;
     }
@@ -163,12 +176,20 @@ static int seek_run(struct seek *seek)
     if (!seek_choose(seek) || !seek_find(seek) || !seek_find_present(seek)) {
         return EXIT_FAILED;
     }
-    seek_show(seek);
+    /* The table is a preview. JSON is a result, so it follows the commit. */
+    if (!seek->cli->json || arguments_has(&seek->cli->arguments, "dry-run")) {
+        seek_show(seek);
+    }
     if (arguments_has(&seek->cli->arguments, "dry-run")) {
         return EXIT_DONE;
     }
-    if (!confirm(seek->cli, "reset the offsets of group %s as shown", seek->group) || !seek_commit(seek)) {
+    if (!confirm(seek->cli, "reset the offsets of group %s to %s", seek->group,
+                 seek->cli->json ? arguments_value(&seek->cli->arguments, "to") : "those shown") ||
+        !seek_commit(seek)) {
         return EXIT_FAILED;
+    }
+    if (seek->cli->json) {
+        seek_show(seek);
     }
     cli_note("the offsets of group %s were reset", seek->group);
     return EXIT_DONE;
