@@ -7,6 +7,8 @@
 #include "common/wire/error.h"
 #include "wire/delete_groups.h"
 
+#include <stdio.h>
+
 #define POLL_MS 100
 
 bool groups_all_coordinated(struct server *node)
@@ -160,8 +162,11 @@ int group_delete_command(struct cli *cli)
         struct string name = string_of(cli->arguments.values[i]);
         const struct delete_groups_request request = {.groups_names = &name, .groups_names_count = 1};
         struct reply reply;
-        const bool deleted = group_call(session, name, "delete the group", API_DELETE_GROUPS, VERSION_ANY, &request,
-                                        deleted_error, &reply);
+        char what[300];
+
+        snprintf(what, sizeof(what), "delete group %.*s", STRING_ARGS(name));
+        const bool deleted =
+            group_call(session, name, what, API_DELETE_GROUPS, VERSION_ANY, &request, deleted_error, &reply);
 
         if (cli->json) {
             show_deletion(&cli->writer, name, deleted, &reply);

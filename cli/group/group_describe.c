@@ -8,6 +8,8 @@
 #include "wire/consumer_group_describe.h"
 #include "wire/streams_group_describe.h"
 
+#include <stdio.h>
+
 /* An assignment of consumers: version i16, then for each topic its name and partitions. What is not understood is shown
  * as its size. */
 static void show_assignment(struct bytes assignment, struct buffer *out)
@@ -207,7 +209,7 @@ static int16_t streams_error(const void *response)
 }
 
 /* The next three return false if there is an error, which was shown. */
-static bool describe_streams(struct cli *cli, struct session *session, struct string name)
+static bool describe_streams(struct cli *cli, struct session *session, struct string name, const char *what)
 {
     struct streams_group_describe_request request;
     struct reply reply;
@@ -216,8 +218,7 @@ static bool describe_streams(struct cli *cli, struct session *session, struct st
     streams_group_describe_request_init(&request);
     request.group_ids = &name;
     request.group_ids_count = 1;
-    done = group_call(session, name, "describe the group", API_STREAMS_GROUP_DESCRIBE, VERSION_ANY, &request,
-                      streams_error, &reply);
+    done = group_call(session, name, what, API_STREAMS_GROUP_DESCRIBE, VERSION_ANY, &request, streams_error, &reply);
     if (done) {
         show_streams(cli, name, &((const struct streams_group_describe_response *)reply_body(&reply))->groups[0]);
     }
@@ -225,7 +226,7 @@ static bool describe_streams(struct cli *cli, struct session *session, struct st
     return done;
 }
 
-static bool describe_consumers(struct cli *cli, struct session *session, struct string name)
+static bool describe_consumers(struct cli *cli, struct session *session, struct string name, const char *what)
 {
     const struct consumer_group_describe_response_groups *group;
     struct consumer_group_describe_request request;
@@ -235,14 +236,13 @@ static bool describe_consumers(struct cli *cli, struct session *session, struct 
     consumer_group_describe_request_init(&request);
     request.group_ids = &name;
     request.group_ids_count = 1;
-    done = group_call(session, name, "describe the group", API_CONSUMER_GROUP_DESCRIBE, VERSION_ANY, &request,
-                      consumers_error, &reply);
+    done = group_call(session, name, what, API_CONSUMER_GROUP_DESCRIBE, VERSION_ANY, &request, consumers_error, &reply);
     group = done ? &((const struct consumer_group_describe_response *)reply_body(&reply))->groups[0] : NULL;
     if (group != NULL && group->error_code == ERROR_NONE) {
         show_consumer(cli, name, group);
     }
     if (group != NULL && group->error_code != ERROR_NONE) {
-        done = describe_streams(cli, session, name);
+        done = describe_streams(cli, session, name, what);
     }
     reply_deinit(&reply);
     return done;
@@ -254,22 +254,23 @@ static bool describe_one(struct cli *cli, struct string name)
     const struct describe_groups_response_groups *group;
     struct describe_groups_request request;
     struct reply reply;
+    char what[300];
     bool done;
 
     if (session == NULL) {
         return false;
     }
+    snprintf(what, sizeof(what), "describe group %.*s", STRING_ARGS(name));
     describe_groups_request_init(&request);
     request.groups = &name;
     request.groups_count = 1;
-    done = group_call(session, name, "describe the group", API_DESCRIBE_GROUPS, VERSION_ANY, &request,
-                      classic_error, &reply);
+    done = group_call(session, name, what, API_DESCRIBE_GROUPS, VERSION_ANY, &request, classic_error, &reply);
     group = done ? &((const struct describe_groups_response *)reply_body(&reply))->groups[0] : NULL;
     if (group != NULL && group->error_code == ERROR_NONE) {
         show_classic(cli, name, group);
     }
     if (group != NULL && group->error_code != ERROR_NONE) {
-        done = describe_consumers(cli, session, name);
+        done = describe_consumers(cli, session, name, what);
     }
     reply_deinit(&reply);
     return done;

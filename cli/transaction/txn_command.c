@@ -9,6 +9,8 @@
 #include "wire/init_producer_id.h"
 #include "wire/list_transactions.h"
 
+#include <stdio.h>
+
 #define AGAIN_MS 50
 #define DESCRIBED_AT_ONCE 1000
 /* For the producer that takes the transaction's place, and never begins one. */
@@ -136,7 +138,7 @@ static int16_t begun_error(const void *response)
 }
 
 /* Initializes a new producer with the id, which aborts the open transaction and fences the old producer. */
-static bool abort_one(struct session *session, struct string id)
+static bool abort_one(struct session *session, struct string id, const char *what)
 {
     const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
     struct init_producer_id_request request;
@@ -147,8 +149,7 @@ static bool abort_one(struct session *session, struct string id)
     request.transactional_id = id;
     request.transaction_timeout_ms = TIMEOUT_MS;
     while (error == ERROR_CONCURRENT_TRANSACTIONS) {
-        if (!transaction_call(session, id, "abort the transaction", API_INIT_PRODUCER_ID, VERSION_ANY, &request,
-                              begun_error, &reply)) {
+        if (!transaction_call(session, id, what, API_INIT_PRODUCER_ID, VERSION_ANY, &request, begun_error, &reply)) {
             reply_deinit(&reply);
             return false;
         }
@@ -172,8 +173,11 @@ static bool abort_if_open(struct session *session, struct string id)
     const struct describe_transactions_request request = {.transactional_ids = &id, .transactional_ids_count = 1};
     struct open_partitions hanging = {0};
     struct reply reply;
-    bool open = transaction_call(session, id, "find the transaction", API_DESCRIBE_TRANSACTIONS, VERSION_ANY, &request,
-                                 described_error, &reply);
+    char what[300];
+
+    snprintf(what, sizeof(what), "abort transaction %.*s", STRING_ARGS(id));
+    bool open =
+        transaction_call(session, id, what, API_DESCRIBE_TRANSACTIONS, VERSION_ANY, &request, described_error, &reply);
 
     if (open) {
         const struct describe_transactions_response *body = reply_body(&reply);
@@ -189,7 +193,7 @@ static bool abort_if_open(struct session *session, struct string id)
         }
     }
     reply_deinit(&reply);
-    open = open && abort_one(session, id) && open_partitions_abort(&hanging) && !hanging.incomplete;
+    open = open && abort_one(session, id, what) && open_partitions_abort(&hanging) && !hanging.incomplete;
     open_partitions_free(&hanging);
     return open;
 }

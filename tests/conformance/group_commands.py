@@ -85,6 +85,26 @@ class GroupCommands:
         expect('results', [('g0', None), ('missing', 'GROUP_ID_NOT_FOUND')],
                [(row['name'], row['error']) for row in result['groups']])
 
+    def errors_name_the_item(self):
+        expect_in('error', 'group missing', self.call('group', 'describe', 'g1', 'missing', code=1).stderr)
+        expect_in('error', 'group missing', self.call('group', 'delete', 'missing', '--yes', code=1).stderr)
+
+    def refused_seek_has_no_result(self):
+        seek = ('group', 'seek', 'busy', 'orders', '--to', 'end')
+        expect('result without --yes', '', self.call(*seek, code=1).stdout)
+        expect('offset', RECORDS, json.loads(self.call(*seek, '--yes').stdout)['partitions'][0]['to'])
+        with subprocess.Popen([MILLRACE, 'consume', 'orders', '--group', 'busy', '--bootstrap', self.cluster.bootstrap],
+                              stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as member:
+            try:
+                wait_until('a member', SECONDS, lambda: '"Stable"' in self.call('group', 'describe', 'busy').stdout)
+                done = self.call(*seek, '--yes', code=1)
+            finally:
+                member.terminate()
+        expect('result with a member', '', done.stdout)
+        expect_in('advice', 'stop its consumers', done.stderr)
+        # Waiting for the whole --timeout would exceed the limit of `call`.
+        self.call('group', 'seek', 'g1', 'missing', '--to', 'end', '--yes', '--timeout', '3600', code=1)
+
     def settings_come_from_a_node(self):
         rows = json.loads(self.call('config', 'get', 'group', 'g1', '--all').stdout)['configs']
         expect('session timeout', ['50000'],
@@ -105,6 +125,7 @@ def run(suite):
         try:
             commands.start()
             for test in (commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
+                         commands.errors_name_the_item, commands.refused_seek_has_no_result,
                          commands.delete_prints_json, commands.settings_come_from_a_node,
                          commands.missing_coordinator_fails):
                 suite.test(test.__name__, test)
