@@ -3,9 +3,11 @@
 #include "cli/tools/segment_file.h"
 #include "cli/tools/tools_commands.h"
 #include "common/base/memory.h"
+#include "common/batch/control_record.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/stat.h>
 
 #define OUT_SIZE 65536
 #define RECORDS_MAX (1u << 30)
@@ -43,7 +45,12 @@ static void dump_records(struct walk *walk, const struct segment_batch *batch)
     record_iterator_init(&iterator, &batch->header, records);
     while (record_next(&iterator, &record) == STATUS_OK) {
         struct json_writer *json = &walk->cli->writer;
+        struct control_record control;
+        const char *marker = NULL;
 
+        if (batch->header.control && control_record_read(&record, &control) == STATUS_OK) {
+            marker = control.type == CONTROL_ABORT ? "ABORT" : control.type == CONTROL_COMMIT ? "COMMIT" : NULL;
+        }
         if (walk->json) {
             json_begin_object(json);
             json_member_number(json, "offset", record.offset);
@@ -52,6 +59,9 @@ static void dump_records(struct walk *walk, const struct segment_batch *batch)
             json_bytes(json, record.key);
             json_name(json, "value");
             json_bytes(json, record.value);
+            if (marker != NULL) {
+                json_member_text(json, "marker", marker);
+            }
             json_end_object(json);
             continue;
         }
@@ -65,7 +75,8 @@ static void dump_records(struct walk *walk, const struct segment_batch *batch)
         buffer_append_format(&walk->cli->text, "  value ");
         json_writer_init(&line, &walk->cli->text);
         json_bytes(&line, record.value);
-        buffer_append(&walk->cli->text, "\n", 1);
+        buffer_append_format(&walk->cli->text, "%s%s\n", marker != NULL ? "  marker " : "",
+                             marker != NULL ? marker : "");
         flush_if_large(walk);
     }
 }
@@ -157,10 +168,13 @@ static char *sibling(const char *path, const char *suffix)
 
 static bool walk_failed(const char *path, enum status status)
 {
+    struct stat file;
+
     if (status == STATUS_OK) {
         return false;
     }
-    cli_error("cannot read %s: %s", path, status_text(status));
+    cli_error("cannot read %s: %s", path,
+              stat(path, &file) == 0 && S_ISDIR(file.st_mode) ? "it is a directory" : status_text(status));
     cli_hint("specify readable .log files from a partition's directory");
     return true;
 }
@@ -224,8 +238,9 @@ static bool walk_file(struct walk *walk)
         json_end_object(json);
     } else {
         buffer_append_format(&walk->cli->text,
-                             "%s: %s, %" PRIu64 " batches, %" PRIu64 " records, %" PRIu64 " problems\n",
-                             walk->path, ok ? "ok" : "NOT OK", walk->batches, walk->record_count, walk->problems);
+                             "%s: %s, %" PRIu64 " batch%s, %" PRIu64 " record%s, %" PRIu64 " problem%s\n", walk->path,
+                             ok ? "ok" : "NOT OK", walk->batches, walk->batches == 1 ? "" : "es", walk->record_count,
+                             walk->record_count == 1 ? "" : "s", walk->problems, walk->problems == 1 ? "" : "s");
     }
     return ok;
 }
