@@ -94,7 +94,7 @@ static bool take_partitions(struct consume *consume)
 
         if (!integer_parse(text, &index) || index < 0 || index >= count) {
             cli_error("topic %.*s has no partition %s", STRING_ARGS(consume->routes.topic), text);
-            cli_hint("the topic has partitions 0 to %d", count - 1);
+            cli_hint("choose a partition below %d, the topic's partition count", count);
             return false;
         }
         for (size_t i = 0; i < consume->partition_count; i++) {

@@ -345,7 +345,7 @@ static int produce_prepared(struct produce *produce, const struct produce_setup 
         produce_take_routes(produce);
         if (setup->partition >= produce->routes.partition_count) {
             cli_error("topic %.*s has no partition %d", STRING_ARGS(produce->routes.topic), (int)setup->partition);
-            cli_hint("the topic has partitions 0 to %d", produce->routes.partition_count - 1);
+            cli_hint("choose a partition below %d, the topic's partition count", produce->routes.partition_count);
         } else {
             produce->session->changed = server_changed;
             produce->session->context = produce;

@@ -204,8 +204,13 @@ enum status produce_json_read(struct bytes text, struct arena *arena, struct pro
     size_t error_at;
 
     const struct string line = {(const char *)text.data, text.size};
+    const enum status parsed = json_read(line, arena, &object, &error_at);
 
-    if (json_read(line, arena, &object, &error_at) != STATUS_OK) {
+    if (parsed == STATUS_TOO_LARGE) {
+        *why = "the JSON is too large or nested too deeply; pass the value as a string";
+        return STATUS_INVALID;
+    }
+    if (parsed != STATUS_OK) {
         const struct string rest = {line.data + error_at, line.size - error_at < 20 ? line.size - error_at : 20};
 
         *why = rest.size > 0 ? explain(arena, "invalid JSON at: %.*s", rest)

@@ -26,11 +26,15 @@ static void print_trimmed(struct trim *trim, const struct delete_records_respons
 {
     struct json_writer *json = &trim->cli->writer;
 
-    if (answer->error_code != ERROR_NONE) {
+    if (answer->error_code == ERROR_OFFSET_OUT_OF_RANGE) {
+        cli_error("cannot trim %.*s-%d: OFFSET_OUT_OF_RANGE (1) from %s: the offset is beyond the end of the partition",
+                  STRING_ARGS(trim->routes.topic), answer->partition_index, where);
+        cli_hint("choose a lower offset: millrace topic describe %.*s --offsets", STRING_ARGS(trim->routes.topic));
+    } else if (answer->error_code != ERROR_NONE) {
         cli_partition_error("trim", trim->routes.topic, answer->partition_index, where, answer->error_code,
                             STRING_NULL);
-        trim->failed = true;
     }
+    trim->failed = trim->failed || answer->error_code != ERROR_NONE;
     if (trim->cli->json) {
         json_begin_object(json);
         json_member_number(json, "partition", answer->partition_index);

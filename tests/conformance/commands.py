@@ -64,6 +64,29 @@ class Commands:
                               timeout=SECONDS, check=False)
         expect_in('hint of dev run', 'a value of --set', done.stderr)
 
+    def advice_fits_the_command(self):
+        self.refused('choose a lower offset', 'topic', 'trim', 'orders', '--before', '99999', '--yes')
+        self.refused('choose a partition below 4', 'produce', 'orders', '-p', '5', text='a')
+        self.refused('nested too deeply', 'produce', 'orders', '-J', text='{"value":' + '[' * 99 + ']' * 99 + '}')
+        self.refused('it is a directory', 'log', 'verify', self.cluster.directory)
+
+    def added_replicas_do_not_raise_the_minimum(self):
+        def described():
+            return subprocess.run([MILLRACE, 'topic', 'describe', 'big', '--bootstrap', self.cluster.bootstrap],
+                                  capture_output=True, timeout=SECONDS, check=True, text=True)
+
+        self.result('topic', 'create', 'big', '-p', '1', '-r', '1', '--config', 'min.insync.replicas=2')
+        self.result('produce', 'big', text=('a' * 999 + '\n') * 20000)
+        self.result('topic', 'set', 'big', 'leader.replication.throttled.replicas=*')
+        for node in '12':
+            self.result('config', 'set', 'node', node, 'leader.replication.throttled.rate=1024')
+        self.result('move', 'apply', '-', text=self.call('move', 'plan', 'big', '--replicas', '2').stdout)
+        wait_until('a second replica', SECONDS, lambda: re.search(r' \d,\d +\d ', described().stdout))
+        self.result('produce', 'big', text='a')
+        expect('warning', '', described().stderr)
+        self.result('move', 'cancel', 'big')
+        self.result('topic', 'delete', 'big', '--yes')
+
     def plan_with_log_dirs(self):
         def plan(log_dirs):
             rows = [{'topic': 'orders', 'partition': i, 'replicas': [1], 'log_dirs': log_dirs} for i in range(4)]
@@ -95,6 +118,14 @@ class Commands:
         wait_until('an open transaction', SECONDS, begin)
         expect('result', {'transactions': [{'id': 'stuck', 'aborted': True}, {'id': 'other', 'aborted': False}]},
                self.result('txn', 'abort', 'stuck', 'other', '--yes', code=1))
+        self.refused('transaction other', 'txn', 'abort', 'other', '--yes')
+
+        def markers():
+            paths = pathlib.Path(self.cluster.directory).parent.glob('**/__consumer_offsets-*/*.log')
+            files = self.result('log', 'dump', '--records', *map(str, paths))['files']
+            return {record.get('marker') for file in files for batch in file['batches'] for record in batch['records']}
+
+        wait_until('an abort marker among other records', SECONDS, lambda: markers() == {None, 'ABORT'})
 
     def drained_node_gets_no_replicas(self):
         def planned(address):
@@ -152,6 +183,7 @@ def run(suite):
         try:
             commands.start()
             for test in (commands.unknown_names_fail, commands.one_kind_of_address, commands.plan_with_log_dirs,
+                         commands.advice_fits_the_command, commands.added_replicas_do_not_raise_the_minimum,
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
                          commands.aborted_transaction, commands.node_commands):
                 suite.test(test.__name__, test)
