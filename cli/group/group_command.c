@@ -8,6 +8,7 @@
 #include "wire/delete_groups.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define POLL_MS 100
 
@@ -86,11 +87,37 @@ bool groups_each(struct cli *cli,
 struct listing {
     struct cli *cli;
     struct table table;
+    struct buffer rows; /* of struct listed */
+    struct arena texts; /* of the rows, which outlive the responses */
 };
 
-static void list_one(void *context, const struct list_groups_response_groups *group, int32_t node_id)
+struct listed {
+    struct list_groups_response_groups group;
+    int32_t node_id;
+};
+
+static void keep_one(void *context, const struct list_groups_response_groups *group, int32_t node_id)
 {
     struct listing *listing = context;
+    struct listed row = {*group, node_id};
+    struct string *texts[] = {&row.group.group_id, &row.group.group_state, &row.group.group_type,
+                              &row.group.protocol_type};
+
+    for (size_t i = 0; i < ARRAY_COUNT(texts); i++) {
+        if (texts[i]->data != NULL) {
+            texts[i]->data = memcpy(arena_need(&listing->texts, texts[i]->size + 1, 1), texts[i]->data, texts[i]->size);
+        }
+    }
+    buffer_append(&listing->rows, &row, sizeof(row));
+}
+
+static int compare_listed(const void *a, const void *b)
+{
+    return string_compare(((const struct listed *)a)->group.group_id, ((const struct listed *)b)->group.group_id);
+}
+
+static void list_one(struct listing *listing, const struct list_groups_response_groups *group, int32_t node_id)
+{
     struct json_writer *json = &listing->cli->writer;
 
     if (listing->cli->json) {
@@ -121,7 +148,20 @@ int group_ls_command(struct cli *cli)
     /* The groups that have a coordinator are shown all the same. */
     complete = groups_all_coordinated(node);
     cli_rows_begin(cli, "groups", "NAME STATE TYPE NODE>", &listing.table);
-    done = groups_each(cli, list_one, &listing);
+    buffer_init(&listing.rows);
+    arena_init(&listing.texts, SIZE_MAX);
+    done = groups_each(cli, keep_one, &listing);
+    struct listed *rows = (void *)listing.rows.data;
+    const size_t count = listing.rows.size / sizeof(*rows);
+
+    if (count > 0) {
+        qsort(rows, count, sizeof(*rows), compare_listed);
+    }
+    for (size_t i = 0; i < count; i++) {
+        list_one(&listing, &rows[i].group, rows[i].node_id);
+    }
+    buffer_deinit(&listing.rows);
+    arena_deinit(&listing.texts);
     cli_rows_end(cli, &listing.table, done);
     return done && complete ? EXIT_DONE : EXIT_FAILED;
 }

@@ -85,6 +85,10 @@ class GroupCommands:
         expect('results', [('g0', None), ('missing', 'GROUP_ID_NOT_FOUND')],
                [(row['name'], row['error']) for row in result['groups']])
 
+    def groups_are_sorted(self):
+        names = [row['name'] for row in json.loads(self.call('group', 'ls').stdout)['groups']]
+        expect('names', sorted(f'g{number}' for number in range(GROUPS)), names)
+
     def errors_name_the_item(self):
         expect_in('error', 'group missing', self.call('group', 'describe', 'g1', 'missing', code=1).stderr)
         expect_in('error', 'group missing', self.call('group', 'delete', 'missing', '--yes', code=1).stderr)
@@ -125,7 +129,7 @@ def run(suite):
         try:
             commands.start()
             for test in (commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
-                         commands.errors_name_the_item, commands.refused_seek_has_no_result,
+                         commands.groups_are_sorted, commands.errors_name_the_item, commands.refused_seek_has_no_result,
                          commands.delete_prints_json, commands.settings_come_from_a_node,
                          commands.missing_coordinator_fails):
                 suite.test(test.__name__, test)
