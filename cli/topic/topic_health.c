@@ -100,23 +100,27 @@ const struct eligible_ids *topic_health_eligible(const struct topic_health *heal
 static int32_t count_under(const struct metadata_response_topics *topic, int32_t minimum,
                            const struct list_partition_reassignments_response *moves)
 {
+    const uint32_t count = (uint32_t)topic->partitions_count;
+    int32_t *adding = memory_alloc_zero((size_t)count + 1, sizeof(*adding)); /* by partition index */
     int32_t under = 0;
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const struct metadata_response_topics_partitions *partition = &topic->partitions[i];
-        int32_t settled = partition->replica_nodes_count;
+    for (int32_t t = 0; moves != NULL && t < moves->topics_count; t++) {
+        const struct list_partition_reassignments_response_topics *moving = &moves->topics[t];
 
-        for (int32_t t = 0; moves != NULL && t < moves->topics_count; t++) {
-            const struct list_partition_reassignments_response_topics *moving = &moves->topics[t];
-
-            for (int32_t p = 0; p < moving->partitions_count && string_equal(moving->name, topic->name); p++) {
-                if (moving->partitions[p].partition_index == partition->partition_index) {
-                    settled -= moving->partitions[p].adding_replicas_count;
-                }
+        for (int32_t p = 0; p < moving->partitions_count && string_equal(moving->name, topic->name); p++) {
+            if ((uint32_t)moving->partitions[p].partition_index < count) {
+                adding[moving->partitions[p].partition_index] = moving->partitions[p].adding_replicas_count;
             }
         }
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        const struct metadata_response_topics_partitions *partition = &topic->partitions[i];
+        const uint32_t index = (uint32_t)partition->partition_index;
+        const int32_t settled = partition->replica_nodes_count - (index < count ? adding[index] : 0);
+
         under += partition->isr_nodes_count < (minimum < settled ? minimum : settled);
     }
+    memory_free(adding);
     return under;
 }
 
