@@ -253,6 +253,28 @@ static void forgotten_partitions_are_not_told(void **state)
     (void)only(fixture, 6);
 }
 
+/* Each subscription numbers its responses from 1. A partition that was in the first response of an earlier one must
+ * not be taken to be in the first response of this one: its records would be dropped, and never be reported again. */
+static void a_new_subscription_reports_what_an_earlier_one_has_reported(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    produce(fixture, 5);
+    assert_true(answered(fixture));
+    name(fixture, 5, 1);
+    fixture->request.min_bytes = 2; /* such a fetch ends the subscription */
+    send_fetch(fixture);
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+
+    fixture->request.min_bytes = 1;
+    send_fetch(fixture);
+    produce(fixture, 5);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 5)->high_watermark, 2);
+}
+
 /* What the owning loops have reported meanwhile is about another offset. */
 static void a_seek_makes_reports_void(void **state)
 {
@@ -453,6 +475,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(by_topic_id_too, setup, teardown),
         cmocka_unit_test_setup_teardown(what_is_not_named_again_comes_again, setup, teardown),
         cmocka_unit_test_setup_teardown(forgotten_partitions_are_not_told, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_new_subscription_reports_what_an_earlier_one_has_reported, setup, teardown),
         cmocka_unit_test_setup_teardown(a_seek_makes_reports_void, setup, teardown),
         cmocka_unit_test_setup_teardown(an_error_is_told_once, setup, teardown),
         cmocka_unit_test_setup_teardown(an_error_is_repeated_after_max_wait, setup, teardown),
