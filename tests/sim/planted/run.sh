@@ -11,8 +11,9 @@
 # only what a patch touches. Nothing else is written to.
 #
 # A patch begins with a line `Breaks: ...` and may say `Runs: ...`: arguments of millrace-sim in place of the default
-# workload; `quorum`, for what only the small world of the quorum's unit tests brings about; or the name of a unit test
-# whose scripts do. Programs that a bug sends round in circles end after some time, which counts as caught.
+# workload; `quorum`, for what only the small world of the quorum's unit tests brings about; the name of a unit test
+# whose scripts do; or `scenarios`, for what only a scenario does. Programs that a bug sends round in circles end after
+# some time, which counts as caught.
 set -u
 cd "$(dirname "$0")/../../.." || exit 1
 root=$(pwd)
@@ -165,6 +166,8 @@ try() {
     fi
     if [ "$runs" = quorum ]; then
         result=$(search_quorum)
+    elif [ "$runs" = scenarios ]; then
+        false
     elif [ "${runs#test_}" != "$runs" ]; then
         result=$(search_scripts "$runs")
     else
@@ -179,7 +182,7 @@ try() {
         caught=false
     fi
     if ! $caught && differing=$(scenarios_differing) && [ -n "$differing" ]; then
-        result="caught by a scenario, and by none of $seeds_max seeds; scenarios that differ:$differing"
+        result="caught by no seed, but by the scenarios$differing"
         caught=true
     fi
     echo "$name  $result"
