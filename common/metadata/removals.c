@@ -147,6 +147,13 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
            topic_image_partition(topic, partition, &row) && !ids_have(row.replicas, row.replica_count, node);
 }
 
+bool image_replica_was_ever_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node)
+{
+    const struct removal_image key = {.topic_id = topic_id, .partition = partition, .node = node};
+
+    return ordered_find(&image->removals.by_key, &key) != NULL;
+}
+
 bool image_has_removals(const struct image *image)
 {
     return removals_count(&image->removals) > 0;

@@ -162,6 +162,15 @@ static void reconcile_tell_place(const struct reconciler *reconciler, struct uui
     }
 }
 
+/* Whether this node has had a log of the partition: one that a reassignment removed, or one that was missing at the
+ * start. */
+static bool reconcile_had_log(const struct reconciler *reconciler, struct uuid topic_id, int32_t partition,
+                              const struct directory_place *place)
+{
+    return place->known_end > 0 ||
+           image_replica_was_ever_removed(reconciler->options.after, topic_id, partition, reconciler->options.node_id);
+}
+
 static void reconcile_partition(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition)
 {
     const struct uuid topic_id = topic_image_id(topic);
@@ -195,6 +204,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
             reconcile_config(reconciler, topic);
         }
         action = reconcile_add(reconciler, REPLICA_OPEN, topic_id, partition, loop);
+        action->successor = !place->exists && reconcile_had_log(reconciler, topic_id, partition, place);
         action->topic = reconciler->topic_name;
         action->config = reconciler->config;
         action->log = reconciler->log;

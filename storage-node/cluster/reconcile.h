@@ -29,6 +29,7 @@ struct replica_action {
     const struct topic_config *config;  /* OPEN, CONFIGURE */
     const struct log_config *log;
     const struct directory_place *place; /* OPEN */
+    bool successor;                     /* OPEN: a new log, where this node has had one of the partition before */
     bool remove;                        /* CLOSE: the files go too */
 };
 

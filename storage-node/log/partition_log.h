@@ -50,7 +50,10 @@ struct partition_log_options {
     bool kept;                /* else: what was written is there, durable or not; only the writing process has died */
     bool taken;               /* a directory that does not say whose it is, empty or not, is somebody else's: EXISTS */
     bool fresh;               /* nothing of this name is on the disk: the call makes and reads nothing */
-    int64_t now_ms;           /* wall clock */
+    /* The checkpoints on the disk may describe an earlier log of this partition, which was deleted. The open creates
+     * the directory and marks it, so that no recovery applies that log's recovery point to this one. Not `fresh`. */
+    bool successor;
+    int64_t now_ms; /* wall clock */
     /* What the log journal says of the log, if it was stopped `clean` or is `kept`; NULL: nothing. Borrowed for
      * the call. */
     const struct log_journal_entry *producers;

@@ -98,6 +98,7 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
         .kept = action->place->kept,
         .producers = action->place->producers,
         .fresh = caught_up && !action->place->exists,
+        .successor = action->successor,
     };
     const struct directory_place *place = action->place;
     struct partition *partition = replica_set_open(&shard->replicas, &options);

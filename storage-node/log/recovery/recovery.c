@@ -638,7 +638,12 @@ static enum status recovery_run(struct recovery *recovery)
     if (status == STATUS_OK) {
         status = recovery_settle(recovery);
     }
-    return status == STATUS_OK && recovery->cutting ? log_end_cut(log) : status;
+    if (status == STATUS_OK && recovery->options->successor) {
+        /* To the checkpoints, this log is the earlier one truncated to its start. */
+        log->cut.checkpointed_end = INT64_MAX;
+        status = log_make(log);
+    }
+    return status == STATUS_OK && (recovery->cutting || recovery->options->successor) ? log_end_cut(log) : status;
 }
 
 enum status partition_log_open(struct disk *disk, const struct partition_log_options *options,

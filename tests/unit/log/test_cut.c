@@ -25,14 +25,13 @@ static void cut_below_the_recovery_point(struct world *world)
     world_fill(world, 30, 50);
 }
 
-static void what_takes_the_place_of_checkpointed_records_is_looked_at(void **state)
+/* Damages a batch below the checkpointed recovery point of 40, and expects the next recovery to find it. */
+static void expect_damage_to_be_found(struct world *world)
 {
-    struct world *world = *state;
     struct buffer *segment = NULL;
     char name[64];
     int64_t offset = 12;
 
-    cut_below_the_recovery_point(world);
     assert_true(is_marked(world));
     world_close(world);
     for (; segment == NULL; offset++) {
@@ -45,6 +44,24 @@ static void what_takes_the_place_of_checkpointed_records_is_looked_at(void **sta
     assert_true(partition_log_end_offset(world->log) < 40);
     assert_true(partition_log_end_offset(world->log) >= offset - 1);
     assert_true(is_marked(world));
+}
+
+static void what_takes_the_place_of_checkpointed_records_is_looked_at(void **state)
+{
+    cut_below_the_recovery_point(*state);
+    expect_damage_to_be_found(*state);
+}
+
+static void a_returned_replica_ignores_the_recovery_point_of_the_deleted_one(void **state)
+{
+    struct world *world = *state;
+
+    world->config = world_config(400);
+    world->successor = true;
+    world_open(world, false);
+    world_fill(world, 40, 50);
+    world->recovery_point = 40;
+    expect_damage_to_be_found(world);
 }
 
 static void a_checkpoint_that_was_begun_since_makes_it_good(void **state)
@@ -224,6 +241,7 @@ int test_cut(void)
 #define CUT(name) cmocka_unit_test_setup_teardown(name, world_setup, world_teardown)
     const struct CMUnitTest tests[] = {
         CUT(what_takes_the_place_of_checkpointed_records_is_looked_at),
+        CUT(a_returned_replica_ignores_the_recovery_point_of_the_deleted_one),
         CUT(a_checkpoint_that_was_begun_since_makes_it_good),
         CUT(above_the_recovery_point_no_mark_is_left),
         CUT(a_worker_cuts_what_its_loop_has_let_go_of),

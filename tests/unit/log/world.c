@@ -135,11 +135,13 @@ static enum status world_open_from(struct world *world, bool clean, struct log_j
                                                   .clean = clean,
                                                   .kept = world->kept,
                                                   .fresh = world->fresh,
+                                                  .successor = world->successor,
                                                   .producers = world->producers,
                                                   .now_ms = world->wall_ms};
     const enum status status = partition_log_open(&world->faults.disk, &options, &world->log);
 
     world->fresh = false;
+    world->successor = false;
     world->kept = false;
     world->producers = NULL;
     log_journal_destroy(journal);

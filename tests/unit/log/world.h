@@ -52,6 +52,7 @@ struct world {
     int64_t recovery_point; /* for the next open, as the owner's checkpoints would have them */
     int64_t log_start;
     bool kept;  /* the next open is after a killed process: the cache is there */
+    bool successor; /* of the next open */
     const struct log_journal_entry *producers; /* of the next open */
     bool fresh; /* the next open is of a partition that nothing lies on the disk of */
     struct disk_pace *pace; /* of logs that are opened from now on; NULL: they write themselves */
