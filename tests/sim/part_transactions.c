@@ -7,6 +7,8 @@
 #include "tests/sim/transaction_admin.h"
 #include "tests/sim/transactor.h"
 
+#include <stdlib.h>
+
 #define TRANSACTORS 2
 #define TIMEOUT_LONG_MS 4000
 #define TIMEOUT_SHORT_MS 1500
@@ -36,6 +38,8 @@ struct transactions_part {
     struct transaction_admin admin;
     uint64_t committed_before_expiry;
     int64_t era; /* the highest so far: a deposed controller may show an older one */
+    struct uuid offsets_topic; /* as last seen on an active controller */
+    int32_t offsets_partitions;
 };
 
 static bool one_in(const struct scene *scene, uint64_t count)
@@ -102,6 +106,33 @@ static int64_t transactions_era(void *context)
     return settled && era == part->era ? era : -1;
 }
 
+/* Compares the replicas' own roles, because there may be no active controller to ask. */
+static bool transactions_deposed(void *context, const char *host)
+{
+    const struct scene *scene = context;
+    struct transactions_part *part = scene_state(scene, "transactions");
+    const struct image *image = peek_image(scene->cluster);
+    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, STRING("__consumer_offsets")) : NULL;
+    const int32_t asked = CLUSTER_NODE_ID_FIRST + (int32_t)strtol(host + strlen("node-"), NULL, 10) - 1;
+
+    if (topic != NULL) {
+        part->offsets_topic = topic_image_id(topic);
+        part->offsets_partitions = topic_image_partition_count(topic);
+    }
+    for (int32_t i = 0; i < part->offsets_partitions; i++) {
+        const struct partition *own = peek_replica(scene->cluster, asked, part->offsets_topic, i);
+
+        for (int32_t id = CLUSTER_NODE_ID_FIRST; id < CLUSTER_NODE_ID_FIRST + (int32_t)scene->shape.nodes; id++) {
+            const struct partition *other = peek_replica(scene->cluster, id, part->offsets_topic, i);
+
+            if (own != NULL && own->role.leader && other != NULL && other->role.leader_epoch > own->role.leader_epoch) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* In every third seed the producers share a transactional id and fence each other. */
 static void transactions_open(struct scene *scene, void *state)
 {
@@ -113,6 +144,7 @@ static void transactions_open(struct scene *scene, void *state)
     part->transfers.ended = transactions_ended;
     part->transfers.ended_context = scene;
     part->transfers.era = transactions_era;
+    part->transfers.deposed = transactions_deposed;
     part->transfers.shared_id = scene->seed % 3 == 0;
     for (unsigned i = 0; i < TRANSACTORS; i++) {
         const struct transactor_options mine = {.transfers = &part->transfers,

@@ -59,6 +59,7 @@ struct transactor_run {
     uint64_t asked_ns;
     bool invalid;        /* the present request must be refused */
     bool outdone;        /* somebody had begun after this one when the present request was sent */
+    bool misled;         /* the present OffsetFetch went to a deposed coordinator */
     int64_t producer_id; /* -1: none yet */
     int16_t producer_epoch;
     uint64_t granted_ns; /* when it got the producer id */
