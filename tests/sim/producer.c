@@ -258,6 +258,17 @@ static void produce_done(struct rpc_call *call)
     agent_wake(&run->agent);
 }
 
+/* Some requests do not wait for the sync, and half of those not even for the write. */
+static int32_t produce_timeout_ms(struct env *env)
+{
+    const uint64_t draw = env_random(env);
+
+    if (draw % 16 != 0) {
+        return AGENT_TIMEOUT_MS;
+    }
+    return draw % 32 == 0 ? 0 : (int32_t)(draw / 32 % IMPATIENT_MS);
+}
+
 static bool flight_send(struct flight *flight, struct rpc_client *rpc)
 {
     struct lane *lane = flight->lane;
@@ -276,10 +287,7 @@ static bool flight_send(struct flight *flight, struct rpc_client *rpc)
     topic.partition_data_count = 1;
     request.transactional_id = (struct string){NULL, 0};
     request.acks = -1;
-    /* Some do not wait for a sync. */
-    request.timeout_ms = env_random(lane->run->agent.env) % 16 == 0
-                             ? (int32_t)(env_random(lane->run->agent.env) % IMPATIENT_MS)
-                             : AGENT_TIMEOUT_MS;
+    request.timeout_ms = produce_timeout_ms(lane->run->agent.env);
     request.topic_data = &topic;
     request.topic_data_count = 1;
     rpc_call_init(&flight->call, produce_done, flight);
