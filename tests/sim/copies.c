@@ -655,10 +655,13 @@ const struct copies_counts *copies_counts_get(const struct copies *copies)
 void copies_replaced(struct copies *copies, unsigned node)
 {
     const struct node *running = cluster_node_running(copies->cluster, node);
+    const int64_t registration = copies_registration(copies, node);
 
-    copies->replaced[node] = copies_registration(copies, node);
-    /* No controller may be active, as when one loses power in the same moment. */
-    if (copies->replaced[node] == 0 && running != NULL && running->ready) {
+    /* No controller may be active, as when one loses power in the same moment. If the node has not registered either,
+     * the registration that its previous loss recorded still stands. */
+    if (registration != 0) {
+        copies->replaced[node] = registration;
+    } else if (running != NULL && running->ready) {
         copies->replaced[node] = controller_link_broker_epoch(running->service.link);
     }
     copies_discover(copies);
