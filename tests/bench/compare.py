@@ -21,8 +21,10 @@ import run
 
 # Bounds the disk space of a run. Kafka applies it only if log.retention.check.interval.ms is short.
 RETENTION = [f"segment.bytes={64 << 20}", f"retention.bytes={64 << 20}", "file.delete.delay.ms=0"]
-# Lets the JVM compile its hot paths, and retention begin, before the first counted run.
-FIRST_WARMUP_S = 10
+# Seconds of each workload before the first counted run. Retention has to begin, and three JVMs that share two cores
+# with the load take minutes to compile their hot paths.
+MILLRACE_WARMUP_S = 10
+KAFKA_WARMUP_S = 150
 METRICS = ("cpu_s_per_gb", "mb_per_s")
 
 
@@ -49,6 +51,7 @@ class Cluster:
     name: str
     bootstrap: str
     pids: list
+    warmup_s: int
     unsynced: list  # topic configs with which a write is acknowledged from the page cache
     synced: list  # topic configs with which a write is acknowledged after it is synced
 
@@ -59,8 +62,8 @@ def start_millrace(stack, name, options, build):
     bench = run.Bench(argparse.Namespace(loops=options.loops, scratch=scratch, build=build))
     stack.callback(shutil.rmtree, scratch, ignore_errors=True)
     fleet = stack.enter_context(replicas.Fleet(bench))
-    return Cluster(name, fleet.bootstrap, [process.pid for process in fleet.processes], ["durability=memory"],
-                   ["durability=fsync"])
+    return Cluster(name, fleet.bootstrap, [process.pid for process in fleet.processes], MILLRACE_WARMUP_S,
+                   ["durability=memory"], ["durability=fsync"])
 
 
 def load(bench, cluster, name, mode, more, attempts=1):
@@ -90,7 +93,7 @@ def measure(bench, clusters, name):
     for cluster in clusters:
         if workload.mode == "fetch":
             load(bench, cluster, name, "fill", ["--bytes", str(run.FILL // 4)], attempts=3)
-        once(cluster, FIRST_WARMUP_S, 1, attempts=3)
+        once(cluster, cluster.warmup_s, 1, attempts=3)
     pairs = []
     for pair in range(bench.options.pairs):
         order = clusters if pair % 2 == 0 else clusters[::-1]
@@ -139,7 +142,7 @@ def main():
         bench = run.Bench(options)
         stack.callback(shutil.rmtree, bench.scratch, ignore_errors=True)
         if options.kafka:
-            baseline = Cluster("kafka", options.kafka, options.pid, [], ["flush.messages=1"])
+            baseline = Cluster("kafka", options.kafka, options.pid, KAFKA_WARMUP_S, [], ["flush.messages=1"])
         else:
             baseline = start_millrace(stack, "baseline", options, options.baseline_build)
         clusters = [baseline, start_millrace(stack, "millrace", options, options.build)]
