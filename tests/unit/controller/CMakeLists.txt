@@ -3,7 +3,7 @@ millrace_test(test_controller_cluster SOURCES test_cluster.c support.c LINK cont
 millrace_test(test_controller_parts SOURCES test_parts.c support.c LINK controller runtime)
 millrace_test(test_controller_large SOURCES test_large.c support.c LINK controller runtime)
 foreach(test controller controller_cluster controller_parts controller_large)
-    target_link_options(test_${test} PRIVATE LINKER:--wrap=clock_gettime,--wrap=workers_submit)
+    target_link_options(test_${test} PRIVATE LINKER:--wrap=clock_gettime,--wrap=uv_hrtime,--wrap=workers_submit)
     # They probe for free ports in the same range.
     set_tests_properties(test_${test} PROPERTIES RESOURCE_LOCK controller_ports)
 endforeach()

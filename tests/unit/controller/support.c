@@ -38,6 +38,17 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *now)
     return 0;
 }
 
+uint64_t __wrap_uv_hrtime(void);
+
+/* libuv is a shared library, so its own call of clock_gettime is not wrapped. */
+uint64_t __wrap_uv_hrtime(void)
+{
+    struct timespec now;
+
+    __wrap_clock_gettime(CLOCK_MONOTONIC, &now);
+    return (uint64_t)now.tv_sec * NS_PER_SECOND + (uint64_t)now.tv_nsec;
+}
+
 void clock_advance(uint64_t ns)
 {
     monotonic_ns += ns;

@@ -1,7 +1,7 @@
 /* Controllers on the real runtime, all on one loop, with directories that vanish and ports that the system chose; and a
  * client that asks them one thing at a time.
  *
- * The monotonic clock is the test's own (the linker wraps clock_gettime). It advances in cluster_run_for, and only when
+ * The monotonic clock is the test's own (the linker wraps its functions). It advances in cluster_run_for, and only when
  * the loop and its workers are idle, so a busy machine or a slow disk cannot cause an election or end a session. */
 #ifndef TESTS_CONTROLLER_SUPPORT_H
 #define TESTS_CONTROLLER_SUPPORT_H
