@@ -61,7 +61,7 @@ struct isr_member {
 /* The outcome of an ISR proposal that is not known to be committed. */
 enum isr_result {
     ISR_REFUSED,  /* this proposal will never be committed */
-    ISR_UNCHANGED, /* the controller confirms the ISR that the leader knows, which settles earlier proposals too */
+    ISR_UNCHANGED, /* an earlier release's controller confirms the known ISR without a new partition epoch */
     ISR_UNKNOWN   /* the proposal may have been committed, for example if no response arrived */
 };
 

@@ -119,7 +119,7 @@ static void the_response_says_whether_replicas_outside_the_isr_are_eligible(void
     assert_true(ask(fixture, &wish).has_eligible_leaders);
 }
 
-static void a_wish_for_what_is_changes_nothing(void **state)
+static void proposing_the_current_isr_invalidates_a_delayed_proposal(void **state)
 {
     struct fixture *fixture = *state;
     struct wish wish;
@@ -128,9 +128,13 @@ static void a_wish_for_what_is_changes_nothing(void **state)
     prepare(fixture, &wish);
     row = ask(fixture, &wish);
     assert_int_equal(row.error_code, ERROR_NONE);
-    assert_int_equal(row.partition_epoch, 0);
+    assert_int_equal(row.partition_epoch, 1);
     assert_int_equal(row.isr_count, 3);
-    assert_int_equal(fixture->records.count, 0);
+    commit(fixture);
+    assert_int_equal(partition_of(fixture, "a", 0).isr_count, 3);
+    assert_int_equal(partition_of(fixture, "a", 0).leader_epoch, 0);
+    wish.partition.new_isr_with_epochs_count = 2;
+    assert_int_equal(error_of(fixture, &wish), ERROR_INVALID_UPDATE_VERSION);
 }
 
 static void version_2_names_ids_alone(void **state)
@@ -564,7 +568,7 @@ int run_partition_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_shrinks_and_grows_its_isr, fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(a_wish_for_what_is_changes_nothing, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(proposing_the_current_isr_invalidates_a_delayed_proposal, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_response_says_whether_replicas_outside_the_isr_are_eligible, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(version_2_names_ids_alone, fixture_setup, fixture_teardown),
