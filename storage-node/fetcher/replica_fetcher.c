@@ -81,7 +81,7 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
     } else if (was == RPC_CHANNEL_CONNECTING) {
         fetcher_connect_failed(fetcher, why);
     }
-    fetcher->has_orphans = false;
+    memset(fetcher->orphans, 0, sizeof(fetcher->orphans));
     fetcher->must_reconnect = false;
     fetcher->session_id = 0;
     fetcher->session_epoch = 0;
@@ -436,9 +436,15 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     return fetcher;
 }
 
+static size_t orphan_bit(const struct partition *partition)
+{
+    return topic_partition_hash(partition->topic->id, partition->index) % FETCHER_ORPHAN_BITS;
+}
+
 void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fetch_state *follow)
 {
     const uint16_t directory = follow->partition->directory;
+    const size_t bit = orphan_bit(follow->partition);
     struct replica_fetcher *fetcher = NULL;
 
     LIST_EACH(link, &fetchers->fetchers)
@@ -452,7 +458,7 @@ void fetcher_join(struct replica_fetchers *fetchers, int32_t node_id, struct fet
     follow->fetcher = fetcher != NULL ? fetcher : fetcher_create(fetchers, node_id, directory);
     /* The partition may have left this fetcher with a fetch pending. The leader's response to that old fetch would be
      * taken for the response to the next one, so the connection must be replaced. */
-    follow->fetcher->must_reconnect |= follow->fetcher->has_orphans && follow->orphaned;
+    follow->fetcher->must_reconnect |= ((follow->fetcher->orphans[bit / 64] >> (bit % 64)) & 1) != 0;
     list_remove(&follow->link);
     list_append(&follow->fetcher->others, &follow->link);
     fetcher_update(follow->fetcher);
@@ -471,8 +477,9 @@ void fetcher_leave(struct fetch_state *follow)
         buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
     }
     if (follow->state == FETCH_STATE_REQUESTED) {
-        fetcher->has_orphans = true;
-        follow->orphaned = true;
+        const size_t bit = orphan_bit(follow->partition);
+
+        fetcher->orphans[bit / 64] |= UINT64_C(1) << (bit % 64);
     }
     follow->fetcher = NULL;
     list_remove(&follow->link);

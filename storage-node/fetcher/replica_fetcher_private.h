@@ -10,6 +10,8 @@
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/replica/replica_purge.h"
 
+#define FETCHER_ORPHAN_BITS 4096
+
 struct fetch_response_responses_partitions;
 
 enum fetch_state_phase {
@@ -44,7 +46,6 @@ struct fetch_state {
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;
     bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
-    bool orphaned;            /* the partition has left a fetcher while a response was pending */
 };
 
 /* The connection to one leader node, for the partitions of one local log directory. A partition that moves to another
@@ -57,7 +58,9 @@ struct replica_fetcher {
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
-    bool has_orphans;         /* responses may be pending for partitions that have left this fetcher */
+    /* A hash bit for each partition that left with a response pending. It is kept here because the replica may be
+     * deleted and created again before the response arrives. A collision only costs a reconnect. */
+    uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
     bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */

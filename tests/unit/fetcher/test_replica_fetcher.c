@@ -716,6 +716,26 @@ static void a_deleted_partition_is_not_followed(void **state)
     assert_true(replica_fetchers_idle(leader.fetchers));
 }
 
+/* The response to the deleted replica's fetch would start at offset 5, and leave a gap in the new, empty log. */
+static void a_replica_that_is_created_again_does_not_get_the_response_for_the_deleted_one(void **state)
+{
+    const struct partition_role role = role_under(LEADER_ID, EPOCH);
+    struct fixture *fixture = *state;
+    bool gone = false;
+
+    tell_five();
+    open_partition(fixture, 2, false, 1); /* keeps the connection open */
+    partition_set_role(partition_of(fixture, 2), &role);
+    replica_fetchers_on_role_change(leader.fetchers, partition_of(fixture, 2));
+    leader.stream->gone = &gone;
+    replica_set_close(&fixture->set, follower(), true);
+    world_run(&fixture->world);
+    assert_false(gone);
+    open_partition(fixture, 1, false, 1);
+    follow_under(LEADER_ID, EPOCH);
+    assert_true(gone);
+}
+
 int main(void)
 {
 #define FOLLOWS(name) cmocka_unit_test_setup_teardown(name, setup_follower, teardown_follower)
@@ -753,6 +773,7 @@ int main(void)
         FOLLOWS(a_throttle_names_replicas),
         FOLLOWS(a_follower_below_the_leaders_purged_end_copies_from_scratch),
         FOLLOWS(a_deleted_partition_is_not_followed),
+        FOLLOWS(a_replica_that_is_created_again_does_not_get_the_response_for_the_deleted_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
