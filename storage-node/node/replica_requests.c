@@ -137,6 +137,7 @@ struct replica_report {
     int32_t partition;
     uint16_t directory;
     uint16_t source; /* of a move */
+    int64_t known_end; /* of a loss: the end offset that the log should have had */
     bool lost;  /* the replica has lost records */
     bool moved; /* the replica has just moved to `directory` */
     bool twice; /* after a move, the old copy may still be in `source` */
@@ -186,12 +187,35 @@ static void node_replica_reported(struct env_message *message)
     }
 }
 
+/* While the node replayed the metadata, a reassignment may have removed the replica and added it again. The new log may
+ * have caught up and become the only one in sync; reporting the old loss would then take the partition offline. */
+static void shard_confirm_loss(struct env_message *message)
+{
+    struct replica_report *report = CONTAINER_OF(message, struct replica_report, message);
+    const struct partition *partition = replica_set_find(&report->shard->replicas, report->topic_id, report->partition);
+
+    if (partition != NULL && partition->state == PARTITION_ONLINE &&
+        partition_log_end_offset(partition->log) >= report->known_end) {
+        memory_free(report);
+        return;
+    }
+    report->message.deliver = node_replica_reported;
+    env_post(report->node->env, &report->message);
+}
+
 void node_tell_losses(struct node *node)
 {
     struct list *link;
 
     while ((link = list_take_first(&node->losses)) != NULL) {
-        node_report_replica(LIST_ENTRY(link, struct replica_report, link));
+        struct replica_report *report = LIST_ENTRY(link, struct replica_report, link);
+
+        if (report->lost && !node->stop_round_started) {
+            report->message.deliver = shard_confirm_loss;
+            env_post(report->shard->env, &report->message);
+        } else {
+            node_report_replica(report);
+        }
     }
 }
 
@@ -201,6 +225,7 @@ static void shard_report(struct shard *shard, const struct partition *partition,
 
     *report = what;
     report->node = node_of_shard(shard);
+    report->shard = shard;
     report->topic_id = partition->topic->id;
     report->partition = partition->index;
     report->directory = partition->directory;
@@ -211,7 +236,7 @@ static void shard_report(struct shard *shard, const struct partition *partition,
 
 void shard_records_lost(void *context, struct partition *partition)
 {
-    shard_report(context, partition, (struct replica_report){.lost = true});
+    shard_report(context, partition, (struct replica_report){.lost = true, .known_end = partition->high_watermark});
 }
 
 void shard_tell_place(struct shard *shard, const struct partition *partition)

@@ -119,7 +119,7 @@ static void the_response_says_whether_replicas_outside_the_isr_are_eligible(void
     assert_true(ask(fixture, &wish).has_eligible_leaders);
 }
 
-static void proposing_the_current_isr_invalidates_a_delayed_proposal(void **state)
+static void an_unchanged_isr_gets_a_new_partition_epoch(void **state)
 {
     struct fixture *fixture = *state;
     struct wish wish;
@@ -568,7 +568,7 @@ int run_partition_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_shrinks_and_grows_its_isr, fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(proposing_the_current_isr_invalidates_a_delayed_proposal, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_unchanged_isr_gets_a_new_partition_epoch, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_response_says_whether_replicas_outside_the_isr_are_eligible, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(version_2_names_ids_alone, fixture_setup, fixture_teardown),
