@@ -15,7 +15,7 @@ static bool is_orphan(const struct orphans *orphans, struct uuid topic_id, int32
     for (int16_t i = 0; orphan && i < row->replica_count; i++) {
         const struct partition *replica = peek_replica(cluster, row->replicas[i], topic_id, index);
 
-        orphan = replica == NULL || partition_log_end_offset(replica->log) == 0;
+        orphan = replica == NULL || replica->high_watermark == 0;
     }
     return orphan;
 }

@@ -3,7 +3,7 @@
  * A disk is replaced only while every partition has two other replicas in sync. But until the node's session expires,
  * the controllers may make it the leader of a new partition, and the other replicas may drop out. When the node
  * registers with its new disk, no replica is eligible. The controllers cannot know that nothing was written, so by
- * design the partition waits for an unclean election. This operator orders it, only if all replicas are empty. */
+ * design the partition waits for an unclean election. This operator orders it, only if nothing was committed. */
 #ifndef SIM_ORPHANS_H
 #define SIM_ORPHANS_H
 
