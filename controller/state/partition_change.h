@@ -51,6 +51,7 @@ struct partition_next {
     struct uuid directories[METADATA_REPLICAS_MAX]; /* zero: unassigned */
     bool unclean;    /* the leader may lack acknowledged records */
     bool new_leader; /* the leader epoch increases: the leader has changed, or a replica was removed */
+    bool new_epoch;  /* the partition epoch increases even if nothing else changes */
 };
 
 /* Initializes `next` with the current state. The caller then edits replicas, adding, removing, directories and the

@@ -107,14 +107,10 @@ static void alter_one(const struct alteration *alteration, const struct topic_im
     next.isr_count = (int16_t)proposal.count;
     memcpy(next.isr, proposal.ids, (size_t)proposal.count * sizeof(next.isr[0]));
     partition_change(&partition, &rules, &next);
-    if (!partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next)) {
-        /* A leader proposes the current ISR to settle a proposal that got no response. That one may still arrive, and
-         * add a replica for which the leader no longer waits. The new partition epoch invalidates it. */
-        struct partition_change_record *record = record_list_add(decision->records, METADATA_PARTITION_CHANGE_RECORD);
-
-        record->topic_id = topic_image_id(topic);
-        record->partition_id = wanted->partition_index;
-    }
+    /* A leader proposes the current ISR to settle a proposal that got no response. That one may still arrive, and add
+     * a replica for which the leader no longer waits. The new partition epoch invalidates it. */
+    next.new_epoch = true;
+    partition_change_add(decision, topic_image_id(topic), wanted->partition_index, &partition, &next);
     row->partition_epoch = partition.partition_epoch + 1;
     if (next.leader != partition.leader) {
         /* The completed reassignment has removed the sender's replica; it learns the new leader from the metadata. */
