@@ -128,18 +128,24 @@ size_t removals_write(const struct removals *removals, size_t first, struct aren
     return at;
 }
 
+static const struct removal_item *removal_find(const struct image *image, struct uuid topic_id, int32_t partition,
+                                               int32_t node)
+{
+    const struct removal_image key = {.topic_id = topic_id, .partition = partition, .node = node};
+
+    return ordered_find(&image->removals.by_key, &key);
+}
+
 bool image_topic_was_deleted(const struct image *image, struct uuid topic_id)
 {
-    const struct removal_image key = {.topic_id = topic_id, .partition = REMOVAL_OF_TOPIC, .node = REMOVAL_OF_TOPIC};
-
-    return ordered_find(&image->removals.by_key, &key) != NULL && image_topic_by_id(image, topic_id) == NULL;
+    return removal_find(image, topic_id, REMOVAL_OF_TOPIC, REMOVAL_OF_TOPIC) != NULL &&
+           image_topic_by_id(image, topic_id) == NULL;
 }
 
 bool image_replica_was_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node,
                                int32_t log_epoch)
 {
-    const struct removal_image key = {.topic_id = topic_id, .partition = partition, .node = node};
-    const struct removal_item *item = ordered_find(&image->removals.by_key, &key);
+    const struct removal_item *item = removal_find(image, topic_id, partition, node);
     const struct topic_image *topic = image_topic_by_id(image, topic_id);
     struct partition_image row;
 
@@ -149,9 +155,7 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
 
 bool image_replica_was_ever_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node)
 {
-    const struct removal_image key = {.topic_id = topic_id, .partition = partition, .node = node};
-
-    return ordered_find(&image->removals.by_key, &key) != NULL;
+    return removal_find(image, topic_id, partition, node) != NULL;
 }
 
 bool image_has_removals(const struct image *image)
