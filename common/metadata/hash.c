@@ -3,6 +3,8 @@
 #include "common/metadata/parts.h"
 
 #include "common/base/hash.h"
+#include "common/metadata/quotas.h"
+#include "common/metadata/tokens.h"
 
 static void mix(uint64_t *hash, uint64_t value)
 {
@@ -107,6 +109,40 @@ static void mix_credential(uint64_t *hash, const struct credential_image *creden
     mix_bytes(hash, credential->server_key.data, credential->server_key.size);
 }
 
+static void mix_acl(uint64_t *hash, const struct stored_acl *stored)
+{
+    const struct acl *acl = &stored->acl;
+    const int8_t numbers[] = {acl->resource_type, acl->pattern_type, acl->operation, acl->permission};
+
+    mix_bytes(hash, stored->id.data, sizeof(stored->id.data));
+    mix_bytes(hash, numbers, sizeof(numbers));
+    mix_string(hash, acl->name);
+    mix_string(hash, acl->principal);
+    mix_string(hash, acl->host);
+}
+
+static void mix_quota(uint64_t *hash, const struct quota_image *quota)
+{
+    for (int i = 0; i < QUOTA_ENTITY_TYPES; i++) {
+        mix(hash, quota->entity.components[i].match);
+        mix_string(hash, quota->entity.components[i].name);
+    }
+    mix_bytes(hash, quota->values, sizeof(quota->values));
+}
+
+static void mix_token(uint64_t *hash, const struct delegation_token_record *token)
+{
+    mix_string(hash, token->token_id);
+    mix_string(hash, token->owner);
+    mix_string(hash, token->requester);
+    mix(hash, (uint64_t)token->issue_timestamp);
+    mix(hash, (uint64_t)token->max_timestamp);
+    mix(hash, (uint64_t)token->expiration_timestamp);
+    for (int32_t i = 0; i < token->renewers_count; i++) {
+        mix_string(hash, token->renewers[i]);
+    }
+}
+
 uint64_t image_hash(const struct image *image)
 {
     uint64_t hash = 0;
@@ -139,6 +175,15 @@ uint64_t image_hash(const struct image *image)
     }
     for (size_t i = 0; i < image_credential_count(image); i++) {
         mix_credential(&hash, image_credential_at(image, i));
+    }
+    for (size_t i = 0; i < acl_set_count(image->acls); i++) {
+        mix_acl(&hash, acl_set_at(image->acls, i));
+    }
+    for (size_t i = 0; i < image_quota_count(image); i++) {
+        mix_quota(&hash, image_quota_at(image, i));
+    }
+    for (size_t i = 0; i < image_token_count(image); i++) {
+        mix_token(&hash, image_token_at(image, i));
     }
     return hash;
 }

@@ -20,6 +20,9 @@ struct image *image_create(void)
     ordered_init(&image->configs, &config_items);
     ordered_init(&image->features, &feature_items);
     ordered_init(&image->credentials, &credential_items);
+    ordered_init(&image->quotas, &quota_items);
+    ordered_init(&image->tokens, &token_items);
+    image->acls = acl_set_create();
     removals_init(&image->removals);
     return image;
 }
@@ -45,6 +48,9 @@ void image_unref(struct image *image)
     ordered_deinit(&image->configs);
     ordered_deinit(&image->features);
     ordered_deinit(&image->credentials);
+    ordered_deinit(&image->quotas);
+    ordered_deinit(&image->tokens);
+    acl_set_unref(image->acls);
     removals_deinit(&image->removals);
     memory_free(image);
 }
@@ -71,6 +77,9 @@ struct image *image_own(struct image *image)
     ordered_copy(&copy->configs, &image->configs);
     ordered_copy(&copy->features, &image->features);
     ordered_copy(&copy->credentials, &image->credentials);
+    ordered_copy(&copy->quotas, &image->quotas);
+    ordered_copy(&copy->tokens, &image->tokens);
+    copy->acls = acl_set_ref(image->acls);
     removals_copy(&copy->removals, &image->removals);
     copy->own_topic = NULL;
     image_unref(image);

@@ -3,6 +3,7 @@
 #define METADATA_PARTS_H
 
 #include "common/base/buffer.h"
+#include "common/metadata/acls.h"
 #include "common/metadata/image.h"
 #include "common/metadata/ordered.h"
 #include "common/metadata/partitions.h"
@@ -76,6 +77,9 @@ struct image {
     struct ordered configs;        /* of struct config_item, by type and resource */
     struct ordered features;       /* of struct feature_item, by name */
     struct ordered credentials;    /* of struct credential_item, by user and mechanism */
+    struct ordered quotas;         /* of struct quota_item, by entity */
+    struct ordered tokens;         /* of struct token_item, by id */
+    struct acl_set *acls;
     struct removals removals;
     /* While records are replayed: the topic that was changed last. It belongs to this image alone, and its partitions
      * come one after the other. NULL: none. */
@@ -90,6 +94,8 @@ extern const struct ordered_type holdings_items;
 extern const struct ordered_type config_items;
 extern const struct ordered_type feature_items;
 extern const struct ordered_type credential_items;
+extern const struct ordered_type quota_items;
+extern const struct ordered_type token_items;
 
 /* Changes. The image belongs to the caller alone; what arguments point to is copied. */
 
@@ -127,6 +133,23 @@ void image_put_feature(struct image *image, struct string name, int16_t level);
 void image_put_credential(struct image *image, const struct credential_image *credential);
 /* False if there is none. */
 MUST_USE bool image_remove_credential(struct image *image, struct string user, int8_t mechanism);
+
+/* An empty set with one reference. */
+struct acl_set *acl_set_create(void);
+/* False if an equal ACL or one with this id exists. The ACL must be valid. */
+MUST_USE bool image_add_acl(struct image *image, const struct stored_acl *stored);
+/* False if there is none. */
+MUST_USE bool image_remove_acl(struct image *image, struct uuid id);
+
+struct client_quota_record;
+/* False if the record names an unknown entity type or key, or sets a value that is not positive. */
+MUST_USE bool image_replay_quota(struct image *image, const struct client_quota_record *record);
+
+struct delegation_token_record;
+/* Adds the token or replaces the one with its id. */
+void image_put_token(struct image *image, const struct delegation_token_record *token);
+/* False if there is none. */
+MUST_USE bool image_remove_token(struct image *image, struct string id);
 
 /* Copies `text` to *at, the next free byte of the one allocation that an item lives in with all it points to, and moves
  * *at behind it. */

@@ -1,6 +1,6 @@
 /* What each kind of record changes, with Kafka's meaning. Records come from a log or snapshot whose checksums held, but
  * maybe from another release: nothing in them is asserted. What this release could not write into a snapshot again
- * (unclean recovery, cordoned directories, access rules) is refused rather than forgotten. */
+ * (unclean recovery, cordoned directories) is refused rather than forgotten. */
 #include "common/base/ids.h"
 #include "common/metadata/replay.h"
 #include "common/metadata/topic_name.h"
@@ -316,6 +316,30 @@ static enum status replay_remove_credential(struct image *image,
     return image_remove_credential(image, record->name, record->mechanism) ? STATUS_OK : STATUS_INVALID;
 }
 
+static enum status replay_acl(struct image *image, const struct access_control_entry_record *record)
+{
+    const struct stored_acl stored = {.id = record->id,
+                                      .acl = {.name = record->resource_name,
+                                              .principal = record->principal,
+                                              .host = record->host,
+                                              .resource_type = record->resource_type,
+                                              .pattern_type = record->pattern_type,
+                                              .operation = record->operation,
+                                              .permission = record->permission_type}};
+
+    return acl_problem(&stored.acl) == NULL && image_add_acl(image, &stored) ? STATUS_OK : STATUS_INVALID;
+}
+
+static enum status replay_remove_acl(struct image *image, const struct remove_access_control_entry_record *record)
+{
+    return image_remove_acl(image, record->id) ? STATUS_OK : STATUS_INVALID;
+}
+
+static enum status replay_remove_token(struct image *image, const struct remove_delegation_token_record *record)
+{
+    return image_remove_token(image, record->token_id) ? STATUS_OK : STATUS_INVALID;
+}
+
 static enum status replay_feature_level(struct image *image, const struct feature_level_record *record)
 {
     if (record->name.size == 0 || record->feature_level < 0) {
@@ -387,7 +411,16 @@ enum status image_replay(struct image *image, const struct metadata_record *reco
         removals_read(&image->removals, record->message);
         return STATUS_OK;
     case METADATA_ACCESS_CONTROL_ENTRY_RECORD:
+        return replay_acl(image, record->message);
     case METADATA_REMOVE_ACCESS_CONTROL_ENTRY_RECORD:
+        return replay_remove_acl(image, record->message);
+    case METADATA_CLIENT_QUOTA_RECORD:
+        return image_replay_quota(image, record->message) ? STATUS_OK : STATUS_INVALID;
+    case METADATA_DELEGATION_TOKEN_RECORD:
+        image_put_token(image, record->message);
+        return STATUS_OK;
+    case METADATA_REMOVE_DELEGATION_TOKEN_RECORD:
+        return replay_remove_token(image, record->message);
     case METADATA_BEGIN_TRANSACTION_RECORD:
     case METADATA_END_TRANSACTION_RECORD:
     case METADATA_ABORT_TRANSACTION_RECORD:

@@ -2,7 +2,7 @@
  *
  *     control batch  SnapshotHeader
  *     data batches   features | controllers | brokers | topics, each before its partitions | configs | credentials |
- *                    producer ids | removals
+ *                    ACLs | quotas | delegation tokens | producer ids | removals
  *     control batch  SnapshotFooter        without it the snapshot is incomplete
  *
  * Offsets count from 0 within the snapshot; they are not the log's. */
@@ -12,6 +12,8 @@
 #include "common/base/endian.h"
 #include "common/batch/batch_builder.h"
 #include "common/batch/control_record.h"
+#include "common/metadata/quotas.h"
+#include "common/metadata/tokens.h"
 
 #include "wire/snapshot_records.h"
 
@@ -252,6 +254,38 @@ static void write_credentials(struct snapshot_writer *writer, const struct image
     }
 }
 
+static void write_acls(struct snapshot_writer *writer, const struct image *image)
+{
+    for (size_t i = 0; i < acl_set_count(image->acls); i++) {
+        acl_record_add(&writer->list, acl_set_at(image->acls, i));
+        snapshot_record(writer);
+    }
+}
+
+static void write_quotas(struct snapshot_writer *writer, const struct image *image)
+{
+    for (size_t i = 0; i < image_quota_count(image); i++) {
+        const struct quota_image *quota = image_quota_at(image, i);
+
+        for (int kind = 0; kind < QUOTA_KINDS; kind++) {
+            if (quota->values[kind] > 0) {
+                quota_record_add(&writer->list, &quota->entity, (enum quota_kind)kind, quota->values[kind]);
+                snapshot_record(writer);
+            }
+        }
+    }
+}
+
+static void write_tokens(struct snapshot_writer *writer, const struct image *image)
+{
+    for (size_t i = 0; i < image_token_count(image); i++) {
+        struct delegation_token_record *record = record_list_add(&writer->list, METADATA_DELEGATION_TOKEN_RECORD);
+
+        *record = *image_token_at(image, i);
+        snapshot_record(writer);
+    }
+}
+
 static void write_producer_ids(struct snapshot_writer *writer, const struct image *image)
 {
     struct producer_ids_record *record;
@@ -294,6 +328,9 @@ void image_write_snapshot(const struct image *image, int64_t now_ms, size_t batc
     write_topics(&writer, image);
     write_configs(&writer, image);
     write_credentials(&writer, image);
+    write_acls(&writer, image);
+    write_quotas(&writer, image);
+    write_tokens(&writer, image);
     write_producer_ids(&writer, image);
     write_removals(&writer, image);
     write_footer(&writer);

@@ -1,6 +1,6 @@
 # Messages are generated from schema/*.kmsg: x.kmsg gives "wire/x.h" and x.c in the build tree.
 set(SCHEMAS
-    add_offsets_to_txn add_partitions_to_txn allocate_producer_ids alter_configs alter_partition
+    add_offsets_to_txn add_partitions_to_txn allocate_producer_ids alter_client_quotas alter_configs alter_partition
     alter_partition_reassignments alter_replica_log_dirs alter_user_scram_credentials api_versions
     assign_replicas_to_dirs broker_heartbeat broker_registration consumer_group_describe consumer_group_heartbeat
     consumer_group_records controller_registration create_acls create_delegation_token create_partitions create_topics

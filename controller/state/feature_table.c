@@ -2,6 +2,9 @@
 #include "controller/state/feature_table.h"
 
 #include "common/base/attributes.h"
+#include "common/metadata/acls.h"
+#include "common/metadata/quotas.h"
+#include "common/metadata/tokens.h"
 #include "controller/state/eligible_leaders.h"
 
 #include "wire/update_features.h"
@@ -99,6 +102,19 @@ static bool leaders_eligible(const struct image *image)
     return false;
 }
 
+static bool has_access_control_records(const struct image *image)
+{
+    return acl_set_count(image_acls(image)) > 0 || image_quota_count(image) > 0 || image_token_count(image) > 0;
+}
+
+const char *feature_table_refuses_access_control(const struct image *image)
+{
+    return image_feature(image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_ACCESS_CONTROL
+               ? NULL
+               : "ACLs, client quotas and delegation tokens need metadata.version 32. Upgrade all servers, then run "
+                 "`millrace upgrade`.";
+}
+
 /* Null: it is allowed. */
 static struct string update_problem(const struct update *update)
 {
@@ -129,6 +145,11 @@ static struct string update_problem(const struct update *update)
     if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_USERS &&
         image_credential_count(update->decision->image) > 0) {
         return STRING("SCRAM credentials exist, which earlier versions cannot read; delete them first.");
+    }
+    if (string_is(update->name, FEATURE_METADATA_VERSION) && update->level < METADATA_VERSION_WITH_ACCESS_CONTROL &&
+        has_access_control_records(update->decision->image)) {
+        return STRING("ACLs, client quotas or delegation tokens exist, which earlier versions cannot read; delete them "
+                      "first.");
     }
     incapable = find_incapable(update);
     if (incapable >= 0) {

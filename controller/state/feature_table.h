@@ -5,12 +5,13 @@
 #include "controller/state/decision.h"
 
 #define FEATURE_METADATA_VERSION "metadata.version"
-/* Kafka's 4.3-IV0 and 4.4-IV0. What earlier releases of ours cannot replay is written from a level on that their nodes
- * do not offer. */
+/* 30 and 31 are Kafka's 4.3-IV0 and 4.4-IV0. What earlier releases of ours cannot replay is written from a level on
+ * that their nodes do not offer. */
 #define METADATA_VERSION_MIN 30
 #define METADATA_VERSION_WITH_MOVES 31
 #define METADATA_VERSION_WITH_USERS 31
-#define METADATA_VERSION_MAX 31
+#define METADATA_VERSION_WITH_ACCESS_CONTROL 32 /* ACLs, client quotas and delegation tokens */
+#define METADATA_VERSION_MAX 32
 
 /* Level 1: eligible leader replicas are kept (KIP-966). */
 #define FEATURE_ELIGIBLE_LEADERS "eligible.leader.replicas.version"
@@ -41,5 +42,8 @@ void feature_table_bootstrap(const struct decision *decision);
 /* UpdateFeatures: all or nothing. A level is finalized if every registered node can work with it. */
 void feature_table_update(const struct decision *decision, int16_t version,
                           const struct update_features_request *request, struct update_features_response *response);
+
+/* NULL if ACLs, client quotas and delegation tokens may be stored; else the message for UNSUPPORTED_VERSION. */
+const char *feature_table_refuses_access_control(const struct image *image);
 
 #endif

@@ -18,6 +18,7 @@ FILE_LINES_MAX = 1000
 # trees that may not include each other.
 LAYERS = {
     "common/base": 0,
+    "common/acl": 1,
     "common/balance": 1,
     "common/batch": 1,
     "common/env": 1,

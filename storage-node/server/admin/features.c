@@ -5,9 +5,9 @@
 
 const struct rpc_feature *node_features(size_t *count)
 {
-    /* metadata.version 31 is 4.4-IV0: partitions may be moved. Share groups are told when they exist. */
+    /* The levels of metadata.version are described in controller/state/feature_table.h. */
     static const struct rpc_feature FEATURES[] = {
-        {.name = "metadata.version", .level_min = 7, .level_max = 31},
+        {.name = "metadata.version", .level_min = 7, .level_max = 32},
         {.name = "eligible.leader.replicas.version", .level_min = 0, .level_max = 1},
         {.name = "group.version", .level_min = 0, .level_max = 1},
         {.name = "streams.version", .level_min = 0, .level_max = 1},

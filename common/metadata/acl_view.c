@@ -1,0 +1,157 @@
+/* Decides what a set of ACLs allows one client to do, as Kafka's StandardAuthorizer does. */
+#include "common/metadata/acl_set.h"
+
+#include "common/base/attributes.h"
+
+struct search {
+    const struct acl_index *index;
+    bool (*visit)(void *context, const struct acl *acl);
+    void *context;
+    bool ended; /* `visit` has returned false */
+};
+
+/* Visits the ACLs that have exactly this pattern. Returns the position of the first, or where it would be. */
+static size_t search_pattern(struct search *search, const struct acl *pattern)
+{
+    const size_t first = ordered_lower_bound(&search->index->items, pattern);
+
+    for (size_t at = first; at < search->index->items.count && !search->ended; at++) {
+        const struct acl *acl = &acl_index_at(search->index, at)->acl;
+
+        if (!acl_same_pattern(acl, pattern)) {
+            break;
+        }
+        search->ended = !search->visit(search->context, acl);
+    }
+    return first;
+}
+
+static size_t common_prefix_size(struct string a, struct string b)
+{
+    size_t size = 0;
+
+    while (size < a.size && size < b.size && a.data[size] == b.data[size]) {
+        size++;
+    }
+    return size;
+}
+
+/* Every stored prefix of a name sorts between the empty string and the name, so it is also a prefix of the name's
+ * predecessor in the index. The next candidate is therefore what the name has in common with its predecessor. */
+static void search_prefixes(struct search *search, struct acl *pattern)
+{
+    while (pattern->name.size > 0 && !search->ended) {
+        const size_t at = search_pattern(search, pattern);
+        const struct acl *before = at > 0 ? &acl_index_at(search->index, at - 1)->acl : NULL;
+
+        if (before == NULL || before->resource_type != pattern->resource_type || before->pattern_type != ACL_PREFIXED) {
+            return;
+        }
+        pattern->name.size = common_prefix_size(pattern->name, before->name);
+    }
+}
+
+/* Calls `visit` for each ACL of the index whose pattern covers the resource. True if `visit` ended the search by
+ * returning false. */
+static bool search_covering(const struct acl_index *index, enum acl_resource_type type, struct string name,
+                            bool (*visit)(void *context, const struct acl *acl), void *context)
+{
+    struct search search = {.index = index, .visit = visit, .context = context};
+    struct acl pattern = {.resource_type = (int8_t)type, .pattern_type = ACL_LITERAL, .name = ACL_WILDCARD};
+
+    if (index->counts[type][ACL_SHAPE_WILDCARD] > 0) {
+        (void)search_pattern(&search, &pattern);
+    }
+    pattern.name = name;
+    if (index->counts[type][ACL_SHAPE_EXACT] > 0) {
+        (void)search_pattern(&search, &pattern);
+    }
+    pattern.pattern_type = ACL_PREFIXED;
+    if (index->counts[type][ACL_SHAPE_PREFIX] > 0) {
+        search_prefixes(&search, &pattern);
+    }
+    return search.ended;
+}
+
+struct acl_view acl_view_of(const struct acl_set *set, struct string principal, struct string address,
+                            bool allow_if_no_acl)
+{
+    const struct string everybody = ACL_EVERY_PRINCIPAL;
+
+    return (struct acl_view){
+        .set = set,
+        .principals = {ordered_find(&set->principals, &principal), ordered_find(&set->principals, &everybody)},
+        .address = address,
+        .allow_if_no_acl = allow_if_no_acl};
+}
+
+struct verdict {
+    struct string address;
+    uint32_t allowed;
+    uint32_t denied;
+    bool without_exact; /* ignore ACLs for the exact name: it stands for all names that begin with it */
+};
+
+static bool verdict_add(void *context, const struct acl *acl)
+{
+    struct verdict *verdict = context;
+    const bool ignored =
+        verdict->without_exact && acl->pattern_type == ACL_LITERAL && !string_equal(acl->name, ACL_WILDCARD);
+
+    if (!ignored && acl_covers_address(acl, verdict->address)) {
+        *(acl->permission == ACL_ALLOW ? &verdict->allowed : &verdict->denied) |= acl_operations(acl);
+    }
+    return true;
+}
+
+static uint32_t view_grants(const struct acl_view *view, enum acl_resource_type type, struct string name,
+                            bool as_prefix)
+{
+    struct verdict verdict = {.address = view->address, .without_exact = as_prefix};
+
+    for (size_t i = 0; i < ARRAY_COUNT(view->principals); i++) {
+        if (view->principals[i] != NULL) {
+            (void)search_covering(&view->principals[i]->index, type, name, verdict_add, &verdict);
+        }
+    }
+    return verdict.allowed & ~verdict.denied;
+}
+
+static bool stop(void *context, const struct acl *acl)
+{
+    (void)context;
+    (void)acl;
+    return false;
+}
+
+uint32_t acl_view_operations(const struct acl_view *view, enum acl_resource_type type, struct string name)
+{
+    const uint32_t granted = view_grants(view, type, name, false);
+
+    if (granted == 0 && view->allow_if_no_acl && !search_covering(&view->set->all, type, name, stop, NULL)) {
+        return UINT32_MAX;
+    }
+    return granted;
+}
+
+bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type)
+{
+    /* Only wildcards and the default cover the empty name. */
+    if ((acl_view_operations(view, type, STRING("")) & ACL_BIT(operation)) != 0) {
+        return true;
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(view->principals); i++) {
+        const struct acl_index *index = view->principals[i] != NULL ? &view->principals[i]->index : NULL;
+
+        for (size_t at = 0; index != NULL && at < index->items.count; at++) {
+            const struct acl *acl = &acl_index_at(index, at)->acl;
+
+            if (acl->resource_type == (int8_t)type && acl->permission == ACL_ALLOW &&
+                (acl_operations(acl) & ACL_BIT(operation)) != 0 &&
+                (view_grants(view, type, acl->name, acl->pattern_type == ACL_PREFIXED) & ACL_BIT(operation)) != 0) {
+                return true;
+            }
+        }
+    }
+    return false;
+}

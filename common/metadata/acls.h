@@ -1,0 +1,55 @@
+/* The ACLs of an image, and what they allow a client to do.
+ *
+ * The ACLs form a set that is counted separately from the image. A holder of the set does not keep the rest of the
+ * image alive, and sees another pointer in a later image exactly if an ACL has changed. A set that is held is
+ * immutable, so any thread may read it. A decision costs a few binary searches among the ACLs of one principal. */
+#ifndef METADATA_ACLS_H
+#define METADATA_ACLS_H
+
+#include "common/acl/acl.h"
+#include "common/metadata/image.h"
+
+struct acl_set;
+struct principal_acls;
+
+struct stored_acl {
+    struct acl acl;
+    struct uuid id;
+};
+
+/* Borrowed from the image; never NULL. */
+const struct acl_set *image_acls(const struct image *image);
+struct acl_set *acl_set_ref(const struct acl_set *set);
+void acl_set_unref(struct acl_set *set); /* NULL is allowed */
+
+/* Ascending by acl_compare. All results are borrowed from the set. */
+size_t acl_set_count(const struct acl_set *set);
+const struct stored_acl *acl_set_at(const struct acl_set *set, size_t index);
+bool acl_set_has(const struct acl_set *set, const struct acl *acl);
+bool acl_set_has_id(const struct acl_set *set, struct uuid id);
+/* Calls `visit` for each ACL that the valid `filter` selects, in ascending order, until it returns false. Returns the
+ * number of ACLs examined, which is small if the filter names a principal, or a resource type and name. */
+size_t acl_set_select(const struct acl_set *set, const struct acl *filter,
+                      bool (*visit)(void *context, const struct stored_acl *stored), void *context);
+
+/* Adds the AccessControlEntryRecord that stores an ACL. It borrows the strings. */
+struct record_list;
+void acl_record_add(struct record_list *records, const struct stored_acl *stored);
+
+/* One client's view of a set. It borrows the set and the address. */
+struct acl_view {
+    const struct acl_set *set;
+    const struct principal_acls *principals[2]; /* the client's own ACLs and those of User:*; NULL: none */
+    struct string address;
+    bool allow_if_no_acl; /* allow.everyone.if.no.acl.found */
+};
+
+struct acl_view acl_view_of(const struct acl_set *set, struct string principal, struct string address,
+                            bool allow_if_no_acl);
+/* The set of operations (ACL_BIT) that the client may perform on the resource: those that an ACL allows and none
+ * denies, or all if `allow_if_no_acl` and no ACL of any principal covers the resource. */
+uint32_t acl_view_operations(const struct acl_view *view, enum acl_resource_type type, struct string name);
+/* Whether the client may perform `operation` on at least one resource of the type, existing or not (KIP-679). */
+bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type);
+
+#endif
