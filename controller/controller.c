@@ -10,7 +10,9 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/config/controller_config.h"
+#include "common/config/members.h"
 #include "common/metadata/removals.h"
+#include "common/rpc/server/access.h"
 #include "common/rpc/server/server.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
@@ -192,6 +194,8 @@ static void make_server(struct controller *controller)
         .is_server_certificate = api_is_server_certificate,
         .logins = credentials_rules(controller->logins),
         .image = machine_image,
+        .acls = members_acl_settings(options->config),
+        .member_client_id = RPC_FORWARD_NODE_CLIENT_ID,
         .protocol_count = options->listener_count,
         .frame_size_max = options->frame_size_max,
         .requests_in_flight_max = REQUESTS_IN_FLIGHT_MAX,

@@ -19,6 +19,13 @@ static bool may_carry_replication(const struct config *config, struct string nam
     return chosen.data == NULL || string_equal(name, chosen);
 }
 
+struct acl_settings members_acl_settings(const struct config *config)
+{
+    return (struct acl_settings){.super_users = string_of(config_string(config, "super.users")),
+                                 .enabled = string_of(config_string(config, "authorizer.class.name")).size > 0,
+                                 .allow_if_no_acl = config_boolean(config, "allow.everyone.if.no.acl.found")};
+}
+
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
                                       struct string user)
 {
@@ -26,9 +33,11 @@ struct membership members_of_listener(const struct config *config, const struct 
         is_controller(config) || string_equal(listener->name, server_config_controller_listener(config));
     const enum tls_client_auth auth = tls_config_client_auth(config, listener);
     const bool asks_for_certificate = listener->protocol == SECURITY_SSL && auth != TLS_CLIENT_AUTH_NONE;
+    const struct acl_settings acls = members_acl_settings(config);
     struct membership membership = {
         .user = user,
-        .super_users = string_of(config_string(config, "super.users")),
+        .listed = string_of(config_string(config, "cluster.members")),
+        .super_users = acls.enabled ? STRING_NULL : acls.super_users,
         .serves_members = controller || may_carry_replication(config, listener->name),
         .refuses_anonymous = controller && asks_for_certificate,
     };
@@ -39,8 +48,9 @@ struct membership members_of_listener(const struct config *config, const struct 
     if ((membership.serves_members && !asks_for_certificate) ||
         (auth != TLS_CLIENT_AUTH_REQUIRED && membership_names(&membership, STRING("ANONYMOUS")))) {
         membership.presumes = PRESUME_EVERYBODY;
-    } else if (membership.serves_members && !membership_lists_certificates(&membership)) {
-        /* Each server may have a certificate of its own, and nothing says which subjects those have. */
+    } else if (membership.serves_members && !acls.enabled && !membership_lists_certificates(&membership)) {
+        /* Each server may have a certificate of its own, and nothing says which subjects those have. With an
+         * authorizer nothing is presumed, because every client with a certificate could then get around the ACLs. */
         membership.presumes = PRESUME_AUTHENTICATED;
     }
     return membership;
@@ -55,11 +65,13 @@ const char *members_weakness(const struct membership *membership, enum security_
         return "any trusted certificate can act as a cluster member: list the members' subjects in super.users";
     }
     if (membership_names(membership, STRING("ANONYMOUS"))) {
-        return "anybody who can connect can act as a cluster member: super.users lists User:ANONYMOUS";
+        return principal_list_has(membership->listed, PRINCIPAL_ANONYMOUS)
+                   ? "anybody who can connect can act as a cluster member: cluster.members lists User:ANONYMOUS"
+                   : "anybody who can connect can act as a cluster member: super.users lists User:ANONYMOUS";
     }
     if (protocol == SECURITY_SSL) {
         return "anybody who can connect can act as a cluster member: set ssl.client.auth to requested or required "
-               "and list the members' subjects in super.users";
+               "and list the members' subjects in cluster.members";
     }
     return "anybody who can connect can act as a cluster member: let members use a listener with SASL or client "
            "certificates, and name it in inter.broker.listener.name on nodes";

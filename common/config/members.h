@@ -1,11 +1,14 @@
-/* The membership rules of a server's listeners, derived from its configuration. */
+/* The membership rules of a server's listeners and its settings for ACLs, derived from its configuration. */
 #ifndef CONFIG_MEMBERS_H
 #define CONFIG_MEMBERS_H
 
+#include "common/acl/acl.h"
 #include "common/config/addresses.h"
 #include "common/config/config.h"
 #include "common/sasl/membership.h"
 
+/* The result borrows `config`. */
+struct acl_settings members_acl_settings(const struct config *config);
 /* The rules of one of this process's listeners. `user`: the user of its sasl.jaas.config; null: none. The result
  * borrows `config` and `user`. */
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,

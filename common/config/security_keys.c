@@ -11,6 +11,8 @@ static const char *const identifications[] = {"https", "", NULL};
 
 static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", NULL};
 
+static const char *const authorizers[] = {"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "", NULL};
+
 static const struct config_definition rows[] = {
     /* Kafka's default is JKS. A file that relies on it works, because the contents decide. */
     CONFIG_WORD("ssl.keystore.type", LISTENER | ANY_CASE, "PEM", store_types,
@@ -69,9 +71,16 @@ static const struct config_definition rows[] = {
                  "Time after which a client must re-authenticate or be disconnected; 0 means never."),
     CONFIG_INT32("connection.failed.authentication.delay.ms", CONFIG_UNIT_MS, CONFIG_FLAG_NONE, "100", 0, 60000,
                  "Delay before the response to a failed authentication."),
-    CONFIG_TEXT("super.users", CONFIG_FLAG_NONE, NULL, NULL,
+    CONFIG_TEXT("cluster.members", CONFIG_FLAG_OWN, NULL, NULL,
                 "Principals that count as cluster members in addition to the user of sasl.jaas.config, as "
                 "User:NAME;User:SUBJECT. Use the same list on every server."),
+    CONFIG_TEXT("super.users", CONFIG_FLAG_NONE, NULL, NULL,
+                "Principals to which no ACL applies, as User:NAME;User:SUBJECT. Without an authorizer they also count "
+                "as cluster members. Use the same list on every server."),
+    CONFIG_WORD("authorizer.class.name", CONFIG_FLAG_NONE, "", authorizers,
+                "Kafka's standard authorizer turns ACLs on. Without it every client may do everything."),
+    CONFIG_BOOLEAN("allow.everyone.if.no.acl.found", CONFIG_FLAG_NONE, "false",
+                   "Allow every operation on a resource that no ACL covers. Otherwise only super users may use it."),
 };
 
 const struct config_table server_security_keys = {rows, ARRAY_COUNT(rows)};

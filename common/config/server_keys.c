@@ -205,9 +205,7 @@ const struct config_foreign_key server_foreign_keys[] = {
     {"sasl.mechanism", NULL},
     {"security.protocol", NULL},
     {"security.*", "security providers are not supported"},
-    {"authorizer.class.name", "ACLs are not supported: every client has full access"},
-    {"allow.everyone.if.no.acl.found", "ACLs are not supported: every client has full access"},
-    {"principal.builder.class", "ACLs are not supported: every client has full access"},
+    {"principal.builder.class", "Java classes cannot be loaded"},
     {"delegation.token.*", "delegation tokens are not supported"},
     {"max.connections.per.ip.overrides", "connection limits for individual addresses are not supported"},
     {"max.connection.creation.rate", "a limit on the connection creation rate is not supported"},
@@ -281,7 +279,6 @@ const struct config_foreign_key server_foreign_keys[] = {
 
 /* Refused keys with the value that switches their feature off, or that asks for what Millrace does anyway. */
 const struct config_pair server_harmless_settings[] = {
-    {"allow.everyone.if.no.acl.found", "true"},
     {"broker.id.generation.enable", "false"},
     {"controller.quorum.auto.join.enable", "false"},
     {"follower.fetch.last.tiered.offset.enable", "false"},

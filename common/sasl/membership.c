@@ -43,28 +43,42 @@ static bool next_name(struct string *rest, struct string *name)
     return false;
 }
 
-bool membership_names(const struct membership *membership, struct string name)
+static bool list_has_name(struct string list, struct string name)
 {
-    struct string rest = membership->super_users;
     struct string listed;
-    bool found = membership->user.data != NULL && string_equal(membership->user, name);
+    bool found = false;
 
-    while (!found && next_name(&rest, &listed)) {
+    while (!found && next_name(&list, &listed)) {
         found = string_equal(listed, name);
     }
     return found;
 }
 
-bool membership_lists_certificates(const struct membership *membership)
+static bool list_has_certificate(struct string list)
 {
-    struct string rest = membership->super_users;
     struct string listed;
     bool found = false;
 
-    while (!found && next_name(&rest, &listed)) {
+    while (!found && next_name(&list, &listed)) {
         found = memchr(listed.data, '=', listed.size) != NULL;
     }
     return found;
+}
+
+bool principal_list_has(struct string list, struct string principal)
+{
+    return has_prefix(principal) && list_has_name(list, name_of(principal));
+}
+
+bool membership_names(const struct membership *membership, struct string name)
+{
+    return (membership->user.data != NULL && string_equal(membership->user, name)) ||
+           list_has_name(membership->listed, name) || list_has_name(membership->super_users, name);
+}
+
+bool membership_lists_certificates(const struct membership *membership)
+{
+    return list_has_certificate(membership->listed) || list_has_certificate(membership->super_users);
 }
 
 enum caller_role membership_decide(const struct membership *membership, struct string principal,

@@ -26,7 +26,8 @@ enum membership_presumption { PRESUME_NOBODY, PRESUME_AUTHENTICATED, PRESUME_EVE
 /* The rules of one listener. Immutable after start-up; the strings are borrowed from the configuration. */
 struct membership {
     struct string user;        /* the SASL user that members authenticate as; null: none */
-    struct string super_users; /* further members, "User:NAME;User:NAME"; null: none */
+    struct string listed;      /* further members, from cluster.members: "User:NAME;User:NAME"; null: none */
+    struct string super_users; /* likewise; null with an authorizer, where a super user is no member */
     enum membership_presumption presumes;
     bool serves_members;    /* other members connect to this listener */
     bool refuses_anonymous; /* although the transport lets anonymous callers connect */
@@ -38,8 +39,11 @@ enum caller_role membership_decide(const struct membership *membership, struct s
                                    bool server_certificate);
 /* Whether a SASL user of this name, without the prefix, is a member: its credentials are a member's. */
 bool membership_names(const struct membership *membership, struct string name);
-/* Whether super.users has a name in the form of a certificate's: a subject ("CN=node-1"), alternative names
+/* Whether the lists have a name in the form of a certificate's: a subject ("CN=node-1"), alternative names
  * ("SAN=DNS:node-1") or a fingerprint ("fingerprint=..."). */
 bool membership_lists_certificates(const struct membership *membership);
+
+/* Whether a list in the format of super.users has the principal, which begins with its prefix. */
+bool principal_list_has(struct string list, struct string principal);
 
 #endif

@@ -7,7 +7,6 @@
 #include "common/wire/error.h"
 #include "wire/list_offsets.h"
 
-#define CLIENT_ID "lag"
 #define CONNECT_TIMEOUT_MS 3000
 #define CALL_TIMEOUT_MS 10000
 /* How long a round waits for responses. */
@@ -60,7 +59,7 @@ static bool peer_address(void *context, struct rpc_client_options *client)
     return peer_endpoint(asker->image, asker->node_id, peer->node_id, &asker->network, peer->host, client);
 }
 
-static const struct rpc_channel_options PEER_CHANNEL = {.client_id = CLIENT_ID,
+static const struct rpc_channel_options PEER_CHANNEL = {.client_id = LAG_CLIENT_ID,
                                                         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
                                                         .response_size_max = RESPONSE_BYTES_MAX,
                                                         .address = peer_address};

@@ -10,6 +10,8 @@
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/peer/peer_endpoint.h"
 
+#define LAG_CLIENT_ID "lag"
+
 struct end_offset_client {
     struct env *env;
     int32_t node_id;

@@ -10,12 +10,14 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/config/members.h"
 #include "common/config/node_config.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
+#include "storage-node/lag/end_offset_client.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
@@ -385,6 +387,8 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .is_server_certificate = node_is_server_certificate,
         .logins = credentials_rules(node->logins),
         .image = shard_image,
+        .acls = members_acl_settings(config),
+        .member_client_id = LAG_CLIENT_ID,
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
         .order = node_request_order,

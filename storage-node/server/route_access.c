@@ -10,24 +10,24 @@
 /* From this version on AddPartitionsToTxn is sent by partition leaders (KIP-890). */
 #define ADD_PARTITIONS_LEADER_VERSION 4
 
-static enum rpc_class members_if(bool member_form)
+static struct rpc_rule members_if(bool member_form)
 {
-    return member_form ? RPC_CLASS_MEMBERS : RPC_CLASS_CLIENTS;
+    return (struct rpc_rule){.callers = member_form ? RPC_CLASS_MEMBERS : RPC_CLASS_CLIENTS};
 }
 
-enum rpc_class fetch_access(const struct rpc_request *request)
+struct rpc_rule fetch_access(const struct rpc_request *request)
 {
     const struct fetch_request *body = request->body;
 
     return members_if(body->replica_id >= 0 || body->replica_state.replica_id >= 0);
 }
 
-enum rpc_class add_partitions_to_txn_access(const struct rpc_request *request)
+struct rpc_rule add_partitions_to_txn_access(const struct rpc_request *request)
 {
     return members_if(request->version >= ADD_PARTITIONS_LEADER_VERSION);
 }
 
-enum rpc_class write_txn_markers_access(const struct rpc_request *request)
+struct rpc_rule write_txn_markers_access(const struct rpc_request *request)
 {
     const struct write_txn_markers_request *body = request->body;
     bool commits = false;

@@ -2,6 +2,7 @@
 #include "common/rpc/server/access.h"
 
 #include "common/base/assert.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/connection.h"
 #include "common/rpc/server/error_response.h"
 #include "common/trace/trace.h"
@@ -9,22 +10,51 @@
 
 #include "wire/alter_user_scram_credentials.h"
 
-enum rpc_class rpc_for_anybody(const struct rpc_request *request)
+struct rpc_rule rpc_for_anybody(const struct rpc_request *request)
 {
     (void)request;
-    return RPC_CLASS_ANYBODY;
+    return (struct rpc_rule){.callers = RPC_CLASS_ANYBODY};
 }
 
-enum rpc_class rpc_for_clients(const struct rpc_request *request)
+struct rpc_rule rpc_for_clients(const struct rpc_request *request)
 {
     (void)request;
-    return RPC_CLASS_CLIENTS;
+    return (struct rpc_rule){.callers = RPC_CLASS_CLIENTS};
 }
 
-enum rpc_class rpc_for_members(const struct rpc_request *request)
+struct rpc_rule rpc_for_members(const struct rpc_request *request)
 {
     (void)request;
-    return RPC_CLASS_MEMBERS;
+    return (struct rpc_rule){.callers = RPC_CLASS_MEMBERS};
+}
+
+struct rpc_rule rpc_per_resource(const struct rpc_request *request)
+{
+    return rpc_for_clients(request);
+}
+
+struct rpc_rule rpc_cluster_alter(const struct rpc_request *request)
+{
+    (void)request;
+    return rpc_rule_needing(ACL_ALTER, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+struct rpc_rule rpc_cluster_alter_configs(const struct rpc_request *request)
+{
+    (void)request;
+    return rpc_rule_needing(ACL_ALTER_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+struct rpc_rule rpc_cluster_describe(const struct rpc_request *request)
+{
+    (void)request;
+    return rpc_rule_needing(ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+struct rpc_rule rpc_cluster_describe_configs(const struct rpc_request *request)
+{
+    (void)request;
+    return rpc_rule_needing(ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
 }
 
 bool rpc_request_claims_forwarding(const struct rpc_request *request)
@@ -45,7 +75,7 @@ static bool names_member(const struct rpc_server_options *options, struct string
     return false;
 }
 
-enum rpc_class rpc_credentials_access(const struct rpc_request *request)
+struct rpc_rule rpc_credentials_access(const struct rpc_request *request)
 {
     const struct rpc_server_options *options = &request->connection->server->options;
     const struct alter_user_scram_credentials_request *body = request->body;
@@ -58,11 +88,13 @@ enum rpc_class rpc_credentials_access(const struct rpc_request *request)
         member = names_member(options, body->upsertions[i].name);
     }
     if (!member) {
-        return RPC_CLASS_CLIENTS;
+        return rpc_cluster_alter(request);
     }
     /* Releases without Envelope forward their clients' requests under their own principal. Such a request must not
      * get a member's rights. The client id can only take rights away here, so forging it gains nothing. */
-    return rpc_request_claims_forwarding(request) && !request->enveloped ? RPC_CLASS_NOBODY : RPC_CLASS_MEMBERS;
+    return (struct rpc_rule){.callers = rpc_request_claims_forwarding(request) && !request->enveloped
+                                            ? RPC_CLASS_NOBODY
+                                            : RPC_CLASS_MEMBERS};
 }
 
 bool rpc_request_came_through_member(const struct rpc_request *request)
@@ -96,33 +128,59 @@ static bool role_reaches(enum caller_role role, enum rpc_class needed)
     return false;
 }
 
-static const char *refusal_text(enum caller_role role, enum rpc_class needed)
+static const char *refusal_text(const struct rpc_request *request, enum rpc_class needed)
 {
-    if (role == CALLER_UNAUTHENTICATED) {
+    if (request->role == CALLER_UNAUTHENTICATED) {
         return "Controllers require a client certificate: present one, or connect to a node.";
     }
     if (needed == RPC_CLASS_NOBODY) {
         return "The server that forwarded this request did not identify the client: upgrade that server, or connect to "
                "the active controller.";
     }
-    return "Only cluster members may do this: the user of sasl.jaas.config and the principals in super.users.";
+    return rpc_has_authorizer(request)
+               ? "Only cluster members may do this: the user of sasl.jaas.config and the principals in cluster.members."
+               : "Only cluster members may do this: the user of sasl.jaas.config and the principals in super.users.";
 }
 
-bool rpc_access_admits(struct rpc_request *request)
+static bool refuse(struct rpc_request *request, int16_t error, const char *why)
 {
-    const enum rpc_class needed = request->route->access(request);
-    const char *why;
-
-    if (role_reaches(request->role, needed)) {
-        return true;
-    }
-    why = refusal_text(request->role, needed);
-    trace_warn("request_denied", T_TEXT("peer", rpc_request_peer(request)), T_STRING("principal", request->principal),
-               T_TEXT("api", request->api->name), T_TEXT("why", why));
-    if (rpc_answer_failure(request, ERROR_CLUSTER_AUTHORIZATION_FAILED, why)) {
+    if (rpc_answer_failure(request, error, why)) {
         rpc_request_complete(request);
     } else {
         rpc_request_complete_by_closing(request);
     }
     return false;
+}
+
+static bool needs_are_met(struct rpc_request *request, const struct rpc_rule *rule)
+{
+    for (size_t i = 0; i < ARRAY_COUNT(rule->needs) && rule->needs[i].operation != 0; i++) {
+        const struct rpc_need *need = &rule->needs[i];
+
+        if (!rpc_authorize(request, need->operation, need->type, need->name)) {
+            return refuse(request, rpc_denial_error(need->type), rpc_denial_text(request, need).data);
+        }
+    }
+    return true;
+}
+
+bool rpc_access_admits(struct rpc_request *request)
+{
+    struct rpc_rule rule;
+    const char *why;
+
+    rpc_rights_attach(request);
+    rule = request->route->access(request);
+    if (!role_reaches(request->role, rule.callers)) {
+        why = refusal_text(request, rule.callers);
+        trace_warn("request_denied", T_TEXT("peer", rpc_request_peer(request)),
+                   T_STRING("principal", request->principal), T_TEXT("api", request->api->name), T_TEXT("why", why));
+        return refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED, why);
+    }
+    if (rule.callers == RPC_CLASS_MEMBERS && !request->enveloped) {
+        /* The caller acts as a member, even if the listener only presumes that it is one. */
+        rpc_rights_unref(request->rights);
+        request->rights = NULL;
+    }
+    return needs_are_met(request, &rule);
 }

@@ -1,18 +1,32 @@
 /* Route access control. Every request of both servers is checked once, after decoding and before its handler: the
- * route's `access` function names the class of the request, and the caller's role (common/sasl/membership.h) must
- * reach it. Per-resource rules would be a further class, checked by the handler against the metadata image. */
+ * route's `access` function returns the rule for the request. The caller's role (common/sasl/membership.h) must reach
+ * the rule's class, and the ACLs must allow its needs. */
 #ifndef RPC_ACCESS_H
 #define RPC_ACCESS_H
 
 #include "common/rpc/server/server.h"
 
 /* `access` functions for routes whose requests all have one class. */
-enum rpc_class rpc_for_anybody(const struct rpc_request *request);
-enum rpc_class rpc_for_clients(const struct rpc_request *request);
-enum rpc_class rpc_for_members(const struct rpc_request *request);
+struct rpc_rule rpc_for_anybody(const struct rpc_request *request);
+struct rpc_rule rpc_for_clients(const struct rpc_request *request);
+struct rpc_rule rpc_for_members(const struct rpc_request *request);
+/* For clients, if the handler asks authorizer.h for each resource that the request names or the response lists. */
+struct rpc_rule rpc_per_resource(const struct rpc_request *request);
+/* For clients that may perform this operation on the cluster. */
+struct rpc_rule rpc_cluster_alter(const struct rpc_request *request);
+struct rpc_rule rpc_cluster_alter_configs(const struct rpc_request *request);
+struct rpc_rule rpc_cluster_describe(const struct rpc_request *request);
+struct rpc_rule rpc_cluster_describe_configs(const struct rpc_request *request);
 /* The `access` function of AlterUserScramCredentials: for members if the request names a user that is a member on any
- * listener of this server, else for clients. */
-enum rpc_class rpc_credentials_access(const struct rpc_request *request);
+ * listener of this server, else for clients that may alter the cluster. */
+struct rpc_rule rpc_credentials_access(const struct rpc_request *request);
+
+/* The rule for clients that may perform one operation. */
+static inline struct rpc_rule rpc_rule_needing(enum acl_operation operation, enum acl_resource_type type,
+                                               struct string name)
+{
+    return (struct rpc_rule){.callers = RPC_CLASS_CLIENTS, .needs = {{operation, type, name}}};
+}
 
 /* Whether the request's principal may act as a member. On any loop, and on workers. */
 static inline bool rpc_request_is_from_member(const struct rpc_request *request)
@@ -38,7 +52,7 @@ bool rpc_request_claims_forwarding(const struct rpc_request *request);
 enum caller_role rpc_access_role(const struct rpc_connection *connection, struct string principal,
                                  bool server_certificate);
 /* True if the decoded request may go to the route's handler. Otherwise it has been logged and completed: with
- * CLUSTER_AUTHORIZATION_FAILED, or by closing the connection if the response has no place for an error. */
+ * an authorization error, or by closing the connection if the response has no place for one. */
 bool rpc_access_admits(struct rpc_request *request);
 
 #endif

@@ -16,10 +16,13 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/envelope.h"
 #include "common/trace/trace.h"
 
 #include "wire/sasl_authenticate.h"
+
+#include <stdio.h>
 
 #define RPC_FRAME_TRUSTED (2 * 1024 * 1024)
 /* Of frames from this size on no receive brings a part that would have to be moved, if it can be foreseen. */
@@ -91,6 +94,8 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
         memory_free(connection);
         return;
     }
+    snprintf(connection->address, sizeof(connection->address), "%.*s",
+             STRING_ARGS(ip_address_of_peer(stream_peer(connection->stream))));
     list_append(&server->connections, &connection->link);
     server->stats.connections++;
     server->stats.by_listener[rpc_listener_place(listener)]++;
@@ -104,6 +109,8 @@ bool rpc_connection_sign_in(struct rpc_connection *connection, struct string pri
     }
     connection->principal = (struct string){memory_copy_text(principal.data, principal.size), principal.size};
     connection->role = rpc_access_role(connection, principal, false);
+    rpc_rights_unref(connection->rights);
+    connection->rights = NULL;
     return true;
 }
 

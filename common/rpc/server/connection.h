@@ -2,6 +2,7 @@
 #ifndef RPC_CONNECTION_H
 #define RPC_CONNECTION_H
 
+#include "common/acl/ip_address.h"
 #include "common/base/threshold.h"
 #include "common/rpc/server/receive_block.h"
 #include "common/rpc/server/server.h"
@@ -116,6 +117,9 @@ struct rpc_connection {
     struct rpc_authenticator *login; /* NULL: nobody has to sign in */
     struct string principal;  /* who it is; null: nobody that is known. Stays what it is, in memory of its own */
     enum caller_role role;    /* of `principal` */
+    bool by_token;            /* `principal` has authenticated with a delegation token */
+    struct rpc_rights *rights; /* of `principal`, as of its last request; NULL: none yet, or unrestricted */
+    char address[IP_ADDRESS_TEXT_MAX]; /* the peer's, without port; never changes, so any thread may read it */
     uint32_t in_flight;
     size_t frame_last;        /* size of the last whole frame with its length: the next one most likely is alike */
     struct env_budget budget;

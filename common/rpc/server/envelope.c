@@ -1,8 +1,10 @@
 /* See envelope.h. */
 #include "common/rpc/server/envelope.h"
 
+#include "common/acl/ip_address.h"
 #include "common/base/memory.h"
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/wire/error.h"
 
 #include "wire/envelope.h"
@@ -13,24 +15,45 @@
 #define PREFIX_SIZE (sizeof(PRINCIPAL_PREFIX) - 1)
 /* Far above Kafka's own tags, as in our schemas. */
 #define TAG_MEMBER 10000
+#define TAG_RESTRICTED 10001
 #define FRAME_SIZE_BYTES 4
+
+/* The values of TAG_MEMBER. */
+enum membership_verdict { VERDICT_CLIENT, VERDICT_PRESUMED_MEMBER, VERDICT_MEMBER };
+
+/* What a forwarder says about the sender of a request. */
+struct sender {
+    struct string name;
+    uint8_t verdict;
+    bool by_token;
+    bool restricted;
+};
+
+static void write_tag(struct writer *writer, uint32_t tag, int8_t value)
+{
+    write_uvarint(writer, tag);
+    write_uvarint(writer, 1);
+    write_int8(writer, value);
+}
 
 static void write_principal(struct writer *writer, const struct rpc_request *sender)
 {
     const struct string name = {sender->principal.data + PREFIX_SIZE, sender->principal.size - PREFIX_SIZE};
+    const int8_t unproved = rpc_request_is_from_member(sender) ? VERDICT_PRESUMED_MEMBER : VERDICT_CLIENT;
 
     write_int16(writer, PRINCIPAL_VERSION);
     write_string(writer, PRINCIPAL_TYPE, true);
     write_string(writer, name, true);
-    write_bool(writer, false); /* authenticated by a delegation token */
-    write_uvarint(writer, 1);
-    write_uvarint(writer, TAG_MEMBER);
-    write_uvarint(writer, 1);
-    write_bool(writer, rpc_request_is_from_member(sender));
+    write_bool(writer, sender->by_token);
+    write_uvarint(writer, rpc_is_restricted(sender) ? 2 : 1);
+    write_tag(writer, TAG_MEMBER, sender->role == CALLER_MEMBER ? (int8_t)VERDICT_MEMBER : unproved);
+    if (rpc_is_restricted(sender)) {
+        write_tag(writer, TAG_RESTRICTED, 1);
+    }
 }
 
 /* False if `data` is no principal of type User. */
-static bool read_principal(struct bytes data, struct string *name, bool *member)
+static bool read_principal(struct bytes data, struct sender *sender)
 {
     struct reader reader;
     bool known;
@@ -40,16 +63,18 @@ static bool read_principal(struct bytes data, struct string *name, bool *member)
     }
     reader_init(&reader, data, NULL);
     known = read_int16(&reader) == PRINCIPAL_VERSION && string_equal(read_string(&reader, true), PRINCIPAL_TYPE);
-    *name = read_string(&reader, true);
-    *member = false;
-    (void)read_bool(&reader);
+    sender->name = read_string(&reader, true);
+    sender->by_token = read_bool(&reader);
     for (uint32_t left = read_uvarint(&reader); left > 0 && reader_ok(&reader); left--) {
         const uint32_t tag = read_uvarint(&reader);
         const struct bytes value = read_raw(&reader, read_uvarint(&reader));
 
-        *member = *member || (tag == TAG_MEMBER && value.size == 1 && value.data[0] != 0);
+        if (tag == TAG_MEMBER && value.size == 1) {
+            sender->verdict = value.data[0];
+        }
+        sender->restricted = sender->restricted || tag == TAG_RESTRICTED;
     }
-    return known && reader_ok(&reader) && name->size > 0;
+    return known && reader_ok(&reader) && sender->name.size > 0;
 }
 
 void rpc_handle_envelope(struct rpc_request *request)
@@ -60,31 +85,52 @@ void rpc_handle_envelope(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
+/* The forwarder has admitted the sender, so it is a client at least. It is a member only if both servers say so: the
+ * same name can be a member's here and an ordinary user's on the forwarder's listener, and a listener that presumes
+ * membership there must not open a stricter one here. */
+static enum caller_role role_of_sender(const struct rpc_request *request, const struct sender *sender)
+{
+    if (sender->verdict == VERDICT_CLIENT ||
+        rpc_access_role(request->connection, request->principal, false) < CALLER_PRESUMED_MEMBER) {
+        return CALLER_CLIENT;
+    }
+    return sender->verdict == VERDICT_MEMBER ? CALLER_MEMBER : CALLER_PRESUMED_MEMBER;
+}
+
+static struct string format_address(struct bytes raw, char text[IP_ADDRESS_TEXT_MAX])
+{
+    struct ip_address address = {.size = (uint8_t)raw.size};
+
+    if (raw.size != 4 && raw.size != sizeof(address.data)) {
+        return STRING("");
+    }
+    memcpy(address.data, raw.data, raw.size);
+    return ip_address_format(&address, text);
+}
+
 bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
 {
     struct reader outer = *reader;
     struct envelope_request envelope;
-    struct string name;
-    bool member;
+    struct sender sender = {0};
     char *principal;
 
     envelope_request_init(&envelope);
     envelope_request_read(&envelope, &outer, ENVELOPE_VERSION);
-    if (!reader_ok(&outer) || !read_principal(envelope.request_principal, &name, &member)) {
+    if (!reader_ok(&outer) || !read_principal(envelope.request_principal, &sender)) {
         return false;
     }
     /* Not in the arena, which is reset when a large request is decoded again on a worker. */
-    principal = memory_alloc(PREFIX_SIZE + name.size);
+    principal = memory_alloc(PREFIX_SIZE + sender.name.size + IP_ADDRESS_TEXT_MAX);
     memcpy(principal, PRINCIPAL_PREFIX, PREFIX_SIZE);
-    memcpy(principal + PREFIX_SIZE, name.data, name.size);
+    memcpy(principal + PREFIX_SIZE, sender.name.data, sender.name.size);
     request->enveloped = true;
     request->envelope_correlation_id = request->correlation_id;
-    request->principal = (struct string){principal, PREFIX_SIZE + name.size};
-    /* The forwarder has admitted the sender, so it is a client at least. It is a member only if both servers say so:
-     * the same name can be a member's here and an ordinary user's on the forwarder's listener, and a listener that
-     * presumes membership there must not open a stricter one here. */
-    request->role = member ? rpc_access_role(request->connection, request->principal, false) : CALLER_CLIENT;
-    request->role = request->role > CALLER_CLIENT ? request->role : CALLER_CLIENT;
+    request->principal = (struct string){principal, PREFIX_SIZE + sender.name.size};
+    request->address = format_address(envelope.client_host_address, principal + request->principal.size);
+    request->by_token = sender.by_token;
+    request->restricted_by_forwarder = sender.restricted;
+    request->role = role_of_sender(request, &sender);
     reader_init(reader, envelope.request_data, reader->arena);
     return true;
 }
@@ -110,6 +156,8 @@ void rpc_envelope_wrap_request(struct writer *writer, const struct request_heade
                                const struct rpc_request *sender)
 {
     struct request_header outer = *header;
+    struct ip_address address;
+    const bool numeric = ip_address_parse(sender->address, &address);
     struct writer scratch;
 
     outer.key = API_ENVELOPE;
@@ -120,7 +168,7 @@ void rpc_envelope_wrap_request(struct writer *writer, const struct request_heade
     writer_clear(&scratch);
     write_principal(&scratch, sender);
     write_bytes(writer, buffer_bytes(&scratch.buffer), true);
-    write_bytes(writer, bytes_of("", 0), true);
+    write_bytes(writer, numeric ? bytes_of(address.data, address.size) : bytes_of("", 0), true);
     write_tagged_fields_none(writer);
     writer_deinit(&scratch);
 }

@@ -2,8 +2,8 @@
  *
  * Handlers never see an envelope. The calling side wraps a call that has a `sender`; the serving side unwraps an
  * envelope that came from a member, runs the inner request as its sender, and wraps the response. The principal is
- * serialized as Kafka's DefaultPrincipalData, with one tagged field of ours: the forwarder took the sender for a
- * member. The client's address is left empty. */
+ * serialized as Kafka's DefaultPrincipalData, with two tagged fields of ours: whether the forwarder took the sender for
+ * a member, and whether it applies ACLs to the sender. */
 #ifndef RPC_ENVELOPE_H
 #define RPC_ENVELOPE_H
 
@@ -15,8 +15,8 @@ void rpc_handle_envelope(struct rpc_request *request);
 /* Internal to rpc. */
 
 /* `reader` is positioned after the header of an Envelope from a member. On success the request has the sender's
- * principal and role, and `reader` covers the inner request from its header on. Returns false, and changes nothing, if
- * the envelope is malformed. */
+ * principal, role and address, and `reader` covers the inner request from its header on. Returns false, and changes
+ * nothing, if the envelope is malformed. */
 bool rpc_envelope_open(struct rpc_request *request, struct reader *reader);
 /* `writer` holds a whole frame, its size included. These turn it into the frame of an Envelope request, or response,
  * that carries it; the caller stores the new size. `header` is that of the inner request. */

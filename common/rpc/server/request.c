@@ -11,6 +11,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/deferred_free.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/envelope.h"
 
 #include "wire/sasl_authenticate.h"
@@ -44,6 +45,8 @@ struct rpc_request *rpc_request_acquire(struct rpc_connection *connection)
     request->protocol = connection->protocol;
     request->principal = connection->principal.data != NULL ? connection->principal : RPC_ANONYMOUS;
     request->role = connection->role;
+    request->address = string_of(connection->address);
+    request->by_token = connection->by_token;
     request->received_ns = env_now_ns(server->env);
     return request;
 }
@@ -198,6 +201,7 @@ void rpc_request_release(struct rpc_request *request)
     if (request->block != NULL) {
         rpc_server_unref_block(server, request->block);
     }
+    rpc_rights_unref(request->rights);
     if (request->enveloped) {
         memory_free((void *)(uintptr_t)request->principal.data);
     }

@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/connection.h"
 #include "common/trace/trace.h"
 
@@ -552,6 +553,7 @@ void rpc_connection_reap(struct rpc_connection *connection)
     rpc_place_leave(connection->place, server->env);
     memory_free((void *)(uintptr_t)connection->principal.data);
     rpc_authenticator_destroy(connection->login);
+    rpc_rights_unref(connection->rights);
     server->stats.by_listener[rpc_listener_place(connection->listener)]--;
     memory_free(connection);
     server->stats.connections--;

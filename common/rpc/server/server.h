@@ -15,6 +15,7 @@
 #ifndef RPC_SERVER_H
 #define RPC_SERVER_H
 
+#include "common/acl/acl.h"
 #include "common/base/arena.h"
 #include "common/base/list.h"
 #include "common/base/status.h"
@@ -30,6 +31,7 @@
 struct rpc_server;
 struct rpc_connection;
 struct rpc_block;
+struct rpc_rights;
 struct image;
 struct sasl_rules;
 
@@ -54,7 +56,10 @@ struct rpc_request {
     enum security_protocol protocol; /* of that listener */
     struct string principal; /* who sent it, "User:alice"; RPC_ANONYMOUS if its connection has not signed in */
     enum caller_role role;   /* of `principal` */
-    bool enveloped;          /* a member forwarded it: `principal` and `role` are its sender's, the rest the member's */
+    struct string address;   /* the sender's, without port (common/acl/ip_address.h); empty if it is not known */
+    bool by_token;           /* the sender has authenticated with a delegation token */
+    struct rpc_rights *rights; /* of the sender, see authorizer.h; NULL: unrestricted */
+    bool enveloped;          /* a member forwarded it: the five fields above are its sender's, the rest the member's */
     uint32_t named;          /* topics, partitions, settings... that the request names, together */
     /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
      * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
@@ -74,6 +79,7 @@ struct rpc_request {
     const struct rpc_route *route;
     struct rpc_counters *tally;
     int32_t envelope_correlation_id;
+    bool restricted_by_forwarder; /* the forwarder applies ACLs to the sender */
     struct env_message message;
     struct env_step step;
     struct env_job job;
@@ -109,6 +115,19 @@ typedef void (*rpc_handler)(struct rpc_request *request);
 /* Who may send a request; see access.h. */
 enum rpc_class { RPC_CLASS_NOBODY, RPC_CLASS_MEMBERS, RPC_CLASS_CLIENTS, RPC_CLASS_ANYBODY };
 
+/* An operation on a resource that the ACLs must allow. */
+struct rpc_need {
+    enum acl_operation operation; /* 0: none */
+    enum acl_resource_type type;
+    struct string name; /* borrowed from the request */
+};
+
+/* What a request as a whole demands of its sender. The first need that is not met decides the error. */
+struct rpc_rule {
+    enum rpc_class callers;
+    struct rpc_need needs[2];
+};
+
 struct rpc_error {
     int16_t code;
     const char *message; /* must outlive the request; NULL keeps the schema's default. Some APIs have no message */
@@ -125,9 +144,9 @@ struct rpc_route {
     int16_t version_min; /* as ApiVersions tells; older ones than the schema decodes close the connection */
     int16_t version_max;
     rpc_handler handle;
-    /* The class of a decoded request, on the connection's loop. There is no default: rpc_server_create aborts if it is
+    /* The rule for a decoded request, on the connection's loop. There is no default: rpc_server_create aborts if it is
      * NULL. */
-    enum rpc_class (*access)(const struct rpc_request *request);
+    struct rpc_rule (*access)(const struct rpc_request *request);
     rpc_error_builder *fail; /* from error_response.h; NULL: a request that is denied closes its connection */
 };
 
@@ -162,6 +181,9 @@ struct rpc_server_options {
     /* Of the same listeners: who may sign in; borrowed. Needed for those with SASL, and then `image`, too. */
     const struct sasl_rules *const *logins;
     const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */
+    struct acl_settings acls;                    /* if they are enabled, `image` is needed */
+    /* The client id with which members call client APIs of this server for their own purposes; NULL: they do not. */
+    const char *member_client_id;
     uint32_t frame_size_max;         /* socket.request.max.bytes */
     uint32_t requests_in_flight_max; /* per connection */
     size_t receive_bytes_max;        /* of all connections' blocks together */
