@@ -26,6 +26,7 @@ struct principal_acls {
 
 struct acl_set {
     struct counted counted;
+    uint64_t hash; /* the sum of the hashes of all ids */
     struct acl_index all;
     struct ordered by_id;      /* of struct acl_item */
     struct ordered principals; /* of struct principal_acls, by principal; none is empty */

@@ -2,6 +2,7 @@
 #include "common/metadata/acl_set.h"
 
 #include "common/base/attributes.h"
+#include "common/wire/error.h"
 
 struct search {
     const struct acl_index *index;
@@ -81,6 +82,7 @@ struct acl_view acl_view_of(const struct acl_set *set, struct string principal, 
     return (struct acl_view){
         .set = set,
         .principals = {ordered_find(&set->principals, &principal), ordered_find(&set->principals, &everybody)},
+        .principal = principal,
         .address = address,
         .allow_if_no_acl = allow_if_no_acl};
 }
@@ -137,7 +139,7 @@ uint32_t acl_view_operations(const struct acl_view *view, enum acl_resource_type
 bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operation, enum acl_resource_type type)
 {
     /* Only wildcards and the default cover the empty name. */
-    if ((acl_view_operations(view, type, STRING("")) & ACL_BIT(operation)) != 0) {
+    if (acl_view_allows(view, operation, type, STRING(""))) {
         return true;
     }
     for (size_t i = 0; i < ARRAY_COUNT(view->principals); i++) {
@@ -154,4 +156,27 @@ bool acl_view_allows_some(const struct acl_view *view, enum acl_operation operat
         }
     }
     return false;
+}
+
+enum acl_resource_type acl_resource_of_config(int8_t config_resource, struct string *name)
+{
+    if (config_resource == CONFIG_TOPIC || config_resource == CONFIG_GROUP) {
+        return config_resource == CONFIG_TOPIC ? ACL_TOPIC : ACL_GROUP;
+    }
+    *name = ACL_CLUSTER_NAME;
+    return ACL_CLUSTER;
+}
+
+int16_t acl_denial_error(enum acl_resource_type type)
+{
+    static const int16_t errors[ACL_RESOURCE_TYPES] = {
+        [ACL_TOPIC] = ERROR_TOPIC_AUTHORIZATION_FAILED,
+        [ACL_GROUP] = ERROR_GROUP_AUTHORIZATION_FAILED,
+        [ACL_CLUSTER] = ERROR_CLUSTER_AUTHORIZATION_FAILED,
+        [ACL_TRANSACTIONAL_ID] = ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+        [ACL_DELEGATION_TOKEN] = ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+        [ACL_USER] = ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED,
+    };
+
+    return errors[type];
 }

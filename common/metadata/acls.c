@@ -1,6 +1,7 @@
 /* Stores the ACLs of an image and selects them by filter. */
 #include "common/metadata/acl_set.h"
 
+#include "common/base/hash.h"
 #include "common/base/memory.h"
 #include "common/metadata/parts.h"
 #include "common/metadata/records.h"
@@ -142,6 +143,7 @@ static struct acl_set *image_own_acls(struct image *image)
 
     if (!counted_alone(&shared->counted)) {
         image->acls = acl_set_create();
+        image->acls->hash = shared->hash;
         index_copy(&image->acls->all, &shared->all);
         ordered_copy(&image->acls->by_id, &shared->by_id);
         ordered_copy(&image->acls->principals, &shared->principals);
@@ -156,7 +158,7 @@ bool image_add_acl(struct image *image, const struct stored_acl *stored)
     struct acl_item *item;
     struct acl_set *set;
 
-    if (acl_set_has(image->acls, &stored->acl) || acl_set_has_id(image->acls, stored->id)) {
+    if (acl_set_has(image->acls, &stored->acl) || ordered_find(&image->acls->by_id, &stored->id) != NULL) {
         return false;
     }
     set = image_own_acls(image);
@@ -166,6 +168,7 @@ bool image_add_acl(struct image *image, const struct stored_acl *stored)
         ordered_insert(&set->principals, principal);
     }
     item = item_create(stored);
+    set->hash += hash_bytes(&stored->id, sizeof(stored->id));
     ordered_insert(&set->by_id, item);
     index_insert(&set->all, item);
     index_insert(&principal->index, item);
@@ -188,6 +191,7 @@ bool image_remove_acl(struct image *image, struct uuid id)
         (void)ordered_remove(&set->principals, &item->stored.acl.principal);
     }
     index_remove(&set->all, &item->stored.acl);
+    set->hash -= hash_bytes(&id, sizeof(id));
     /* Last, because this may free the item. */
     return ordered_remove(&set->by_id, &id);
 }
@@ -195,6 +199,11 @@ bool image_remove_acl(struct image *image, struct uuid id)
 const struct acl_set *image_acls(const struct image *image)
 {
     return image->acls;
+}
+
+uint64_t acl_set_hash(const struct acl_set *set)
+{
+    return set->hash;
 }
 
 size_t acl_set_count(const struct acl_set *set)
@@ -210,11 +219,6 @@ const struct stored_acl *acl_set_at(const struct acl_set *set, size_t index)
 bool acl_set_has(const struct acl_set *set, const struct acl *acl)
 {
     return ordered_find(&set->all.items, acl) != NULL;
-}
-
-bool acl_set_has_id(const struct acl_set *set, struct uuid id)
-{
-    return ordered_find(&set->by_id, &id) != NULL;
 }
 
 size_t acl_set_select(const struct acl_set *set, const struct acl *filter,

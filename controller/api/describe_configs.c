@@ -2,6 +2,7 @@
 #include "controller/api/api.h"
 
 #include "common/config/config_describe.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/image_request.h"
 
 static void look(struct rpc_request *request, const struct image *image)
@@ -15,6 +16,7 @@ static void look(struct rpc_request *request, const struct image *image)
     api_hold_image(request, image);
     config_describe_drop_repeated(request->body);
     config_describe(&options, request->body, &request->arena, request->response);
+    rpc_authorize_described_configs(request);
     rpc_request_complete(request);
 }
 

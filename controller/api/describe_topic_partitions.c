@@ -5,6 +5,7 @@
 #include "common/base/ids.h"
 #include "common/base/memory.h"
 #include "common/metadata/topic_name.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "wire/describe_topic_partitions.h"
@@ -139,7 +140,9 @@ static void tell_named(struct page *page, const struct describe_topic_partitions
             (page->first.data != NULL && string_compare(names[i], page->first) < 0)) {
             continue;
         }
-        if (topic == NULL) {
+        if (!rpc_authorize(page->request, ACL_DESCRIBE, ACL_TOPIC, names[i])) {
+            add_topic(page, names[i])->error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+        } else if (topic == NULL) {
             add_topic(page, names[i])->error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         } else if (!tell_topic(page, topic)) {
             return;
@@ -151,8 +154,13 @@ static void tell_all(struct page *page)
 {
     size_t at = page->first.data != NULL ? image_topic_lower_bound(page->image, page->first) : 0;
 
-    while (at < image_topic_count(page->image) && tell_topic(page, image_topic_at(page->image, at))) {
-        at++;
+    for (; at < image_topic_count(page->image); at++) {
+        const struct topic_image *topic = image_topic_at(page->image, at);
+
+        if (rpc_is_allowed(page->request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic)) &&
+            !tell_topic(page, topic)) {
+            return;
+        }
     }
 }
 

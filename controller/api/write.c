@@ -6,6 +6,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
+#include "common/rpc/server/audit.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
@@ -120,6 +122,12 @@ static void carry_out(struct api_pending *pending)
     }
 }
 
+static struct string deny(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name)
+{
+    rpc_audit_acl_denial(request, operation, type, name);
+    return rpc_denial_text(request, &(struct rpc_need){operation, type, name});
+}
+
 static void begin(struct api_pending *pending)
 {
     struct rpc_request *request = pending->request;
@@ -127,6 +135,9 @@ static void begin(struct api_pending *pending)
 
     api_hold_image(request, machine_newest(machine));
     machine_begin(machine, &request->arena, &pending->records, &pending->decision);
+    pending->decision.rights = rpc_acl_view(request);
+    pending->decision.deny = deny;
+    pending->decision.request = request;
     pending->changes = machine->changes;
     pending->losses = machine->losses;
 }

@@ -2,6 +2,7 @@
 #include "controller/api/api.h"
 
 #include "common/rpc/server/image_request.h"
+#include "controller/state/acl_table.h"
 #include "controller/state/broker_table.h"
 #include "controller/state/config_table.h"
 #include "controller/state/feature_table.h"
@@ -106,6 +107,22 @@ static void alter_user_scram_credentials(const struct decision *decision, struct
     user_table_alter(decision, request->body, request->response);
 }
 
+static void create_acls(const struct decision *decision, struct rpc_request *request)
+{
+    acl_table_create(decision, request->body, request->response);
+}
+
+static void delete_acls(const struct decision *decision, struct rpc_request *request)
+{
+    acl_table_delete(decision, request->body, request->response);
+}
+
+/* Each filter may have to examine every ACL. */
+static size_t delete_acls_size(const struct rpc_request *request)
+{
+    return request->named * (1 + acl_set_count(image_acls(api_machine(request)->image)));
+}
+
 /* UpdateFeatures (KIP-584). */
 static void update_features(const struct decision *decision, struct rpc_request *request)
 {
@@ -159,6 +176,14 @@ static const struct api_write writes[] = {
      .decide = alter_user_scram_credentials,
      .size = request_size,
      .error_message = "The controllers could not commit the credential change."},
+    {.key = API_CREATE_ACLS,
+     .decide = create_acls,
+     .size = request_size,
+     .error_message = "The controllers could not commit the new ACLs."},
+    {.key = API_DELETE_ACLS,
+     .decide = delete_acls,
+     .size = delete_acls_size,
+     .error_message = "The controllers could not commit the removal of the ACLs."},
     {.key = API_UPDATE_FEATURES, .decide = update_features},
     {.key = API_ALLOCATE_PRODUCER_IDS, .decide = allocate_producer_ids},
     {.key = API_UNREGISTER_BROKER, .decide = unregister_broker, .applied = unregister_broker_applied},

@@ -282,7 +282,13 @@ static bool check_resource(struct alteration *alteration, bool repeated)
 {
     const struct image *image = alteration->decision->image;
     struct arena *arena = alteration->decision->arena;
+    struct string governed = alteration->name;
+    const enum acl_resource_type type = acl_resource_of_config(alteration->type, &governed);
+    const struct string denial = decision_denial(alteration->decision, ACL_ALTER_CONFIGS, type, governed);
 
+    if (denial.data != NULL) {
+        return fail(alteration, acl_denial_error(type), denial);
+    }
     if (repeated) {
         return fail(alteration, ERROR_INVALID_REQUEST, STRING("The request contains this resource more than once."));
     }

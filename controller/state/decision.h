@@ -7,8 +7,9 @@
 #ifndef STATE_DECISION_H
 #define STATE_DECISION_H
 
+#include "common/base/prng.h"
 #include "common/config/config.h"
-#include "common/metadata/image.h"
+#include "common/metadata/acls.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
 
@@ -24,6 +25,10 @@ struct decision {
     uint64_t seed;               /* random; the same seed decides the same */
     size_t elections_max;        /* partitions that it may change for a node that comes or goes, at least 1 */
     size_t arena_before;         /* the arena's total when the decision began */
+    /* The rights of the request's sender; NULL: unrestricted. `deny` logs a denial and returns the error message. */
+    const struct acl_view *rights;
+    struct string (*deny)(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name);
+    void *request;
     /* For unclean elections, which nobody has asked for. */
     bool unclean_later;          /* they are not this decision's: first the replicas tell how long their logs are */
     struct log_ends *log_ends;   /* what they have told; NULL: nothing */
@@ -40,6 +45,26 @@ static inline bool decision_has_room(const struct decision *decision, size_t siz
     const size_t taken = decision->arena->total - decision->arena_before;
 
     return taken < DECISION_BYTES_MAX && DECISION_BYTES_MAX - taken > size;
+}
+
+/* Null if the request's sender may perform the operation. Otherwise the denial is logged, and this is its message. */
+static inline struct string decision_denial(const struct decision *decision, enum acl_operation operation,
+                                            enum acl_resource_type type, struct string name)
+{
+    return acl_view_allows(decision->rights, operation, type, name)
+               ? STRING_NULL
+               : decision->deny(decision->request, operation, type, name);
+}
+
+static inline uint64_t decision_next_random(void *prng)
+{
+    return prng_next(prng);
+}
+
+/* An id for a new topic or ACL, from a generator that was initialized with the decision's seed. */
+static inline struct uuid decision_random_id(struct prng *prng)
+{
+    return uuid_random(decision_next_random, prng);
 }
 
 /* Adds the ConfigRecord that sets `key` of a resource, or removes it if `value` is null. Borrows the strings. */

@@ -206,15 +206,10 @@ static void describe_configs(const struct creation *creation, const struct new_t
     }
 }
 
-static uint64_t next_random(void *context)
-{
-    return prng_next(context);
-}
-
 static void add_records(struct creation *creation, const struct new_topic *topic)
 {
     const struct decision *decision = creation->decision;
-    const struct uuid id = uuid_random(next_random, &creation->prng);
+    const struct uuid id = decision_random_id(&creation->prng);
     struct topic_record *record = record_list_add(decision->records, METADATA_TOPIC_RECORD);
 
     record->name = topic->request->name;
@@ -229,6 +224,14 @@ static void add_records(struct creation *creation, const struct new_topic *topic
 
 static void create_one(struct creation *creation, struct new_topic *topic)
 {
+    const struct string denial = acl_view_allows(creation->decision->rights, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME)
+                                     ? STRING_NULL
+                                     : decision_denial(creation->decision, ACL_CREATE, ACL_TOPIC, topic->request->name);
+
+    if (denial.data != NULL) {
+        fail(topic, ERROR_TOPIC_AUTHORIZATION_FAILED, denial);
+        return;
+    }
     if (!check_name(creation, topic) || !check_assignment(creation, topic)) {
         return;
     }
@@ -240,9 +243,13 @@ static void create_one(struct creation *creation, struct new_topic *topic)
         return;
     }
     creation->partitions_left -= topic->assignment.count;
-    topic->response->num_partitions = topic->assignment.count;
-    topic->response->replication_factor = topic->assignment.replication;
-    describe_configs(creation, topic);
+    if (acl_view_allows(creation->decision->rights, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->request->name)) {
+        topic->response->num_partitions = topic->assignment.count;
+        topic->response->replication_factor = topic->assignment.replication;
+        describe_configs(creation, topic);
+    } else {
+        topic->response->topic_config_error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    }
     if (!creation->request->validate_only) {
         add_records(creation, topic);
     }

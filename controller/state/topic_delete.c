@@ -29,6 +29,29 @@ static void fail(struct delete_topics_response_responses *row, enum kafka_error 
     row->error_message = text;
 }
 
+/* As in Kafka, a sender that may describe the name learns that the topic does not exist. A sender that may not
+ * describe a topic does not learn its name from its id. */
+static bool authorize(const struct decision *decision, const struct target *target,
+                      struct delete_topics_response_responses *row)
+{
+    const struct string name = target->topic != NULL ? topic_image_name(target->topic) : target->name;
+    const bool visible = name.data == NULL || acl_view_allows(decision->rights, ACL_DESCRIBE, ACL_TOPIC, name);
+    struct string denial;
+
+    if ((visible && target->topic == NULL) ||
+        acl_view_allows(decision->rights, ACL_DELETE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return true;
+    }
+    denial = decision_denial(decision, ACL_DELETE, ACL_TOPIC, name);
+    if (denial.data == NULL && visible) {
+        return true;
+    }
+    row->name = visible ? name : target->name;
+    fail(row, ERROR_TOPIC_AUTHORIZATION_FAILED,
+         row->name.data != NULL && denial.data != NULL ? denial : STRING("Authorization failed."));
+    return false;
+}
+
 static void delete_one(const struct deletion *deletion, const struct target *target, bool repeated,
                        struct delete_topics_response_responses *row)
 {
@@ -45,6 +68,9 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     if (!config_boolean(decision->config, "delete.topic.enable")) {
         fail(row, deletion->version < VERSION_WITH_DISABLED ? ERROR_INVALID_REQUEST : ERROR_TOPIC_DELETION_DISABLED,
              STRING("Topic deletion is disabled (delete.topic.enable)."));
+        return;
+    }
+    if (!authorize(decision, target, row)) {
         return;
     }
     if (target->topic == NULL) {

@@ -49,8 +49,13 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
     const int32_t before = topic != NULL ? topic_image_partition_count(topic) : 0;
     struct assignment assignment = {.first = before};
     struct partition_image partition;
+    const struct string denial = decision_denial(decision, ACL_ALTER, ACL_TOPIC, wanted->name);
     enum kafka_error error;
 
+    if (denial.data != NULL) {
+        fail(result, ERROR_TOPIC_AUTHORIZATION_FAILED, denial);
+        return;
+    }
     if (topic == NULL) {
         fail(result, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING("The topic does not exist."));
         return;

@@ -9,6 +9,7 @@
 #include "common/wire/error.h"
 
 #include "wire/alter_user_scram_credentials.h"
+#include "wire/describe_cluster.h"
 
 struct rpc_rule rpc_for_anybody(const struct rpc_request *request)
 {
@@ -55,6 +56,13 @@ struct rpc_rule rpc_cluster_describe_configs(const struct rpc_request *request)
 {
     (void)request;
     return rpc_rule_needing(ACL_DESCRIBE_CONFIGS, ACL_CLUSTER, ACL_CLUSTER_NAME);
+}
+
+struct rpc_rule rpc_describe_cluster_access(const struct rpc_request *request)
+{
+    const struct describe_cluster_request *body = request->body;
+
+    return body->include_problems ? rpc_cluster_describe(request) : rpc_for_clients(request);
 }
 
 bool rpc_request_claims_forwarding(const struct rpc_request *request)
@@ -158,7 +166,7 @@ static bool needs_are_met(struct rpc_request *request, const struct rpc_rule *ru
         const struct rpc_need *need = &rule->needs[i];
 
         if (!rpc_authorize(request, need->operation, need->type, need->name)) {
-            return refuse(request, rpc_denial_error(need->type), rpc_denial_text(request, need).data);
+            return refuse(request, acl_denial_error(need->type), rpc_denial_text(request, need).data);
         }
     }
     return true;

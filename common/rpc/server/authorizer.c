@@ -6,6 +6,8 @@
 #include "common/rpc/server/connection.h"
 #include "common/wire/error.h"
 
+#include "wire/describe_configs.h"
+
 #define DENIAL_NAME_MAX 255
 
 bool rpc_authorize(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
@@ -18,26 +20,49 @@ bool rpc_authorize(const struct rpc_request *request, enum acl_operation operati
     return false;
 }
 
+bool rpc_authorize_topics(const struct rpc_request *request, enum acl_operation operation, const struct string *topics,
+                          int32_t count)
+{
+    for (int32_t i = 0; i < count; i++) {
+        if (!rpc_authorize(request, operation, ACL_TOPIC, topics[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool rpc_authorize_topic_creation(const struct rpc_request *request, struct string topic)
+{
+    return rpc_is_allowed(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
+           rpc_authorize(request, ACL_CREATE, ACL_TOPIC, topic);
+}
+
+void rpc_authorize_described_configs(struct rpc_request *request)
+{
+    const struct describe_configs_response *response = request->response;
+
+    for (int32_t i = 0; i < response->results_count; i++) {
+        struct describe_configs_response_results *result = &response->results[i];
+        struct rpc_need need = {.operation = ACL_DESCRIBE_CONFIGS, .name = result->resource_name};
+
+        need.type = acl_resource_of_config(result->resource_type, &need.name);
+        if (!rpc_authorize(request, need.operation, need.type, need.name)) {
+            result->error_code = acl_denial_error(need.type);
+            result->error_message = rpc_denial_text(request, &need);
+            result->configs_count = 0;
+        }
+    }
+}
+
 int32_t rpc_authorized_operations(const struct rpc_request *request, enum acl_resource_type type, struct string name)
 {
     const uint32_t allowed =
         request->rights != NULL ? acl_view_operations(&request->rights->view, type, name) : UINT32_MAX;
 
+    if (type == ACL_CLUSTER && (allowed & ACL_BIT(ACL_DESCRIBE)) == 0) {
+        return 0;
+    }
     return (int32_t)(allowed & acl_operations_of_type(type));
-}
-
-int16_t rpc_denial_error(enum acl_resource_type type)
-{
-    static const int16_t errors[ACL_RESOURCE_TYPES] = {
-        [ACL_TOPIC] = ERROR_TOPIC_AUTHORIZATION_FAILED,
-        [ACL_GROUP] = ERROR_GROUP_AUTHORIZATION_FAILED,
-        [ACL_CLUSTER] = ERROR_CLUSTER_AUTHORIZATION_FAILED,
-        [ACL_TRANSACTIONAL_ID] = ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
-        [ACL_DELEGATION_TOKEN] = ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED,
-        [ACL_USER] = ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED,
-    };
-
-    return errors[type];
 }
 
 static struct string shorten(struct string text)
@@ -106,10 +131,15 @@ void rpc_rights_attach(struct rpc_request *request)
         rpc_rights_unref(connection->rights);
         connection->rights = rights_create(request, options);
     }
-    request->rights = connection->rights;
-    if (request->rights != NULL) {
-        request->rights->refs++;
+    request->rights = rpc_rights_ref(connection->rights);
+}
+
+struct rpc_rights *rpc_rights_ref(struct rpc_rights *rights)
+{
+    if (rights != NULL) {
+        rights->refs++;
     }
+    return rights;
 }
 
 void rpc_rights_unref(struct rpc_rights *rights)

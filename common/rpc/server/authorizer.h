@@ -22,30 +22,42 @@ static inline bool rpc_is_restricted(const struct rpc_request *request)
     return request->rights != NULL;
 }
 
+/* For logic that does not know the request. NULL: unrestricted. Valid as long as the request. */
+static inline const struct acl_view *rpc_acl_view(const struct rpc_request *request)
+{
+    return request->rights != NULL ? &request->rights->view : NULL;
+}
+
 /* Whether the sender may perform the operation. For filtering a listing, where a refusal is no event. */
 static inline bool rpc_is_allowed(const struct rpc_request *request, enum acl_operation operation,
                                   enum acl_resource_type type, struct string name)
 {
-    return request->rights == NULL ||
-           (acl_view_operations(&request->rights->view, type, name) & ACL_BIT(operation)) != 0;
+    return acl_view_allows(rpc_acl_view(request), operation, type, name);
 }
 
 /* The same for something that the sender has asked for by name: a denial is logged. */
 bool rpc_authorize(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
                    struct string name);
-/* The value of a response's "authorized operations" field. */
+/* The same for all of `count` topics; a negative count is an empty list. */
+bool rpc_authorize_topics(const struct rpc_request *request, enum acl_operation operation, const struct string *topics,
+                          int32_t count);
+/* Whether the sender may create the topic, by a right on the cluster or on the topic. A denial is logged. */
+bool rpc_authorize_topic_creation(const struct rpc_request *request, struct string topic);
+/* Replaces the results of a DescribeConfigs response that the sender may not see by errors. */
+void rpc_authorize_described_configs(struct rpc_request *request);
+/* The value of a response's "authorized operations" field. That of the cluster is 0 without Describe, as in Kafka. */
 int32_t rpc_authorized_operations(const struct rpc_request *request, enum acl_resource_type type, struct string name);
-/* The error code for a denied operation on a resource of this type, such as TOPIC_AUTHORIZATION_FAILED. */
-int16_t rpc_denial_error(enum acl_resource_type type);
 /* The error message for a denial, zero-terminated and in the request's arena. It names the right that is missing. */
 struct string rpc_denial_text(struct rpc_request *request, const struct rpc_need *need);
 /* Whether the server that has the request has an authorizer. */
 bool rpc_has_authorizer(const struct rpc_request *request);
 
-/* Internal to rpc; on the connection's loop. */
+/* Holding a request's rights tells later whether another request has the same. On the connection's loop only; their
+ * view must not be used once the request has ended. Both accept NULL. */
+struct rpc_rights *rpc_rights_ref(struct rpc_rights *rights);
+void rpc_rights_unref(struct rpc_rights *rights);
 
-/* Sets request->rights from the server's current metadata. */
+/* Internal to rpc: sets request->rights from the server's current metadata. */
 void rpc_rights_attach(struct rpc_request *request);
-void rpc_rights_unref(struct rpc_rights *rights); /* NULL is allowed */
 
 #endif

@@ -29,13 +29,6 @@
 #include "wire/update_features.h"
 #include "wire/write_txn_markers.h"
 
-static void set_message(struct string *field, struct rpc_error error)
-{
-    if (error.message != NULL) {
-        *field = string_of(error.message);
-    }
-}
-
 /* --- responses with an error for each item of the request --- */
 
 bool rpc_fail_create_topics(struct rpc_request *request, struct rpc_error error)
@@ -49,7 +42,7 @@ bool rpc_fail_create_topics(struct rpc_request *request, struct rpc_error error)
         create_topics_response_topics_init(&response->topics[i]);
         response->topics[i].name = body->topics[i].name;
         response->topics[i].error_code = error.code;
-        set_message(&response->topics[i].error_message, error);
+        rpc_error_set_message(&response->topics[i].error_message, error);
         /* A controller that could not commit sends neither a message nor a list of configs. */
         response->topics[i].configs_count = error.message == NULL ? -1 : 0;
     }
@@ -70,7 +63,7 @@ bool rpc_fail_delete_topics(struct rpc_request *request, struct rpc_error error)
         response->responses[i].name = by_row ? body->topics[i].name : body->topic_names[i];
         response->responses[i].topic_id = by_row ? body->topics[i].topic_id : UUID_ZERO;
         response->responses[i].error_code = error.code;
-        set_message(&response->responses[i].error_message, error);
+        rpc_error_set_message(&response->responses[i].error_message, error);
     }
     return true;
 }
@@ -86,7 +79,7 @@ bool rpc_fail_create_partitions(struct rpc_request *request, struct rpc_error er
         create_partitions_response_results_init(&response->results[i]);
         response->results[i].name = body->topics[i].name;
         response->results[i].error_code = error.code;
-        set_message(&response->results[i].error_message, error);
+        rpc_error_set_message(&response->results[i].error_message, error);
     }
     return true;
 }
@@ -104,7 +97,7 @@ bool rpc_fail_create_partitions(struct rpc_request *request, struct rpc_error er
             response->rows[i].resource_type = body->resources[i].resource_type;                                        \
             response->rows[i].resource_name = body->resources[i].resource_name;                                        \
             response->rows[i].error_code = error.code;                                                                 \
-            set_message(&response->rows[i].error_message, error);                                                      \
+            rpc_error_set_message(&response->rows[i].error_message, error);                                            \
         }                                                                                                              \
         return true;                                                                                                   \
     }
@@ -136,7 +129,7 @@ bool rpc_fail_elect_leaders(struct rpc_request *request, struct rpc_error error)
             elect_leaders_response_replica_election_results_partition_result_init(&row->partition_result[j]);
             row->partition_result[j].partition_id = topic->partitions[j];
             row->partition_result[j].error_code = error.code;
-            set_message(&row->partition_result[j].error_message, error);
+            rpc_error_set_message(&row->partition_result[j].error_message, error);
         }
     }
     return true;
@@ -155,7 +148,7 @@ bool rpc_fail_alter_user_scram_credentials(struct rpc_request *request, struct r
         response->results[i].user = i < body->deletions_count ? body->deletions[i].name
                                                               : body->upsertions[i - body->deletions_count].name;
         response->results[i].error_code = error.code;
-        set_message(&response->results[i].error_message, error);
+        rpc_error_set_message(&response->results[i].error_message, error);
     }
     return true;
 }
@@ -239,7 +232,7 @@ bool rpc_fail_describe_topic_partitions(struct rpc_request *request, struct rpc_
 
 /* --- responses with one error for the whole request --- */
 
-/* False before version 4, which has only errors for partitions. */
+/* False before version 4, which has only errors for partitions: its handler checks the ACLs. */
 bool rpc_fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_error error)
 {
     struct add_partitions_to_txn_response *response = request->response;
@@ -247,13 +240,6 @@ bool rpc_fail_add_partitions_to_txn(struct rpc_request *request, struct rpc_erro
     response->error_code = error.code;
     return request->version >= 4;
 }
-
-#define FAIL_WITH_CODE(name, type)                                                                                     \
-    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
-    {                                                                                                                  \
-        ((struct type *)request->response)->error_code = error.code;                                                   \
-        return true;                                                                                                   \
-    }
 
 FAIL_WITH_CODE(rpc_fail_allocate_producer_ids, allocate_producer_ids_response)
 FAIL_WITH_CODE(rpc_fail_alter_partition, alter_partition_response)
@@ -263,14 +249,6 @@ FAIL_WITH_CODE(rpc_fail_broker_registration, broker_registration_response)
 FAIL_WITH_CODE(rpc_fail_envelope, envelope_response)
 FAIL_WITH_CODE(rpc_fail_fetch_snapshot, fetch_snapshot_response)
 FAIL_WITH_CODE(rpc_fail_list_config_resources, list_config_resources_response)
-
-#define FAIL_WITH_MESSAGE(name, type)                                                                                  \
-    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
-    {                                                                                                                  \
-        ((struct type *)request->response)->error_code = error.code;                                                   \
-        set_message(&((struct type *)request->response)->error_message, error);                                        \
-        return true;                                                                                                   \
-    }
 
 FAIL_WITH_MESSAGE(rpc_fail_alter_partition_reassignments, alter_partition_reassignments_response)
 FAIL_WITH_MESSAGE(rpc_fail_describe_cluster, describe_cluster_response)

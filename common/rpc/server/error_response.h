@@ -12,6 +12,29 @@
  * has the request. */
 bool rpc_answer_failure(struct rpc_request *request, int16_t code, const char *message);
 
+static inline void rpc_error_set_message(struct string *field, struct rpc_error error)
+{
+    if (error.message != NULL) {
+        *field = string_of(error.message);
+    }
+}
+
+/* These define the builder for a response with one error for the whole request. */
+#define FAIL_WITH_CODE(name, type)                                                                                     \
+    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
+    {                                                                                                                  \
+        ((struct type *)request->response)->error_code = error.code;                                                   \
+        return true;                                                                                                   \
+    }
+
+#define FAIL_WITH_MESSAGE(name, type)                                                                                  \
+    bool name(struct rpc_request *request, struct rpc_error error)                                                     \
+    {                                                                                                                  \
+        ((struct type *)request->response)->error_code = error.code;                                                   \
+        rpc_error_set_message(&((struct type *)request->response)->error_message, error);                              \
+        return true;                                                                                                   \
+    }
+
 rpc_error_builder rpc_fail_add_partitions_to_txn;
 rpc_error_builder rpc_fail_allocate_producer_ids;
 rpc_error_builder rpc_fail_alter_configs;

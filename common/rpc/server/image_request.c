@@ -21,7 +21,7 @@ static void look_aside(struct rpc_request *request)
     image_unref(look.image);
 }
 
-void rpc_request_look(struct rpc_request *request, struct image *image, size_t things,
+void rpc_request_look(struct rpc_request *request, const struct image *image, size_t things,
                       void (*look)(struct rpc_request *request, const struct image *image))
 {
     struct look *later;

@@ -1,7 +1,9 @@
 /* Resolves the regular expression subscriptions ("patterns") of consumer groups. Patterns are compiled and matched on a
  * worker, because there may be 100,000 topic names. A heartbeat waits for such a job if it brings a new pattern, or if
- * topics were created or deleted since the group's patterns were last matched. */
+ * topics or ACLs were created or deleted since the group's patterns were last matched. As in Kafka, a pattern matches
+ * only topics that the sender of that heartbeat may describe. */
 #include "common/base/memory.h"
+#include "common/metadata/acls.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
@@ -37,7 +39,7 @@ struct pattern_job {
 
 /* --- on a worker --- */
 
-static void match_topics(struct matched_pattern *matched, const struct image *image)
+static void match_topics(struct matched_pattern *matched, const struct image *image, const struct acl_view *rights)
 {
     struct topic_pattern *pattern =
         topic_pattern_create(matched->text.data, matched->text.size, matched->problem, sizeof(matched->problem));
@@ -47,7 +49,8 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
     for (size_t i = 0; pattern != NULL && i < count; i++) {
         const struct string name = topic_image_name(image_topic_at(image, i));
 
-        if (!topic_pattern_matches(pattern, name.data, name.size)) {
+        if (!topic_pattern_matches(pattern, name.data, name.size) ||
+            !acl_view_allows(rights, ACL_DESCRIBE, ACL_TOPIC, name)) {
             continue;
         }
         if ((size_t)matched->count == capacity) {
@@ -62,13 +65,26 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
 static void job_work(struct env_job *job)
 {
     struct pattern_job *patterns = CONTAINER_OF(job, struct pattern_job, job);
+    const struct acl_view *rights = patterns->client->rights;
+    struct acl_view current;
 
+    /* The result is recorded as that of the job's image, whose ACLs may be newer than the heartbeat's. */
+    if (rights != NULL) {
+        current = acl_view_of(image_acls(patterns->image), rights->principal, rights->address, rights->allow_if_no_acl);
+        rights = &current;
+    }
     for (int32_t i = 0; i < patterns->count; i++) {
-        match_topics(&patterns->patterns[i], patterns->image);
+        match_topics(&patterns->patterns[i], patterns->image, rights);
     }
 }
 
 /* --- on the loop --- */
+
+/* Changes whenever a pattern could match other topics. */
+static uint64_t visible_names_hash(const struct image *image)
+{
+    return image_topic_names_hash(image) + acl_set_hash(image_acls(image));
+}
 
 bool group_patterns_take(const struct pattern_job *job, struct consumer_group *group, int64_t wall_ms)
 {
@@ -82,7 +98,7 @@ bool group_patterns_take(const struct pattern_job *job, struct consumer_group *g
             continue;
         }
         pattern = consumer_pattern_need(group, matched->text);
-        pattern->names_hash = image_topic_names_hash(job->image);
+        pattern->names_hash = visible_names_hash(job->image);
         if (matched->problem[0] != '\0') {
             continue;
         }
@@ -161,9 +177,8 @@ static struct pattern_job *job_make(struct group_coordinator *groups, int32_t ca
     return job;
 }
 
-/* Whether topics were created or deleted since any of the group's patterns was matched. Each pattern has its own hash
- * of the topic names, because a job's results are dropped if its heartbeat is rejected, and jobs may finish out of
- * order. */
+/* Whether topics or ACLs have changed since any of the group's patterns was matched. Each pattern has its own hash,
+ * because a job's results are dropped if its heartbeat is rejected, and jobs may finish out of order. */
 static bool patterns_are_old(const struct consumer_group *group, const struct image *image, int64_t wall_ms)
 {
     const int64_t age_ms = wall_ms - group->matched_ms; /* negative if the clock was set back */
@@ -173,7 +188,7 @@ static bool patterns_are_old(const struct consumer_group *group, const struct im
     }
     LIST_EACH(link, &group->patterns)
     {
-        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != image_topic_names_hash(image)) {
+        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != visible_names_hash(image)) {
             return true;
         }
     }

@@ -11,9 +11,7 @@ void handle_describe_log_dirs(struct rpc_request *request);
 void handle_describe_cluster(struct rpc_request *request);
 void handle_describe_topic_partitions(struct rpc_request *request);
 void handle_describe_configs(struct rpc_request *request);
-void handle_describe_acls(struct rpc_request *request);
-void handle_create_acls(struct rpc_request *request);
-void handle_delete_acls(struct rpc_request *request);
+void handle_change_acls(struct rpc_request *request); /* CreateAcls and DeleteAcls */
 void handle_create_delegation_token(struct rpc_request *request);
 void handle_renew_delegation_token(struct rpc_request *request);
 void handle_expire_delegation_token(struct rpc_request *request);

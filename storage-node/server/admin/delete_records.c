@@ -78,7 +78,8 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
     response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct delete_records_request_topics *topic = &body->topics[i];
-        const bool internal = topic_name_internal(topic->name);
+        const bool internal =
+            topic_name_internal(topic->name) && rpc_is_allowed(request, ACL_DELETE, ACL_TOPIC, topic->name);
         struct delete_records_response_topics *answer = &response->topics[i];
 
         delete_records_response_topics_init(answer);
@@ -93,7 +94,7 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
             answer->partitions[j].low_watermark = -1;
             answer->partitions[j].error_code =
                 internal ? ERROR_INVALID_TOPIC_EXCEPTION
-                         : scatter_add_leader(request, image, scatter, topic->name, wanted->partition_index, wanted,
+                         : scatter_add_leader(scatter, ACL_DELETE, image, topic->name, wanted->partition_index, wanted,
                                               &answer->partitions[j]);
         }
     }

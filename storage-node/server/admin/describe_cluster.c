@@ -3,7 +3,6 @@
 
 #include "common/rpc/problems.h"
 #include "common/wire/error.h"
-#include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
 #include "wire/describe_cluster.h"
@@ -27,8 +26,9 @@ void handle_describe_cluster(struct rpc_request *request)
     const size_t count = image_broker_count(shard->image);
 
     response->endpoint_type = body->endpoint_type;
-    response->cluster_authorized_operations =
-        body->include_cluster_authorized_operations ? AUTHORIZED_CLUSTER : AUTHORIZED_UNKNOWN;
+    if (body->include_cluster_authorized_operations) {
+        response->cluster_authorized_operations = rpc_authorized_operations(request, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    }
     if (body->endpoint_type != ENDPOINT_BROKERS) {
         response->error_code = ERROR_MISMATCHED_ENDPOINT_TYPE;
         response->error_message = STRING("This is a storage node; send requests for controller endpoints to a "

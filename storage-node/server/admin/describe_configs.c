@@ -1,5 +1,6 @@
 /* DescribeConfigs on a node: topics and the cluster from its image, itself from its own file. */
 #include "common/config/config_describe.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/image_request.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/shard/describe.h"
@@ -15,6 +16,7 @@ static void describe_configs_look(struct rpc_request *request, const struct imag
     config_describe_drop_repeated(request->body);
     describe_hold_image(image, request);
     config_describe(&options, request->body, &request->arena, request->response);
+    rpc_authorize_described_configs(request);
     rpc_request_complete(request);
 }
 

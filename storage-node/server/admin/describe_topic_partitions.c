@@ -5,7 +5,6 @@
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/describe.h"
 #include "wire/describe_topic_partitions.h"
 
@@ -59,7 +58,11 @@ static bool partitions_topic(struct partitions_page *page, const struct topic_im
     answer = &page->response->topics[page->response->topics_count++];
     describe_topic_partitions_response_topics_init(answer);
     answer->name = name;
-    answer->topic_authorized_operations = AUTHORIZED_TOPIC;
+    if (!rpc_authorize(page->request, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        answer->error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+        return true;
+    }
+    answer->topic_authorized_operations = rpc_authorized_operations(page->request, ACL_TOPIC, name);
     if (topic == NULL) {
         answer->error_code = topic_name_valid(name) ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_INVALID_TOPIC_EXCEPTION;
         return true;
@@ -129,6 +132,9 @@ static void partitions_look(struct rpc_request *request, const struct image *ima
                                               : image_topic_by_name(image, body->topics[i].name);
         const struct string name = all ? topic_image_name(topic) : body->topics[i].name;
 
+        if (all && !rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, name)) {
+            continue;
+        }
         if (!all && page.cursor != NULL && string_compare(name, page.cursor->topic_name) < 0) {
             continue;
         }

@@ -5,7 +5,6 @@
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
-#include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
@@ -81,8 +80,9 @@ static void metadata_topic(struct rpc_request *request, const struct image *imag
     answer->name = topic_image_name(topic);
     answer->topic_id = topic_image_id(topic);
     answer->is_internal = topic_name_internal(answer->name);
-    answer->topic_authorized_operations =
-        body->include_topic_authorized_operations ? AUTHORIZED_TOPIC : AUTHORIZED_UNKNOWN;
+    if (body->include_topic_authorized_operations) {
+        answer->topic_authorized_operations = rpc_authorized_operations(request, ACL_TOPIC, answer->name);
+    }
     metadata_partitions(request, image, topic, answer);
 }
 
@@ -91,10 +91,13 @@ static void metadata_all_topics(struct rpc_request *request, const struct image 
     struct metadata_response *response = request->response;
     const size_t count = image_topic_count(image);
 
-    response->topics_count = (int32_t)count;
     response->topics = arena_need(&request->arena, count, sizeof(*response->topics));
     for (size_t i = 0; i < count; i++) {
-        metadata_topic(request, image, image_topic_at(image, i), &response->topics[i]);
+        const struct topic_image *topic = image_topic_at(image, i);
+
+        if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
+            metadata_topic(request, image, topic, &response->topics[response->topics_count++]);
+        }
     }
 }
 
@@ -167,10 +170,15 @@ static void metadata_wish(struct rpc_request *request)
 
 static int16_t metadata_absent(struct rpc_request *request, struct string name, struct metadata_wishes *wishes)
 {
+    const bool creates = metadata_may_create(shard_of_request(request), request);
+
+    if (creates && !rpc_authorize_topic_creation(request, name)) {
+        return ERROR_TOPIC_AUTHORIZATION_FAILED;
+    }
     if (!topic_name_valid(name)) {
         return ERROR_INVALID_TOPIC_EXCEPTION;
     }
-    if (metadata_may_create(shard_of_request(request), request) && wishes->count < METADATA_WISHES_MAX) {
+    if (creates && wishes->count < METADATA_WISHES_MAX) {
         wishes->names[wishes->count++] = name;
     }
     return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
@@ -191,16 +199,23 @@ static void metadata_named_topics(struct rpc_request *request, const struct imag
         const bool by_id = !uuid_is_zero(wanted->topic_id);
         const struct topic_image *topic = by_id ? image_topic_by_id(image, wanted->topic_id)
                                                 : image_topic_by_name(image, wanted->name);
+        const struct string name = topic != NULL ? topic_image_name(topic) : wanted->name;
+        const bool denied = (topic != NULL || !by_id) && !rpc_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
 
-        if (topic != NULL) {
+        if (topic != NULL && !denied) {
             metadata_topic(request, image, topic, answer);
             continue;
         }
         metadata_response_topics_init(answer);
         answer->topic_id = wanted->topic_id;
         answer->name = request->version >= 12 && by_id ? STRING_NULL : wanted->name;
-        answer->topic_authorized_operations =
-            body->include_topic_authorized_operations ? AUTHORIZED_TOPIC : AUTHORIZED_UNKNOWN;
+        if (denied) {
+            answer->error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+            continue;
+        }
+        if (body->include_topic_authorized_operations) {
+            answer->topic_authorized_operations = rpc_authorized_operations(request, ACL_TOPIC, name);
+        }
         answer->error_code = by_id ? ERROR_UNKNOWN_TOPIC_ID : metadata_absent(request, wanted->name, wishes);
     }
 }
@@ -222,8 +237,9 @@ static void metadata_look(struct rpc_request *request, const struct image *image
     describe_hold_image(image, request);
     metadata_brokers(request, image);
     response->cluster_id = string_of(shard_of_request(request)->service->cluster_id);
-    response->cluster_authorized_operations =
-        body->include_cluster_authorized_operations ? AUTHORIZED_CLUSTER : AUTHORIZED_UNKNOWN;
+    if (body->include_cluster_authorized_operations) {
+        response->cluster_authorized_operations = rpc_authorized_operations(request, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    }
     if (metadata_wants_all(request)) {
         metadata_all_topics(request, image);
     } else {

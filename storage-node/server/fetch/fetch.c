@@ -162,8 +162,9 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
         item->result.error = session->resolved_error;
         return;
     }
-    item->result.error = shard_resolve(fetch->home, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
-                                       item->topic_id, item->position.partition, &topic, &row);
+    item->result.error =
+        shard_resolve_for(fetch->request, ACL_READ, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
+                          item->topic_id, item->position.partition, &topic, &row);
     item->position.topic_id = topic != NULL ? topic_image_id(topic) : UUID_ZERO;
     if (nearest && item->result.error == ERROR_NONE) {
         item->nearest = replica_selector_select(fetch->home, image, &row, rack);
@@ -315,8 +316,8 @@ void handle_fetch(struct rpc_request *request)
     /* Waiting for more than an answer may hold would only ever end with the time. */
     fetch->min_bytes = body->min_bytes < fetch->bytes_max ? body->min_bytes : (int32_t)fetch->bytes_max;
     fetch->deadline_ns = request->received_ns + (body->max_wait_ms > 0 ? (uint64_t)body->max_wait_ms * NS_PER_MS : 0);
-    response->error_code = fetch_session_begin(home->sessions, body, request->version, env_now_ns(home->env),
-                                               &fetch->session, &fetch->full);
+    response->error_code = fetch_session_begin(home->sessions, body, request->version, request->principal,
+                                               env_now_ns(home->env), &fetch->session, &fetch->full);
     if (response->error_code != ERROR_NONE) {
         rpc_request_complete(request);
         return;
@@ -333,6 +334,7 @@ void handle_fetch(struct rpc_request *request)
     request->cancel = fetch_cancel;
     request->handler_state = fetch;
     if (fetch->session != NULL) {
+        fetch_session_set_rights(fetch->session, request->rights);
         fetch_update(request);
     } else {
         rpc_request_look(request, home->image, request->named, fetch_plan);

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/metadata/topic_name.h"
+#include "common/rpc/server/authorizer.h"
 #include "common/wire/error.h"
 #include "wire/fetch.h"
 
@@ -97,6 +98,21 @@ void fetch_session_set_reader(struct fetch_session *session, struct session_read
     }
 }
 
+void fetch_session_set_rights(struct fetch_session *session, struct rpc_rights *rights)
+{
+    if (rights == session->rights) {
+        return;
+    }
+    rpc_rights_unref(session->rights);
+    session->rights = rpc_rights_ref(rights);
+    /* Ending the subscription also discards the results that were queued under the previous rights. */
+    fetch_session_set_reader(session, NULL);
+    LIST_EACH(link, &session->partitions)
+    {
+        LIST_ENTRY(link, struct session_partition, link)->resolved_at = INT64_MIN;
+    }
+}
+
 void fetch_session_cache_stop(struct fetch_session_cache *cache)
 {
     LIST_EACH(link, &cache->recency)
@@ -111,6 +127,7 @@ static void fetch_session_take_out(struct fetch_session_cache *cache, struct fet
         session->news->end(session->news);
         session->news = NULL;
     }
+    rpc_rights_unref(session->rights);
     cache->partition_count -= session->by_partition.count;
     map_remove(&cache->sessions, hash_u64((uint32_t)session->id), session);
     list_remove(&session->link);
@@ -323,15 +340,17 @@ static bool fetch_request_is_remembered(const struct fetch_request *request)
 }
 
 int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetch_request *request, int16_t version,
-                            uint64_t now_ns, struct fetch_session **session, bool *full)
+                            struct string principal, uint64_t now_ns, struct fetch_session **session, bool *full)
 {
     const bool uses_topic_ids = version >= 13;
     const int64_t named = fetch_request_partitions(request);
+    const uint64_t owner = hash_keyed(principal.data, principal.size);
     struct fetch_session *found =
         request->session_id != 0
             ? map_find(&cache->sessions, hash_u64((uint32_t)request->session_id), session_is, &request->session_id)
             : NULL;
 
+    found = found != NULL && found->owner == owner ? found : NULL;
     *session = NULL;
     *full = true;
     if (request->session_epoch <= 0) {
@@ -344,6 +363,7 @@ int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetc
             return ERROR_NONE;
         }
         found = fetch_session_create(cache);
+        found->owner = owner;
         found->uses_topic_ids = uses_topic_ids;
     } else {
         *full = false;

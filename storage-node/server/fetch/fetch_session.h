@@ -9,6 +9,7 @@
 #include "storage-node/server/fetch/partition_read.h"
 
 struct fetch_request;
+struct rpc_rights;
 
 /* A session makes room for another if it was not used for this long, as Kafka's
  * min.incremental.fetch.session.eviction.ms: else more consumers than sessions would only drive each other out. */
@@ -49,6 +50,8 @@ struct fetch_session {
     struct env_job end;
     int32_t id;
     int32_t epoch; /* that the next request must have */
+    uint64_t owner; /* a keyed hash of the principal that opened it; for other principals it does not exist */
+    struct rpc_rights *rights; /* with which its partitions were resolved; one reference. NULL: unrestricted */
     bool uses_topic_ids;
     bool busy; /* a request of it is being answered */
     uint64_t used_ns; /* when its last request came */
@@ -75,7 +78,10 @@ void fetch_session_cache_deinit(struct fetch_session_cache *cache);
  * request says. Error codes: FETCH_SESSION_ID_NOT_FOUND, INVALID_FETCH_SESSION_EPOCH, FETCH_SESSION_TOPIC_ID_ERROR; 0.
  * `*full`: the answer names every partition. */
 int16_t fetch_session_begin(struct fetch_session_cache *cache, const struct fetch_request *request, int16_t version,
-                            uint64_t now_ns, struct fetch_session **session, bool *full);
+                            struct string principal, uint64_t now_ns, struct fetch_session **session, bool *full);
+/* Call with the rights of each request. If they are not those of the previous one, all partitions are authorized again:
+ * an incremental fetch does not name them. */
+void fetch_session_set_rights(struct fetch_session *session, struct rpc_rights *rights);
 /* How far a session has taken in a request. */
 struct session_place {
     int32_t topic;

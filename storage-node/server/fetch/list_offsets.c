@@ -485,16 +485,18 @@ static int16_t offsets_resolve(struct rpc_request *request, const struct image *
 {
     const struct topic_image *found;
     struct partition_image row;
-    int16_t error;
+    const int16_t error =
+        shard_resolve_for(request, ACL_DESCRIBE, image, topic, UUID_ZERO, item->answer->partition_index, &found, &row);
 
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED) {
+        return error;
+    }
     if (naming != NAMED_ONCE) {
         return ERROR_INVALID_REQUEST;
     }
     if (request->version < offsets_version_of(item->time)) {
         return ERROR_UNSUPPORTED_VERSION;
     }
-    error = shard_resolve(shard_of_request(request), image, topic, UUID_ZERO, item->answer->partition_index, &found,
-                          &row);
     if (error == ERROR_NONE) {
         item->topic_id = topic_image_id(found);
         item->shard = (int32_t)shard_of(shard_of_request(request), item->topic_id, item->answer->partition_index);

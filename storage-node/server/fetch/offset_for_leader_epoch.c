@@ -53,7 +53,7 @@ static void epoch_plan(struct rpc_request *request, const struct image *image)
             answer->partitions[j].leader_epoch = -1;
             answer->partitions[j].end_offset = -1;
             answer->partitions[j].error_code =
-                scatter_add_leader(request, image, stops, topic->topic, topic->partitions[j].partition,
+                scatter_add_leader(stops, ACL_DESCRIBE, image, topic->topic, topic->partitions[j].partition,
                                    &topic->partitions[j], &answer->partitions[j]);
         }
     }

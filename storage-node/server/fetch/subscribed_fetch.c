@@ -228,9 +228,9 @@ static void consumer_add_position(struct consumer *consumer, struct session_part
     struct partition_image row;
 
     partition->resolved_at = image_offset(home->image);
-    partition->resolved_error =
-        shard_resolve(home, home->image, consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
-                      partition->topic_id, partition->position.partition, &topic, &row);
+    partition->resolved_error = shard_resolve_for(consumer->request, ACL_READ, home->image,
+                                                  consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
+                                                  partition->topic_id, partition->position.partition, &topic, &row);
     if (topic != NULL) {
         partition->position.topic_id = topic_image_id(topic);
     }

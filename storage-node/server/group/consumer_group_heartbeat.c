@@ -69,5 +69,11 @@ void handle_consumer_group_heartbeat(struct rpc_request *request)
         heartbeat_refuse(request, ERROR_INVALID_REQUEST, problem);
         return;
     }
+    if (!rpc_authorize_topics(request, ACL_DESCRIBE, body->subscribed_topic_names,
+                              body->subscribed_topic_names_count)) {
+        heartbeat_refuse(request, ERROR_TOPIC_AUTHORIZATION_FAILED,
+                         STRING("The client is not authorized to describe all subscribed topics."));
+        return;
+    }
     group_request_start(request, body->group_id, group_request_client(request), heartbeat_run);
 }

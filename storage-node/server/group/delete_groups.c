@@ -29,5 +29,5 @@ void handle_delete_groups(struct rpc_request *request)
     for (int32_t i = 0; i < body->groups_names_count; i++) {
         response->results[i].group_id = body->groups_names[i];
     }
-    group_request_start_all(request, body->groups_names, body->groups_names_count, NULL, delete_each, NULL);
+    group_request_start_all(request, ACL_DELETE, body->groups_names, body->groups_names_count, NULL, delete_each, NULL);
 }

@@ -1,7 +1,6 @@
 /* DescribeGroups: classic groups and their members. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
-#include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/group_request.h"
 
 /* From this version on an unknown group is an error. Earlier versions report it in the state Dead. */
@@ -24,7 +23,7 @@ static void describe_each(struct group_request *group, int16_t error)
         answer->error_code = group->request->version >= NOT_FOUND_VERSION ? answer->error_code : ERROR_NONE;
     }
     if (answer->error_code == ERROR_NONE && body->include_authorized_operations) {
-        answer->authorized_operations = AUTHORIZED_GROUP;
+        answer->authorized_operations = rpc_authorized_operations(group->request, ACL_GROUP, answer->group_id);
     }
     group_request_next(group);
 }
@@ -40,5 +39,5 @@ void handle_describe_groups(struct rpc_request *request)
         describe_groups_response_groups_init(&response->groups[i]);
         response->groups[i].group_id = body->groups[i];
     }
-    group_request_start_all(request, body->groups, body->groups_count, NULL, describe_each, NULL);
+    group_request_start_all(request, ACL_DESCRIBE, body->groups, body->groups_count, NULL, describe_each, NULL);
 }

@@ -42,11 +42,18 @@ static struct string find_node(struct rpc_request *request, enum coordinator_key
 static void find_one(struct rpc_request *request, int8_t key_type, struct string key,
                      struct find_coordinator_response_coordinators *answer)
 {
+    const struct rpc_need need = {ACL_DESCRIBE, key_type == COORDINATOR_KEY_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID,
+                                  key};
+    const bool served = key_type >= 0 && key_type < COORDINATOR_KEY_TYPES;
+
     find_coordinator_response_coordinators_init(answer);
     answer->key = key;
     answer->node_id = -1;
     answer->port = -1;
-    if (key_type >= 0 && key_type < COORDINATOR_KEY_TYPES) {
+    if (served && !rpc_authorize(request, need.operation, need.type, need.name)) {
+        answer->error_code = acl_denial_error(need.type);
+        answer->error_message = rpc_denial_text(request, &need);
+    } else if (served) {
         answer->error_message = find_node(request, (enum coordinator_key_type)key_type, key, answer);
     } else if (key_type == KEY_SHARE) {
         answer->error_code = ERROR_COORDINATOR_NOT_AVAILABLE;

@@ -11,7 +11,9 @@ static void commit_refuse(struct rpc_request *request, int16_t error)
 
     for (int32_t i = 0; i < response->topics_count; i++) {
         for (int32_t k = 0; k < response->topics[i].partitions_count; k++) {
-            response->topics[i].partitions[k].error_code = error;
+            int16_t *code = &response->topics[i].partitions[k].error_code;
+
+            *code = *code == ERROR_TOPIC_AUTHORIZATION_FAILED ? *code : error;
         }
     }
     rpc_request_complete(request);
@@ -26,12 +28,14 @@ static void commit_run(struct group_request *group, int16_t error)
     group_coordinator_commit(group->coordinator, group->request->body, -1, -1, &group->wait);
 }
 
-void offset_commit_prepare(struct arena *arena, const struct image *image, bool by_id,
+void offset_commit_prepare(struct rpc_request *request, const struct image *image, bool by_id,
                            struct offset_commit_request_topics *topic, struct offset_commit_response_topics *answer)
 {
     const struct topic_image *found =
         by_id ? image_topic_by_id(image, topic->topic_id) : image_topic_by_name(image, topic->name);
     const int32_t count = found != NULL ? topic_image_partition_count(found) : 0;
+    const struct string name = found != NULL ? topic_image_name(found) : topic->name;
+    const bool denied = (found != NULL || !by_id) && !rpc_authorize(request, ACL_READ, ACL_TOPIC, name);
 
     offset_commit_response_topics_init(answer);
     answer->name = topic->name;
@@ -41,13 +45,15 @@ void offset_commit_prepare(struct arena *arena, const struct image *image, bool 
         topic->topic_id = topic_image_id(found);
     }
     answer->partitions_count = topic->partitions_count;
-    answer->partitions = arena_need(arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
+    answer->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const int32_t partition = topic->partitions[i].partition_index;
 
         offset_commit_response_topics_partitions_init(&answer->partitions[i]);
         answer->partitions[i].partition_index = partition;
-        if (partition < 0 || partition >= count) {
+        if (denied) {
+            answer->partitions[i].error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+        } else if (partition < 0 || partition >= count) {
             answer->partitions[i].error_code =
                 by_id && found == NULL ? ERROR_UNKNOWN_TOPIC_ID : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
         }
@@ -77,7 +83,7 @@ void handle_offset_commit(struct rpc_request *request)
     response->topics_count = body->topics_count;
     response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
     for (int32_t i = 0; i < body->topics_count; i++) {
-        offset_commit_prepare(&request->arena, image, request->version >= 10, &body->topics[i], &response->topics[i]);
+        offset_commit_prepare(request, image, request->version >= 10, &body->topics[i], &response->topics[i]);
     }
     if (commit_has_any(response)) {
         group_request_start(request, body->group_id, NULL, commit_run);

@@ -37,6 +37,7 @@ void handle_offset_delete(struct rpc_request *request)
         const struct offset_delete_request_topics *topic = &body->topics[i];
         struct offset_delete_response_topics *answer = &response->topics[i];
         const struct topic_image *found = image_topic_by_name(image, topic->name);
+        const bool allowed = rpc_authorize(request, ACL_READ, ACL_TOPIC, topic->name);
 
         answer->name = topic->name;
         answer->partitions_count = topic->partitions_count;
@@ -44,9 +45,10 @@ void handle_offset_delete(struct rpc_request *request)
         for (int32_t k = 0; k < topic->partitions_count; k++) {
             const int32_t partition = topic->partitions[k].partition_index;
             const bool known = found != NULL && partition >= 0 && partition < topic_image_partition_count(found);
+            const int16_t error = known ? ERROR_NONE : ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 
             answer->partitions[k] = (struct offset_delete_response_topics_partitions){
-                .partition_index = partition, .error_code = known ? ERROR_NONE : ERROR_UNKNOWN_TOPIC_OR_PARTITION};
+                .partition_index = partition, .error_code = allowed ? error : ERROR_TOPIC_AUTHORIZATION_FAILED};
         }
     }
     group_request_start(request, body->group_id, NULL, delete_run);

@@ -93,6 +93,33 @@ static void fetch_refuse_unknown(const struct offset_fetch_request_groups *wante
     }
 }
 
+/* Removes the offsets of topics that the sender may not describe. A topic that it has named gets an error instead. */
+static void fetch_hide_denied(const struct rpc_request *request, bool named,
+                              struct offset_fetch_response_groups *answer)
+{
+    int32_t kept = 0;
+
+    for (int32_t i = 0; i < answer->topics_count; i++) {
+        struct offset_fetch_response_groups_topics *topic = &answer->topics[i];
+        const bool denied = topic->name.data != NULL &&
+                            !(named ? rpc_authorize : rpc_is_allowed)(request, ACL_DESCRIBE, ACL_TOPIC, topic->name);
+
+        for (int32_t k = 0; denied && k < topic->partitions_count; k++) {
+            topic->partitions[k] = (struct offset_fetch_response_groups_topics_partitions){
+                .partition_index = topic->partitions[k].partition_index,
+                .committed_offset = -1,
+                .committed_leader_epoch = -1,
+                .metadata = STRING(""),
+                .error_code = ERROR_TOPIC_AUTHORIZATION_FAILED,
+            };
+        }
+        if (named || !denied) {
+            answer->topics[kept++] = *topic;
+        }
+    }
+    answer->topics_count = kept;
+}
+
 static void fetch_each(struct group_request *visit, int16_t error)
 {
     const struct offset_fetch *fetch = visit->context;
@@ -108,6 +135,7 @@ static void fetch_each(struct group_request *visit, int16_t error)
         if (wanted->topics_count >= 0 && visit->request->version >= 10) {
             fetch_refuse_unknown(wanted, answer);
         }
+        fetch_hide_denied(visit->request, wanted->topics_count >= 0, answer);
     }
     group_request_next(visit);
 }
@@ -169,5 +197,5 @@ void handle_offset_fetch(struct rpc_request *request)
         ids[i] = fetch->groups[i].group_id;
         fetch_identify(image, request->version >= 10, &fetch->groups[i]);
     }
-    group_request_start_all(request, ids, fetch->group_count, fetch, fetch_each, fetch_finish);
+    group_request_start_all(request, ACL_DESCRIBE, ids, fetch->group_count, fetch, fetch_each, fetch_finish);
 }

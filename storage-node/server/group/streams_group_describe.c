@@ -1,10 +1,21 @@
 /* StreamsGroupDescribe: Kafka Streams applications, their members and tasks. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
-#include "storage-node/server/shard/authorized_operations.h"
+#include "storage-node/server/group/streams_access.h"
 #include "storage-node/server/shard/group_request.h"
 
 #include "wire/streams_group_describe.h"
+
+static bool may_see_topology(const struct rpc_request *request,
+                             const struct streams_group_describe_response_groups *group)
+{
+    bool allowed = true;
+
+    for (int32_t i = 0; group->topology != NULL && i < group->topology->subtopologies_count; i++) {
+        AUTHORIZE_SUBTOPOLOGY(request, &group->topology->subtopologies[i], allowed);
+    }
+    return allowed;
+}
 
 static void describe_each(struct group_request *group, int16_t error)
 {
@@ -16,8 +27,16 @@ static void describe_each(struct group_request *group, int16_t error)
     if (answer->error_code == ERROR_NONE) {
         group_coordinator_describe_streams(group->coordinator, answer->group_id, answer, &group->request->arena);
     }
+    if (answer->error_code == ERROR_NONE && !may_see_topology(group->request, answer)) {
+        const struct string id = answer->group_id;
+
+        streams_group_describe_response_groups_init(answer);
+        answer->group_id = id;
+        answer->error_code = ERROR_TOPIC_AUTHORIZATION_FAILED;
+        answer->error_message = STRING("The group uses topics that the client is not authorized to describe.");
+    }
     if (answer->error_code == ERROR_NONE && body->include_authorized_operations) {
-        answer->authorized_operations = AUTHORIZED_GROUP;
+        answer->authorized_operations = rpc_authorized_operations(group->request, ACL_GROUP, answer->group_id);
     }
     group_request_next(group);
 }
@@ -33,5 +52,5 @@ void handle_streams_group_describe(struct rpc_request *request)
         streams_group_describe_response_groups_init(&response->groups[i]);
         response->groups[i].group_id = body->group_ids[i];
     }
-    group_request_start_all(request, body->group_ids, body->group_ids_count, NULL, describe_each, NULL);
+    group_request_start_all(request, ACL_DESCRIBE, body->group_ids, body->group_ids_count, NULL, describe_each, NULL);
 }

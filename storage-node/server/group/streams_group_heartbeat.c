@@ -2,6 +2,7 @@
  * this one request. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
+#include "storage-node/server/group/streams_access.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 #include "storage-node/server/shard/group_request.h"
 
@@ -16,6 +17,19 @@ static void heartbeat_refuse(struct rpc_request *request, int16_t error, struct 
     rpc_request_complete(request);
 }
 
+/* Without this the application would only log that its internal topics are being created, for ever. */
+static void heartbeat_report_uncreated(struct rpc_request *request, struct string topic)
+{
+    const struct streams_group_heartbeat_response *response = request->response;
+
+    for (int32_t i = 0; i < response->status_count; i++) {
+        if (response->status[i].status_code == STREAMS_STATUS_MISSING_INTERNAL_TOPICS) {
+            response->status[i].status_detail =
+                rpc_denial_text(request, &(struct rpc_need){ACL_CREATE, ACL_TOPIC, topic});
+        }
+    }
+}
+
 static void heartbeat_run(struct group_request *group, int16_t error)
 {
     struct shard *home = shard_of_request(group->request);
@@ -26,8 +40,13 @@ static void heartbeat_run(struct group_request *group, int16_t error)
         return;
     }
     plan = group_coordinator_streams_heartbeat(group->coordinator, group->request->body, group->context, &group->wait);
+    /* The coordinator responds at the end of the turn at the earliest, so the request is still here. */
     for (int32_t i = 0; plan != NULL && i < plan->missing_count; i++) {
-        topic_wish_as(home, &plan->missing[i]);
+        if (rpc_authorize_topic_creation(group->request, plan->missing[i].name)) {
+            topic_wish_as(home, &plan->missing[i]);
+        } else {
+            heartbeat_report_uncreated(group->request, plan->missing[i].name);
+        }
     }
 }
 
@@ -75,6 +94,16 @@ static struct string heartbeat_problem(const struct streams_group_heartbeat_requ
     return heartbeat_unsupported(body);
 }
 
+static bool may_use_topology(const struct rpc_request *request, const struct streams_group_topology_value *topology)
+{
+    bool allowed = true;
+
+    for (int32_t i = 0; topology != NULL && i < topology->subtopologies_count; i++) {
+        AUTHORIZE_SUBTOPOLOGY(request, &topology->subtopologies[i], allowed);
+    }
+    return allowed;
+}
+
 void handle_streams_group_heartbeat(struct rpc_request *request)
 {
     const struct streams_group_heartbeat_request *body = request->body;
@@ -92,6 +121,11 @@ void handle_streams_group_heartbeat(struct rpc_request *request)
     problem = body->topology != NULL ? streams_topology_problem(body->topology, &request->arena) : STRING_NULL;
     if (problem.data != NULL) {
         heartbeat_refuse(request, ERROR_STREAMS_INVALID_TOPOLOGY, problem);
+        return;
+    }
+    if (!may_use_topology(request, body->topology)) {
+        heartbeat_refuse(request, ERROR_TOPIC_AUTHORIZATION_FAILED,
+                         STRING("The client is not authorized to describe all topics of the topology."));
         return;
     }
     group_request_start(request, body->group_id, group_request_client(request), heartbeat_run);

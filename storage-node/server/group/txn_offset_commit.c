@@ -49,9 +49,11 @@ static void commit_complete(const struct txn_offset_commit *offsets, int16_t err
         to->partitions_count = from->partitions_count;
         to->partitions = arena_need(arena, (size_t)from->partitions_count, sizeof(*to->partitions));
         for (int32_t k = 0; k < from->partitions_count; k++) {
+            const int16_t own = from->partitions[k].error_code;
+
             to->partitions[k].partition_index = from->partitions[k].partition_index;
-            to->partitions[k].error_code =
-                commit_client_error(offsets, error != ERROR_NONE ? error : from->partitions[k].error_code);
+            to->partitions[k].error_code = commit_client_error(
+                offsets, error != ERROR_NONE && own != ERROR_TOPIC_AUTHORIZATION_FAILED ? error : own);
         }
     }
     rpc_request_complete(offsets->request);
@@ -187,7 +189,7 @@ void handle_txn_offset_commit(struct rpc_request *request)
     answer->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*answer->topics));
     for (int32_t i = 0; i < body->topics_count; i++) {
         commit_take_topic(&body->topics[i], &request->arena, &commit->topics[i]);
-        offset_commit_prepare(&request->arena, image, request->version >= TOPIC_ID_VERSION, &commit->topics[i],
+        offset_commit_prepare(request, image, request->version >= TOPIC_ID_VERSION, &commit->topics[i],
                               &answer->topics[i]);
     }
     group_request_start(request, body->group_id, offsets, commit_run);

@@ -553,8 +553,9 @@ static void produce_add(struct produce *produce, const struct image *image,
         answer->error_code = ERROR_INVALID_REQUIRED_ACKS;
         return;
     }
-    answer->error_code = shard_resolve(home, image, request->version >= 13 ? STRING_NULL : topic->name,
-                                       topic->topic_id, data->index, &found, &row);
+    answer->error_code =
+        shard_resolve_for(request, ACL_WRITE, image, request->version >= 13 ? STRING_NULL : topic->name,
+                          topic->topic_id, data->index, &found, &row);
     if (answer->error_code == ERROR_NOT_LEADER_OR_FOLLOWER && replica_selector_is_local(home, &row)) {
         answer->error_code = ERROR_NONE; /* the replica hears of its election first */
     }

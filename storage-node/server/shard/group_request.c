@@ -26,6 +26,7 @@ struct group_client *group_request_client(struct rpc_request *request)
 
     client->id = request->client_id.data != NULL ? request->client_id : STRING("");
     client->host = client_host(request);
+    client->rights = rpc_acl_view(request);
     return client;
 }
 
@@ -48,13 +49,15 @@ static void group_request_send(struct rpc_request *request)
     struct group_request *group = CONTAINER_OF(request->handler_state, struct group_request, route);
 
     group->route.location = group->locations[group->number];
-    if (!coordinator_route(&group->route)) {
+    if (group->operation != 0 && !rpc_authorize(request, group->operation, ACL_GROUP, group->ids[group->number])) {
+        group->run(group, ERROR_GROUP_AUTHORIZATION_FAILED);
+    } else if (!coordinator_route(&group->route)) {
         group->run(group, ERROR_NOT_COORDINATOR);
     }
 }
 
-void group_request_start_all(struct rpc_request *request, const struct string *group_ids, int32_t count, void *context,
-                             void (*each)(struct group_request *group, int16_t error),
+void group_request_start_all(struct rpc_request *request, enum acl_operation operation, const struct string *group_ids,
+                             int32_t count, void *context, void (*each)(struct group_request *group, int16_t error),
                              void (*finish)(struct group_request *group))
 {
     struct shard *home = shard_of_request(request);
@@ -70,6 +73,8 @@ void group_request_start_all(struct rpc_request *request, const struct string *g
     }
     *group = (struct group_request){
         .request = request, .context = context, .run = each, .count = count, .locations = locations, .finish = finish};
+    group->ids = group_ids;
+    group->operation = operation;
     group->route = (struct coordinator_route){.call.home = home, .request = request, .run = group_request_arrived};
     group->wait = (struct group_wait){.arena = &request->arena,
                                       .response = request->response,
@@ -84,7 +89,7 @@ void group_request_start_all(struct rpc_request *request, const struct string *g
 void group_request_start(struct rpc_request *request, struct string group_id, void *context,
                          void (*run)(struct group_request *group, int16_t error))
 {
-    group_request_start_all(request, &group_id, 1, context, run, NULL);
+    group_request_start_all(request, 0, &group_id, 1, context, run, NULL);
 }
 
 void group_request_next(struct group_request *group)

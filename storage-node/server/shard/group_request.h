@@ -6,7 +6,7 @@
 
 #include "storage-node/server/shard/coordinator_route.h"
 
-/* The sender's client id and host, which a group records for a joining member. Allocated in the request's arena. */
+/* What a group needs to know about the sender. Allocated in the request's arena. */
 struct group_client *group_request_client(struct rpc_request *request);
 
 struct group_request {
@@ -19,6 +19,8 @@ struct group_request {
     int32_t number; /* the index of the current group */
     int32_t count;
     const struct coordinator_location *locations;
+    const struct string *ids;
+    enum acl_operation operation; /* 0: the route's rule has authorized the group */
     void (*finish)(struct group_request *group);
 };
 
@@ -29,9 +31,10 @@ void group_request_start(struct rpc_request *request, struct string group_id, vo
                          void (*run)(struct group_request *group, int16_t error));
 /* Starts a request about several groups. `each` is called for one group after the other, like `run` of
  * group_request_start, and must call group_request_next on the same loop, at once or later. After the last group
- * `finish` is called, on any loop, to complete the request. If it is NULL or `count` is 0, the request is completed. */
-void group_request_start_all(struct rpc_request *request, const struct string *group_ids, int32_t count, void *context,
-                             void (*each)(struct group_request *group, int16_t error),
+ * `finish` is called, on any loop, to complete the request. If it is NULL or `count` is 0, the request is completed.
+ * For a group on which the sender may not perform `operation`, `each` gets GROUP_AUTHORIZATION_FAILED. */
+void group_request_start_all(struct rpc_request *request, enum acl_operation operation, const struct string *group_ids,
+                             int32_t count, void *context, void (*each)(struct group_request *group, int16_t error),
                              void (*finish)(struct group_request *group));
 void group_request_next(struct group_request *group);
 

@@ -203,12 +203,13 @@ void scatter_add_replica(struct scatter *scatter, struct uuid topic_id, int32_t 
     scatter_add(scatter, &item->link, topic_id, partition);
 }
 
-int16_t scatter_add_leader(struct rpc_request *request, const struct image *image, struct scatter *scatter,
+int16_t scatter_add_leader(struct scatter *scatter, enum acl_operation operation, const struct image *image,
                            struct string topic, int32_t partition, const void *wanted, void *answer)
 {
     const struct topic_image *found;
     struct partition_image row;
-    const int16_t error = shard_resolve(shard_of_request(request), image, topic, UUID_ZERO, partition, &found, &row);
+    const int16_t error =
+        shard_resolve_for(scatter->request, operation, image, topic, UUID_ZERO, partition, &found, &row);
 
     if (error == ERROR_NONE) {
         scatter_add_replica(scatter, topic_image_id(found), partition, wanted, answer);

@@ -91,8 +91,8 @@ struct scatter *scatter_create_serial(struct rpc_request *request, scatter_item_
 /* Adds a partition, whether this node leads it or not. */
 void scatter_add_replica(struct scatter *scatter, struct uuid topic_id, int32_t partition, const void *wanted,
                          void *answer);
-/* Adds a partition that this node leads according to `image`, or returns the error of shard_resolve. */
-int16_t scatter_add_leader(struct rpc_request *request, const struct image *image, struct scatter *scatter,
+/* Adds a partition that this node leads according to `image`, or returns the error of shard_resolve_for. */
+int16_t scatter_add_leader(struct scatter *scatter, enum acl_operation operation, const struct image *image,
                            struct string topic, int32_t partition, const void *wanted, void *answer);
 /* Starts a scatter without items. `visit` is called on each shard, which calls scatter_next at once or later. */
 void shard_scatter_all(struct rpc_request *request, scatter_visit visit, void (*finish)(struct scatter *scatter),

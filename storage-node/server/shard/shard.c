@@ -40,6 +40,20 @@ int16_t shard_resolve(const struct shard *shard, const struct image *image, stru
     return row->leader == shard->node_id ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER;
 }
 
+int16_t shard_resolve_for(const struct rpc_request *request, enum acl_operation operation, const struct image *image,
+                          struct string name, struct uuid topic_id, int32_t partition,
+                          const struct topic_image **topic, struct partition_image *row)
+{
+    const int16_t error = shard_resolve(shard_of_request(request), image, name, topic_id, partition, topic, row);
+
+    if (rpc_is_restricted(request) && error != ERROR_UNKNOWN_TOPIC_ID &&
+        !rpc_authorize(request, operation, ACL_TOPIC, *topic != NULL ? topic_image_name(*topic) : name)) {
+        *topic = NULL;
+        return ERROR_TOPIC_AUTHORIZATION_FAILED;
+    }
+    return error;
+}
+
 int16_t shard_check_epoch(const struct partition *partition, int32_t current_leader_epoch)
 {
     if (current_leader_epoch < 0 || current_leader_epoch == partition->role.leader_epoch) {

@@ -8,12 +8,12 @@
 
 #include "common/metadata/image.h"
 #include "common/rpc/server/api_versions.h"
-#include "common/rpc/server/server.h"
+#include "common/rpc/server/authorizer.h"
 #include "storage-node/coordinator/group/group_coordinator.h"
 #include "storage-node/coordinator/transaction/transaction_coordinator.h"
 #include "storage-node/replica/replica_set.h"
-#include "storage-node/server/shard/transaction_verifier.h"
 #include "storage-node/server/shard/traffic.h"
+#include "storage-node/server/shard/transaction_verifier.h"
 
 struct conversions;
 struct fetch_session_cache;
@@ -72,6 +72,11 @@ static inline struct shard *shard_of_request(const struct rpc_request *request)
  * null: by id. */
 int16_t shard_resolve(const struct shard *shard, const struct image *image, struct string name, struct uuid topic_id,
                       int32_t partition, const struct topic_image **topic, struct partition_image *row);
+/* The same for a client's request, whose sender needs `operation` on the topic. TOPIC_AUTHORIZATION_FAILED, with *topic
+ * NULL, comes before any error that would show whether a topic of this name exists. */
+int16_t shard_resolve_for(const struct rpc_request *request, enum acl_operation operation, const struct image *image,
+                          struct string name, struct uuid topic_id, int32_t partition,
+                          const struct topic_image **topic, struct partition_image *row);
 /* Checks the epoch that a client believes in (KIP-320): FENCED_LEADER_EPOCH, UNKNOWN_LEADER_EPOCH or 0. -1: it does not
  * say. */
 int16_t shard_check_epoch(const struct partition *partition, int32_t current_leader_epoch);

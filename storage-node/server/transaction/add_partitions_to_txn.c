@@ -59,15 +59,20 @@ static void row_answered(struct transaction_request *operation)
                   old_client ? ERROR_INVALID_TXN_STATE : operation->wait.error);
 }
 
-/* Allocates the results. Returns false if a partition does not exist, in which case none is added. */
-static bool row_resolve(struct add_row *row, const struct image *image, struct arena *arena)
+/* Allocates the results. Returns false if the sender lacks a right or a partition does not exist, in which case none
+ * is added. */
+static bool row_resolve(struct add_row *row, struct rpc_request *request)
 {
+    const struct image *image = shard_of_request(request)->image;
+    struct arena *arena = &request->arena;
+    const bool owner = rpc_authorize(request, ACL_WRITE, ACL_TRANSACTIONAL_ID, row->operation.id);
     bool good = true;
 
     row->results = arena_need(arena, (size_t)row->topics_count, sizeof(*row->results));
     for (int32_t i = 0; i < row->topics_count; i++) {
         const struct transaction_topic *topic = &row->topics[i];
         const struct topic_image *found = image_topic_by_name(image, topic->topic);
+        const bool writer = owner && rpc_authorize(request, ACL_WRITE, ACL_TOPIC, topic->topic);
         struct topic_result *result = &row->results[i];
 
         result->name = topic->topic;
@@ -78,18 +83,22 @@ static bool row_resolve(struct add_row *row, const struct image *image, struct a
             const int32_t partition = topic->partition_ids[j];
 
             result->results_by_partition[j].partition_index = partition;
-            if (found == NULL || partition < 0 || partition >= topic_image_partition_count(found)) {
+            if (!writer) {
+                result->results_by_partition[j].partition_error_code =
+                    acl_denial_error(owner ? ACL_TOPIC : ACL_TRANSACTIONAL_ID);
+                good = false;
+            } else if (found == NULL || partition < 0 || partition >= topic_image_partition_count(found)) {
                 result->results_by_partition[j].partition_error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
                 good = false;
             }
         }
     }
-    return good;
+    return good && owner;
 }
 
 static void row_prepare(struct add_partitions *add, struct add_row *row)
 {
-    if (!row_resolve(row, shard_of_request(add->request)->image, &add->request->arena)) {
+    if (!row_resolve(row, add->request)) {
         row_set_error(row, ERROR_OPERATION_NOT_ATTEMPTED);
         return;
     }

@@ -103,6 +103,7 @@ static void producers_plan(struct rpc_request *request, const struct image *imag
         const struct describe_producers_request_topics *topic = &body->topics[i];
         struct describe_producers_response_topics *answer = &response->topics[i];
         const struct topic_image *known = image_topic_by_name(image, topic->name);
+        const bool allowed = rpc_authorize(request, ACL_READ, ACL_TOPIC, topic->name);
 
         describe_producers_response_topics_init(answer);
         answer->name = topic->name;
@@ -112,8 +113,9 @@ static void producers_plan(struct rpc_request *request, const struct image *imag
         for (int32_t j = 0; j < topic->partition_indexes_count; j++) {
             describe_producers_response_topics_partitions_init(&answer->partitions[j]);
             answer->partitions[j].partition_index = topic->partition_indexes[j];
-            if (known == NULL || !topic_image_partition(known, topic->partition_indexes[j], &row)) {
-                answer->partitions[j].error_code = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+            if (!allowed || known == NULL || !topic_image_partition(known, topic->partition_indexes[j], &row)) {
+                answer->partitions[j].error_code =
+                    allowed ? ERROR_UNKNOWN_TOPIC_OR_PARTITION : ERROR_TOPIC_AUTHORIZATION_FAILED;
                 continue;
             }
             scatter_add_replica(scatter, topic_image_id(known), topic->partition_indexes[j], NULL,

@@ -28,7 +28,7 @@ static void row_ask(struct transaction_request *operation, struct transaction_co
     transaction_coordinator_copy(coordinator, operation->id, &row->copy, &operation->wait);
 }
 
-static void row_fill(struct describe_row *row, struct arena *arena)
+static void row_fill(struct describe_row *row, struct rpc_request *request)
 {
     const struct transaction_log_value *value = &row->copy.value;
     struct describe_transactions_response_transaction_states *answer = row->answer;
@@ -40,14 +40,16 @@ static void row_fill(struct describe_row *row, struct arena *arena)
     answer->producer_id = value->producer_id;
     answer->producer_epoch = value->producer_epoch;
     answer->client = row->copy.client;
-    answer->topics_count = count;
-    answer->topics = arena_need(arena, (size_t)count, sizeof(*answer->topics));
+    answer->topics = arena_need(&request->arena, (size_t)count, sizeof(*answer->topics));
     for (int32_t i = 0; i < count; i++) {
         const struct transaction_topic *topic = &value->transaction_partitions[i];
 
-        answer->topics[i].topic = topic->topic;
-        answer->topics[i].partitions = topic->partition_ids;
-        answer->topics[i].partitions_count = topic->partition_ids_count;
+        if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic->topic)) {
+            answer->topics[answer->topics_count++] = (struct describe_transactions_response_transaction_states_topics){
+                .topic = topic->topic,
+                .partitions = topic->partition_ids,
+                .partitions_count = topic->partition_ids_count};
+        }
     }
 }
 
@@ -57,7 +59,7 @@ static void row_answered(struct transaction_request *operation)
 
     row->answer->error_code = operation->wait.error;
     if (operation->wait.error == ERROR_NONE) {
-        row_fill(row, &operation->request->arena);
+        row_fill(row, operation->request);
     }
 }
 
@@ -67,6 +69,8 @@ void handle_describe_transactions(struct rpc_request *request)
     struct describe_transactions_response *response = request->response;
     const size_t count = (size_t)body->transactional_ids_count;
     struct describe_row *rows = arena_need(&request->arena, count, sizeof(*rows));
+    struct transaction_request *first = NULL;
+    struct transaction_request **last = &first;
 
     response->transaction_states_count = body->transactional_ids_count;
     response->transaction_states = arena_need(&request->arena, count, sizeof(*response->transaction_states));
@@ -80,7 +84,12 @@ void handle_describe_transactions(struct rpc_request *request)
         row->operation.id = body->transactional_ids[i];
         row->operation.ask = row_ask;
         row->operation.answered = row_answered;
-        row->operation.next = i + 1 < body->transactional_ids_count ? &row[1].operation : NULL;
+        if (rpc_authorize(request, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, row->operation.id)) {
+            *last = &row->operation;
+            last = &row->operation.next;
+        } else {
+            row->answer->error_code = ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+        }
     }
-    transaction_request_start(request, count > 0 ? &rows->operation : NULL);
+    transaction_request_start(request, first);
 }

@@ -33,7 +33,9 @@ static void list_finish(struct coordinator_listing *listing, struct rpc_request 
         arena_need(&request->arena, (size_t)walk->list.count, sizeof(*response->transaction_states));
     for (const struct transaction_listed *row = walk->list.first; row != NULL && !listing->incomplete;
          row = row->next) {
-        response->transaction_states[response->transaction_states_count++] = row->transaction;
+        if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, row->transaction.transactional_id)) {
+            response->transaction_states[response->transaction_states_count++] = row->transaction;
+        }
     }
     response->unknown_state_filters =
         arena_need(&request->arena, (size_t)body->state_filters_count, sizeof(*response->unknown_state_filters));

@@ -11,11 +11,13 @@
 struct consumer_limits;
 struct image;
 struct streams_limits;
+struct acl_view;
 
 /* The client id and host of the request's sender. Borrowed. */
 struct group_client {
     struct string id;
     struct string host;
+    const struct acl_view *rights; /* NULL: unrestricted */
 };
 
 /* A request that waits for its response. It is embedded in its owner, which keeps it alive until `answered` is

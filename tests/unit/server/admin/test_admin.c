@@ -14,7 +14,6 @@
 #include "common/wire/error.h"
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/server/routes.h"
-#include "storage-node/server/shard/authorized_operations.h"
 #include "storage-node/server/shard/describe.h"
 #include "tests/unit/fixtures/batches.h"
 #include "tests/unit/rpc/frames.h"
@@ -154,7 +153,7 @@ static void metadata_tells_the_cluster_in_every_version(void **state)
             assert_int_equal(topic_of(&response, "events")->partitions[0].offline_replicas_count, 0);
         }
         if (version >= 8) {
-            assert_int_equal(topic_of(&response, "events")->topic_authorized_operations, AUTHORIZED_TOPIC);
+            assert_int_equal(topic_of(&response, "events")->topic_authorized_operations, 0xdf8);
         }
     }
 }

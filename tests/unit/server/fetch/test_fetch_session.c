@@ -107,7 +107,8 @@ static void forget(struct fixture *fixture, struct string topic, uint8_t id, int
 
 static int16_t begin(struct fixture *fixture, int16_t version)
 {
-    const int16_t error = fetch_session_begin(&fixture->cache, &fixture->request, version, fixture->now_ns,
+    const int16_t error = fetch_session_begin(&fixture->cache, &fixture->request, version, STRING("User:a"),
+                                              fixture->now_ns,
                                               &fixture->session, &fixture->full);
     enum session_update update = SESSION_UPDATING;
     struct session_place place = {0};
