@@ -476,7 +476,9 @@ void fetcher_leave(struct fetch_state *follow)
 
         buffer_append(&fetcher->forgotten, &forgotten, sizeof(forgotten));
     }
-    if (follow->state == FETCH_STATE_REQUESTED) {
+    /* In any state a response may be pending: a partition that reports a new log start offset is requested again before
+     * the previous fetch has been answered. */
+    if (rpc_channel_is_open(&fetcher->channel)) {
         const size_t bit = orphan_bit(follow->partition);
 
         fetcher->orphans[bit / 64] |= UINT64_C(1) << (bit % 64);

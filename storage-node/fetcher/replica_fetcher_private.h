@@ -58,8 +58,8 @@ struct replica_fetcher {
     uint16_t directory;
     int64_t node_epoch;       /* the leader's broker epoch at the last attempt to connect */
     struct rpc_channel channel; /* each connection starts a new fetch session, with no fetch pending */
-    /* A hash bit for each partition that left with a response pending. It is kept here because the replica may be
-     * deleted and created again before the response arrives. A collision only costs a reconnect. */
+    /* A hash bit for each partition that left during this connection. It is kept here because the replica may be
+     * deleted and created again before its last response arrives. A collision only costs a reconnect. */
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
     bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
     int32_t session_id;       /* 0: none yet */

@@ -5,6 +5,7 @@
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
+#include "storage-node/fetcher/replica_fetcher_private.h"
 #include "storage-node/log/log_state.h"
 
 static void a_batch_is_asked_for_behind_what_is_kept(void **state)
@@ -717,10 +718,9 @@ static void a_deleted_partition_is_not_followed(void **state)
 }
 
 /* The response to the deleted replica's fetch would start at offset 5, and leave a gap in the new, empty log. */
-static void a_replica_that_is_created_again_does_not_get_the_response_for_the_deleted_one(void **state)
+static void create_replica_again(struct fixture *fixture, bool requested)
 {
     const struct partition_role role = role_under(LEADER_ID, EPOCH);
-    struct fixture *fixture = *state;
     bool gone = false;
 
     tell_five();
@@ -728,12 +728,25 @@ static void a_replica_that_is_created_again_does_not_get_the_response_for_the_de
     partition_set_role(partition_of(fixture, 2), &role);
     replica_fetchers_on_role_change(leader.fetchers, partition_of(fixture, 2));
     leader.stream->gone = &gone;
+    if (!requested) {
+        fetcher_add_due(fetch_state_find(follower())); /* as after retention, while its fetch is pending */
+    }
     replica_set_close(&fixture->set, follower(), true);
     world_run(&fixture->world);
     assert_false(gone);
     open_partition(fixture, 1, false, 1);
     follow_under(LEADER_ID, EPOCH);
     assert_true(gone);
+}
+
+static void a_replica_that_is_created_again_does_not_get_the_response_for_the_deleted_one(void **state)
+{
+    create_replica_again(*state, true);
+}
+
+static void a_response_may_be_pending_for_a_replica_that_is_not_waiting_for_one(void **state)
+{
+    create_replica_again(*state, false);
 }
 
 int main(void)
@@ -760,6 +773,7 @@ int main(void)
         FOLLOWS(a_bad_batch_is_not_stored_and_asked_for_less_and_less_often),
         FOLLOWS(a_high_watermark_alone_is_no_answer),
         FOLLOWS(a_leader_that_has_deleted_records_hears_that_we_have),
+        FOLLOWS(a_response_may_be_pending_for_a_replica_that_is_not_waiting_for_one),
         FOLLOWS(a_lost_connection_is_made_anew_with_all_partitions),
         FOLLOWS(a_due_partition_is_fetched_after_its_move_to_another_directory),
         FOLLOWS(failures_to_connect_are_logged_at_a_limited_rate),
