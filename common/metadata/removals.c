@@ -153,9 +153,11 @@ bool image_replica_was_removed(const struct image *image, struct uuid topic_id, 
            topic_image_partition(topic, partition, &row) && !ids_have(row.replicas, row.replica_count, node);
 }
 
-bool image_replica_was_ever_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node)
+int32_t image_replica_removal_epoch(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node)
 {
-    return removal_find(image, topic_id, partition, node) != NULL;
+    const struct removal_item *item = removal_find(image, topic_id, partition, node);
+
+    return item != NULL ? item->image.leader_epoch : -1;
 }
 
 bool image_has_removals(const struct image *image)

@@ -29,8 +29,9 @@ bool image_topic_was_deleted(const struct image *image, struct uuid topic_id);
  * before the partition returned to the node, and proves nothing. */
 bool image_replica_was_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node,
                                int32_t log_epoch);
-/* True if a reassignment took the partition from `node` at some time, even if the node has got it back since. */
-bool image_replica_was_ever_removed(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node);
+/* The last leader epoch in which `node` had the partition before a reassignment took it, even if the node has got it
+ * back since; -1: it was never taken. */
+int32_t image_replica_removal_epoch(const struct image *image, struct uuid topic_id, int32_t partition, int32_t node);
 
 /* False if it remembers none, as after a snapshot of an earlier release. */
 bool image_has_removals(const struct image *image);

@@ -2,6 +2,7 @@
 #include "controller/state/partition_table.h"
 
 #include "common/base/ids.h"
+#include "common/metadata/removals.h"
 #include "controller/state/broker_table.h"
 #include "controller/state/election.h"
 #include "controller/state/repeats.h"
@@ -117,6 +118,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
     row->partitions = arena_need(decision->arena, (size_t)wanted->partitions_count, sizeof(*row->partitions));
     for (int32_t i = 0; i < wanted->partitions_count; i++) {
         const int32_t index = wanted->partitions[i].partition_index;
+        const int32_t epoch = wanted->partitions[i].leader_epoch;
+        const int32_t removed = image_replica_removal_epoch(decision->image, wanted->topic_id, index, broker->id);
         enum kafka_error error;
 
         if (*repeats++ != REPEAT_NONE) {
@@ -125,6 +128,10 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
             error = ERROR_LOG_DIR_NOT_FOUND;
         } else if (topic == NULL) {
             error = ERROR_UNKNOWN_TOPIC_ID;
+        } else if (epoch >= 0 && epoch <= removed) {
+            /* The loss was that of a replica which a reassignment has removed since. The node's new replica may be the
+             * only one in sync. */
+            error = ERROR_FENCED_LEADER_EPOCH;
         } else {
             error = assign_one(decision, broker, directory, topic, index);
         }

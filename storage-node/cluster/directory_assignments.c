@@ -29,6 +29,7 @@ struct assignment {
     struct uuid topic_id;
     int32_t partition;
     struct uuid directory;
+    int32_t leader_epoch;
     bool refused; /* it is in the list `refused` */
 };
 
@@ -113,7 +114,8 @@ static void queue_schedule(struct directory_assignments *reports, uint64_t delay
  * metadata will show. */
 static void queue_complete_one(struct directory_assignments *reports, struct assignment *report, int16_t error)
 {
-    if (uuid_equal(report->directory, DIRECTORY_LOST)) {
+    /* A fenced loss is that of a removed replica; its outcome must not reach the replica's successor. */
+    if (uuid_equal(report->directory, DIRECTORY_LOST) && error != ERROR_FENCED_LEADER_EPOCH) {
         reports->options.lost(reports->options.context, report->topic_id, report->partition, error == ERROR_NONE);
     } else if (error == ERROR_KAFKA_STORAGE_ERROR && !reports->stopping) {
         queue_append(reports, report, &reports->refused);
@@ -197,6 +199,7 @@ static void queue_fill(struct directory_assignments *reports, struct arena *aren
         topic->partitions_count = 1;
         assign_replicas_to_dirs_request_directories_topics_partitions_init(topic->partitions);
         topic->partitions->partition_index = report->partition;
+        topic->partitions->leader_epoch = report->leader_epoch;
     }
 }
 
@@ -250,7 +253,7 @@ struct directory_assignments *directory_assignments_create(const struct director
 }
 
 void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
-                               struct uuid directory)
+                               struct uuid directory, int32_t leader_epoch)
 {
     const struct assignment key = {.topic_id = topic_id, .partition = partition};
     const uint64_t hash = topic_partition_hash(topic_id, partition);
@@ -266,6 +269,7 @@ void directory_assignments_add(struct directory_assignments *reports, struct uui
         queue_end_refusal(reports, report);
     }
     report->directory = directory;
+    report->leader_epoch = leader_epoch;
     queue_schedule(reports, ASSIGN_GATHER_NS);
 }
 

@@ -27,10 +27,11 @@ struct directory_assignments_options {
 
 struct directory_assignments *directory_assignments_create(const struct directory_assignments_options *options);
 /* Reports that the partition's replica is in the log directory with this id, or has lost records (DIRECTORY_LOST). The
- * report is retried until a controller responds. It replaces a queued report for the partition that is not in
- * flight. */
+ * report is retried until a controller responds. It replaces a queued report for the partition that is not in flight.
+ * `leader_epoch` is the partition's current one for a loss, else -1: the controller ignores a loss if a reassignment
+ * has removed the replica since. */
 void directory_assignments_add(struct directory_assignments *reports, struct uuid topic_id, int32_t partition,
-                               struct uuid directory);
+                               struct uuid directory, int32_t leader_epoch);
 /* Call before alter_partition_sender_stop, which ends the request in flight. */
 void directory_assignments_stop(struct directory_assignments *reports);
 /* Call after the AlterPartition sender has stopped. */

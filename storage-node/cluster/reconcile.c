@@ -163,12 +163,18 @@ static void reconcile_tell_place(const struct reconciler *reconciler, struct uui
 }
 
 /* Whether this node has had a log of the partition: one that a reassignment removed, or one that was missing at the
- * start. */
+ * start. A successor's directory is created at once. That must not happen while the replica's assigned log directory is
+ * absent: the log may be there, and the node would not start with two copies when that disk returns. */
 static bool reconcile_had_log(const struct reconciler *reconciler, struct uuid topic_id, int32_t partition,
-                              const struct directory_place *place)
+                              const struct partition_image *row, const struct directory_place *place)
 {
+    const struct reconcile_options *options = &reconciler->options;
+    const struct uuid assigned = reconcile_assigned(reconciler, row);
+    const bool elsewhere = !uuid_is_zero(assigned) && !uuid_equal(assigned, DIRECTORY_LOST) &&
+                           !uuid_equal(assigned, directories_id(options->directories, place->directory));
+
     return place->known_end > 0 ||
-           image_replica_was_ever_removed(reconciler->options.after, topic_id, partition, reconciler->options.node_id);
+           (!elsewhere && image_replica_removal_epoch(options->after, topic_id, partition, options->node_id) >= 0);
 }
 
 static void reconcile_partition(struct reconciler *reconciler, const struct topic_image *topic, int32_t partition)
@@ -204,7 +210,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
             reconcile_config(reconciler, topic);
         }
         action = reconcile_add(reconciler, REPLICA_OPEN, topic_id, partition, loop);
-        action->successor = !place->exists && reconcile_had_log(reconciler, topic_id, partition, place);
+        action->successor = !place->exists && reconcile_had_log(reconciler, topic_id, partition, &row, place);
         action->topic = reconciler->topic_name;
         action->config = reconciler->config;
         action->log = reconciler->log;

@@ -68,7 +68,7 @@ static void node_placed(void *context, struct uuid topic_id, int32_t partition, 
     struct node *node = context;
 
     if (node->place_reports != NULL) {
-        directory_assignments_add(node->place_reports, topic_id, partition, directory);
+        directory_assignments_add(node->place_reports, topic_id, partition, directory, -1);
     }
 }
 

@@ -159,6 +159,8 @@ static void node_report_replica(struct replica_report *report)
 {
     struct node *node = report->node;
     const struct topic_image *topic = image_topic_by_id(node->image, report->topic_id);
+    struct partition_image row;
+    const bool dated = report->lost && topic != NULL && topic_image_partition(topic, report->partition, &row);
 
     if (report->moved && topic != NULL) {
         directories_move(node->service.directories, topic_image_name(topic), report->partition, report->directory);
@@ -169,7 +171,8 @@ static void node_report_replica(struct replica_report *report)
     if (node->place_reports != NULL) {
         directory_assignments_add(node->place_reports, report->topic_id, report->partition,
                                   report->lost ? DIRECTORY_LOST
-                                               : directories_id(node->service.directories, report->directory));
+                                               : directories_id(node->service.directories, report->directory),
+                                  dated ? row.leader_epoch : -1);
     }
     memory_free(report);
 }

@@ -77,7 +77,7 @@ static int teardown(void **state)
 
 static void report(struct fixture *fixture, uint8_t directory)
 {
-    directory_assignments_add(fixture->reports, (struct uuid){{9}}, 0, (struct uuid){{directory}});
+    directory_assignments_add(fixture->reports, (struct uuid){{9}}, 0, (struct uuid){{directory}}, -1);
 }
 
 /* Like peer_greet, with two APIs: the sender closes a connection on which AlterPartition is not offered. */

@@ -201,6 +201,38 @@ static void a_partition_without_records_goes_where_the_controllers_think_it_is(v
     }
 }
 
+static void assign_only_replica(struct fixture *fixture, int32_t partition, int32_t node, struct uuid directory)
+{
+    struct partition_change_record *record = record_list_add(&fixture->maker.records, METADATA_PARTITION_CHANGE_RECORD);
+
+    record->topic_id = maker_topic_id(1);
+    record->partition_id = partition;
+    record->leader = node;
+    record->replicas = &node;
+    record->replicas_count = 1;
+    record->isr = &node;
+    record->isr_count = 1;
+    record->directories = &directory;
+    record->directories_count = 1;
+    maker_apply(&fixture->maker);
+}
+
+/* A successor's directory would be a second copy of the partition when the absent disk returns. */
+static void a_returned_replica_is_no_successor_while_its_disk_is_absent(void **state)
+{
+    struct fixture *fixture = *state;
+    const struct uuid assigned[] = {directories_id(fixture->directories, 1), {{77}}};
+
+    maker_add_topic(&fixture->maker, "mine", 1, 2, NODE);
+    for (int32_t i = 0; i < 2; i++) {
+        assign_only_replica(fixture, i, 2, UUID_ZERO);
+        assign_only_replica(fixture, i, NODE, assigned[i]);
+    }
+    go_on(fixture);
+    assert_true(action_of(fixture, 1, 0, REPLICA_OPEN)->successor);
+    assert_false(action_of(fixture, 1, 1, REPLICA_OPEN)->successor);
+}
+
 static void a_role_says_whether_replicas_outside_the_isr_are_eligible(void **state)
 {
     struct fixture *fixture = *state;
@@ -371,6 +403,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(new_partitions_are_opened_on_their_loops),
         TEST(a_partition_without_records_goes_where_the_controllers_think_it_is),
+        TEST(a_returned_replica_is_no_successor_while_its_disk_is_absent),
         TEST(changes_of_leaders_are_roles),
         TEST(a_role_says_whether_replicas_outside_the_isr_are_eligible),
         TEST(a_topic_that_grows_opens_what_is_new),

@@ -6,6 +6,7 @@
 
 #include "wire/alter_partition.h"
 #include "wire/alter_partition_reassignments.h"
+#include "wire/assign_replicas_to_dirs.h"
 
 /* Asks for partition 0 of "a" to have these replicas; count -1: to go back. Commits; the row's error. */
 static int16_t move(struct fixture *fixture, int32_t *replicas, int32_t count, bool any_count)
@@ -264,6 +265,46 @@ static void impossible_moves_are_refused(void **state)
     assert_int_equal(response.error_code, ERROR_UNSUPPORTED_VERSION);
 }
 
+/* Node 2 reports that its replica had lost records in this leader epoch. */
+static int16_t report_loss(struct fixture *fixture, int32_t leader_epoch)
+{
+    struct assign_replicas_to_dirs_request_directories_topics_partitions row = {.leader_epoch = leader_epoch};
+    struct assign_replicas_to_dirs_request_directories_topics topic = {
+        .topic_id = topic_image_id(image_topic_by_name(fixture->image, STRING("a"))),
+        .partitions = &row,
+        .partitions_count = 1};
+    struct assign_replicas_to_dirs_request_directories lost = {
+        .id = DIRECTORY_LOST, .topics = &topic, .topics_count = 1};
+    const struct assign_replicas_to_dirs_request request = {.broker_id = 2,
+                                                            .broker_epoch = image_broker(fixture->image, 2)->epoch,
+                                                            .directories = &lost,
+                                                            .directories_count = 1};
+    struct assign_replicas_to_dirs_response response;
+
+    partition_table_assign_dirs(decide(fixture), &request, &response);
+    commit(fixture);
+    return response.directories[0].topics[0].partitions[0].error_code;
+}
+
+static void the_loss_of_a_removed_replica_does_not_count_for_its_successor(void **state)
+{
+    struct fixture *fixture = *state;
+    int32_t replicas[] = {1, 2};
+    int32_t epoch;
+
+    prepare(fixture);
+    assert_int_equal(move(fixture, replicas, 2, true), ERROR_NONE);
+    assert_int_equal(sync(fixture, replicas, 2), ERROR_NONE);
+    epoch = partition_of(fixture, "a", 0).leader_epoch;
+    assert_int_equal(move(fixture, replicas, 1, true), ERROR_NONE);
+    assert_int_equal(move(fixture, replicas, 2, true), ERROR_NONE);
+    assert_int_equal(sync(fixture, replicas, 2), ERROR_NONE);
+    assert_int_equal(report_loss(fixture, epoch), ERROR_FENCED_LEADER_EPOCH);
+    assert_int_equal(partition_of(fixture, "a", 0).isr_count, 2);
+    assert_int_equal(report_loss(fixture, partition_of(fixture, "a", 0).leader_epoch), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).isr_count, 1);
+}
+
 int run_move_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -277,6 +318,8 @@ int run_move_tests(void)
         cmocka_unit_test_setup_teardown(going_back_loses_no_records, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(a_move_may_change_its_aim, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(another_order_is_a_move_that_is_done_at_once, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(the_loss_of_a_removed_replica_does_not_count_for_its_successor, fixture_setup,
+                                        fixture_teardown),
         cmocka_unit_test_setup_teardown(impossible_moves_are_refused, fixture_setup, fixture_teardown),
     };
 
