@@ -10,6 +10,12 @@
 
 #define DENIAL_NAME_MAX 255
 
+struct rpc_topic_bits {
+    int64_t offset; /* of the image that they are for */
+    size_t count;
+    uint8_t bits[];
+};
+
 bool rpc_authorize(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
                    struct string name)
 {
@@ -18,6 +24,24 @@ bool rpc_authorize(const struct rpc_request *request, enum acl_operation operati
     }
     rpc_audit_acl_denial(request, operation, type, name);
     return false;
+}
+
+bool rpc_authorize_topic(const struct rpc_request *request, enum acl_operation operation,
+                         const struct topic_image *topic)
+{
+    if (request->rights != NULL && request->at == request->env) {
+        const struct uuid id = topic_image_id(topic);
+        struct rpc_topic_rights *recent = &request->rights->recent[id.data[15] % RPC_TOPICS_REMEMBERED];
+
+        if (!uuid_equal(recent->id, id)) {
+            recent->id = id;
+            recent->operations = acl_view_operations(&request->rights->view, ACL_TOPIC, topic_image_name(topic));
+        }
+        if ((recent->operations & ACL_BIT(operation)) != 0) {
+            return true;
+        }
+    }
+    return rpc_authorize(request, operation, ACL_TOPIC, topic_image_name(topic));
 }
 
 bool rpc_authorize_topics(const struct rpc_request *request, enum acl_operation operation, const struct string *topics,
@@ -35,6 +59,34 @@ bool rpc_authorize_topic_creation(const struct rpc_request *request, struct stri
 {
     return rpc_is_allowed(request, ACL_CREATE, ACL_CLUSTER, ACL_CLUSTER_NAME) ||
            rpc_authorize(request, ACL_CREATE, ACL_TOPIC, topic);
+}
+
+const uint8_t *rpc_describable_topics(struct rpc_request *request, const struct image *image)
+{
+    const size_t count = image_topic_count(image);
+    const size_t size = (count / 8) + 1;
+    struct rpc_topic_bits *known;
+    uint8_t *copy;
+
+    if (request->rights == NULL) {
+        return NULL;
+    }
+    known = atomic_exchange(&request->rights->describable, NULL);
+    if (known == NULL || known->offset != image_offset(image) || known->count != count) {
+        memory_free(known);
+        known = memory_alloc_zero(1, sizeof(*known) + size);
+        known->offset = image_offset(image);
+        known->count = count;
+        for (size_t i = 0; i < count; i++) {
+            if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(image_topic_at(image, i)))) {
+                known->bits[i / 8] |= (uint8_t)(1U << (i % 8));
+            }
+        }
+    }
+    copy = arena_need(&request->arena, size, 1);
+    memcpy(copy, known->bits, size);
+    memory_free(atomic_exchange(&request->rights->describable, known));
+    return copy;
 }
 
 void rpc_authorize_described_configs(struct rpc_request *request)
@@ -107,8 +159,9 @@ static struct rpc_rights *rights_create(const struct rpc_request *request, const
     if (principal_list_has(options->acls.super_users, request->principal)) {
         return NULL;
     }
-    rights = memory_alloc(sizeof(*rights));
+    rights = memory_alloc_zero(1, sizeof(*rights));
     rights->refs = 1;
+    atomic_init(&rights->describable, NULL);
     rights->view = acl_view_of(acl_set_ref(image_acls(options->image(options->service))), request->principal,
                                request->address, options->acls.allow_if_no_acl);
     return rights;
@@ -146,6 +199,7 @@ void rpc_rights_unref(struct rpc_rights *rights)
 {
     if (rights != NULL && --rights->refs == 0) {
         acl_set_unref((struct acl_set *)(uintptr_t)rights->view.set);
+        memory_free(atomic_load(&rights->describable));
         memory_free(rights);
     }
 }

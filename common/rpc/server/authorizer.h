@@ -10,11 +10,20 @@
 #include "common/metadata/acls.h"
 #include "common/rpc/server/server.h"
 
-/* Immutable but for `refs`, which belongs to the connection's loop. Requests of one connection share it until an ACL
- * changes. */
+#include <stdatomic.h>
+
+#define RPC_TOPICS_REMEMBERED 32
+
+/* Requests of one connection share it until an ACL changes. */
 struct rpc_rights {
     struct acl_view view; /* holds a reference to its set */
-    uint32_t refs;
+    uint32_t refs;        /* belongs to the connection's loop */
+    struct rpc_topic_rights {
+        struct uuid id;
+        uint32_t operations;
+    } recent[RPC_TOPICS_REMEMBERED]; /* by a byte of the id; belongs to the connection's loop */
+    /* The last result of rpc_describable_topics, or NULL. A thread takes it out while it uses it. */
+    _Atomic(struct rpc_topic_bits *) describable;
 };
 
 static inline bool rpc_is_restricted(const struct rpc_request *request)
@@ -38,11 +47,17 @@ static inline bool rpc_is_allowed(const struct rpc_request *request, enum acl_op
 /* The same for something that the sender has asked for by name: a denial is logged. */
 bool rpc_authorize(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
                    struct string name);
+/* The same for a topic that exists. Faster on the connection's loop, where it remembers recent topics. */
+bool rpc_authorize_topic(const struct rpc_request *request, enum acl_operation operation,
+                         const struct topic_image *topic);
 /* The same for all of `count` topics; a negative count is an empty list. */
 bool rpc_authorize_topics(const struct rpc_request *request, enum acl_operation operation, const struct string *topics,
                           int32_t count);
 /* Whether the sender may create the topic, by a right on the cluster or on the topic. A denial is logged. */
 bool rpc_authorize_topic_creation(const struct rpc_request *request, struct string topic);
+/* A bit for each topic of `image`, by its index, that is set if the sender may describe it; in the request's arena.
+ * NULL: unrestricted. Clients repeat such listings, so the result is kept until the metadata changes. */
+const uint8_t *rpc_describable_topics(struct rpc_request *request, const struct image *image);
 /* Replaces the results of a DescribeConfigs response that the sender may not see by errors. */
 void rpc_authorize_described_configs(struct rpc_request *request);
 /* The value of a response's "authorized operations" field. That of the cluster is 0 without Describe, as in Kafka. */

@@ -90,13 +90,12 @@ static void metadata_all_topics(struct rpc_request *request, const struct image 
 {
     struct metadata_response *response = request->response;
     const size_t count = image_topic_count(image);
+    const uint8_t *describable = rpc_describable_topics(request, image);
 
     response->topics = arena_need(&request->arena, count, sizeof(*response->topics));
     for (size_t i = 0; i < count; i++) {
-        const struct topic_image *topic = image_topic_at(image, i);
-
-        if (rpc_is_allowed(request, ACL_DESCRIBE, ACL_TOPIC, topic_image_name(topic))) {
-            metadata_topic(request, image, topic, &response->topics[response->topics_count++]);
+        if (describable == NULL || ((describable[i / 8] >> (i % 8)) & 1) != 0) {
+            metadata_topic(request, image, image_topic_at(image, i), &response->topics[response->topics_count++]);
         }
     }
 }
@@ -199,8 +198,8 @@ static void metadata_named_topics(struct rpc_request *request, const struct imag
         const bool by_id = !uuid_is_zero(wanted->topic_id);
         const struct topic_image *topic = by_id ? image_topic_by_id(image, wanted->topic_id)
                                                 : image_topic_by_name(image, wanted->name);
-        const struct string name = topic != NULL ? topic_image_name(topic) : wanted->name;
-        const bool denied = (topic != NULL || !by_id) && !rpc_authorize(request, ACL_DESCRIBE, ACL_TOPIC, name);
+        const bool denied = topic != NULL ? !rpc_authorize_topic(request, ACL_DESCRIBE, topic)
+                                          : !by_id && !rpc_authorize(request, ACL_DESCRIBE, ACL_TOPIC, wanted->name);
 
         if (topic != NULL && !denied) {
             metadata_topic(request, image, topic, answer);
@@ -214,7 +213,7 @@ static void metadata_named_topics(struct rpc_request *request, const struct imag
             continue;
         }
         if (body->include_topic_authorized_operations) {
-            answer->topic_authorized_operations = rpc_authorized_operations(request, ACL_TOPIC, name);
+            answer->topic_authorized_operations = rpc_authorized_operations(request, ACL_TOPIC, wanted->name);
         }
         answer->error_code = by_id ? ERROR_UNKNOWN_TOPIC_ID : metadata_absent(request, wanted->name, wishes);
     }

@@ -47,7 +47,8 @@ int16_t shard_resolve_for(const struct rpc_request *request, enum acl_operation 
     const int16_t error = shard_resolve(shard_of_request(request), image, name, topic_id, partition, topic, row);
 
     if (rpc_is_restricted(request) && error != ERROR_UNKNOWN_TOPIC_ID &&
-        !rpc_authorize(request, operation, ACL_TOPIC, *topic != NULL ? topic_image_name(*topic) : name)) {
+        !(*topic != NULL ? rpc_authorize_topic(request, operation, *topic)
+                         : rpc_authorize(request, operation, ACL_TOPIC, name))) {
         *topic = NULL;
         return ERROR_TOPIC_AUTHORIZATION_FAILED;
     }
