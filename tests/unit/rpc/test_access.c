@@ -13,6 +13,8 @@
 #include "common/rpc/client/forward.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/api_versions.h"
+#include "common/rpc/server/authorizer.h"
+#include "common/rpc/server/connection.h"
 #include "common/rpc/server/envelope.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
@@ -49,6 +51,7 @@ struct fixture {
     struct rpc_call call;
     char principal[64]; /* of the last request that was handled */
     enum caller_role role;
+    bool restricted;
     int handled;
 };
 
@@ -72,6 +75,7 @@ static void handle(struct rpc_request *request)
     }
     snprintf(fixture->principal, sizeof(fixture->principal), "%.*s", STRING_ARGS(request->principal));
     fixture->role = request->role;
+    fixture->restricted = rpc_is_restricted(request);
     fixture->handled++;
     if (request->api->key == API_PRODUCE) {
         const struct produce_request *body = request->body;
@@ -331,6 +335,42 @@ static void large_records_are_relayed_whole(void **state)
     assert_string_equal(fixture->principal, "User:alice");
 }
 
+static void turn_acls_on(struct fixture *fixture, int server, const char *super_users)
+{
+    fixture->servers[server].rpc->options.acls =
+        (struct acl_settings){.enabled = true, .super_users = string_of(super_users)};
+}
+
+/* The test's servers do not check a request that they forward, like a node. */
+static bool arrives_restricted(struct fixture *fixture, const char *user)
+{
+    struct produce_request_topic_data_partition_data partition = {.records = {.data = secret, .size = 1}};
+    struct produce_request_topic_data topic = {
+        .name = STRING("t"), .partition_data = &partition, .partition_data_count = 1};
+    const int before = fixture->handled;
+
+    (void)ask(fixture, connect_as(fixture, NODE, user, "any"), API_PRODUCE, 9,
+              &(struct produce_request){.acks = 1, .topic_data = &topic, .topic_data_count = 1});
+    assert_int_equal(fixture->handled, before + 1);
+    return fixture->restricted;
+}
+
+static void acls_apply_if_any_server_on_the_path_has_an_authorizer(void **state)
+{
+    struct fixture *fixture = *state;
+
+    chain(fixture);
+    assert_false(arrives_restricted(fixture, "alice"));
+    turn_acls_on(fixture, NODE, NULL);
+    assert_true(arrives_restricted(fixture, "alice"));
+    assert_false(arrives_restricted(fixture, "member"));
+    turn_acls_on(fixture, NODE, "User:alice");
+    assert_false(arrives_restricted(fixture, "alice"));
+    turn_acls_on(fixture, ACTIVE, NULL);
+    assert_true(arrives_restricted(fixture, "alice"));
+    assert_false(arrives_restricted(fixture, "member"));
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -340,6 +380,7 @@ int main(void)
         TEST(the_principal_survives_both_hops),
         TEST(a_sender_is_a_member_only_if_every_server_agrees),
         TEST(forwarding_without_an_envelope_lends_no_membership),
+        TEST(acls_apply_if_any_server_on_the_path_has_an_authorizer),
         TEST(large_records_are_relayed_whole),
     };
 
