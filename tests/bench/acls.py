@@ -55,23 +55,24 @@ def acl(principal, name, pattern=LITERAL, operation=WRITE, permission=ALLOW):
 
 
 def all_acls():
-    acls = [acl("ANONYMOUS", name, operation=ALL) for name in [*TOPICS, "single", "batches"]]
+    acls = [acl("ANONYMOUS", name, operation=ALL) for name in ["single", "batches", *TOPICS]]
     acls += [acl(f"user-{number % 5000}", f"orders.region-{number:05}") for number in range(ACLS // 2)]
     for number in range(ACLS - len(acls)):
         name = f"orders.region-{number % len(TOPICS):04}.{number}"
         acls.append(acl("ANONYMOUS", name, PREFIXED if number % 2 else LITERAL, WRITE, ALLOW if number % 5 else DENY))
-    return acls
+    return acls[::-1]  # the topics become visible last, when the node has all ACLs
 
 
 def prepare(cluster):
     with cluster.connect() as connection:
+        # Topics first: created after the ACLs they would lie scattered in memory on one node only.
+        topics = [{"name": name, "num_partitions": 3, "replication_factor": 1} for name in TOPICS]
+        results = connection.ask("CreateTopics", 4, topics=topics, timeout_ms=60000)["topics"]
+        assert not any(result["error_code"] for result in results), results[0]
         acls = all_acls() if cluster.settings else []
         for first in range(0, len(acls), 5000):
             results = connection.ask("CreateAcls", 3, creations=acls[first:first + 5000])["results"]
             assert not any(result["error_code"] for result in results), results[0]
-        topics = [{"name": name, "num_partitions": 3, "replication_factor": 1} for name in TOPICS]
-        results = connection.ask("CreateTopics", 4, topics=topics, timeout_ms=60000)["topics"]
-        assert not any(result["error_code"] for result in results), results[0]
         while len(connection.ask("Metadata", 12, topics=None)["topics"]) < len(TOPICS):
             time.sleep(0.2)
 
