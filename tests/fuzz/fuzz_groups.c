@@ -1,10 +1,10 @@
 /* What reaches the coordinator of groups as bytes that only it understands: the words of classic consumers,
  * patterns, and the records of __consumer_offsets, which another program may have written. The first byte says
  * which. */
+#include "common/pattern/pattern.h"
 #include "storage-node/coordinator/group/classic/consumer_protocol.h"
 #include "storage-node/coordinator/group/classic/subscription.h"
 #include "storage-node/coordinator/group/group_table.h"
-#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/fixtures/images.h"
 
@@ -43,12 +43,11 @@ static void read_words(struct bytes input)
 static void match_pattern(struct bytes input)
 {
     char problem[64];
-    struct topic_pattern *pattern =
-        topic_pattern_create((const char *)input.data, input.size, problem, sizeof(problem));
+    struct pattern *pattern = pattern_create((const char *)input.data, input.size, problem, sizeof(problem));
 
     if (pattern != NULL) {
-        (void)topic_pattern_matches(pattern, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab", 34);
-        topic_pattern_destroy(pattern);
+        (void)pattern_matches(pattern, "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaab", 34);
+        pattern_destroy(pattern);
     }
 }
 

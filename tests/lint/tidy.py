@@ -24,6 +24,7 @@ LAYERS = {
     "common/env": 1,
     "common/json": 1,
     "common/metrics": 1,
+    "common/pattern": 1,
     "common/sasl": 1,
     "common/trace": 1,
     "common/tls": 2,

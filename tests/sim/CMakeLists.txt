@@ -18,7 +18,7 @@ target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c tran
 target_sources(sim_cluster PRIVATE library_objects.c)
 # --undefined takes the wrappers from this archive, which the linker reads before those of their callers.
 foreach(name ZSTD_createDCtx ZSTD_freeDCtx ZSTD_createCCtx ZSTD_freeCCtx LZ4F_createDecompressionContext
-        LZ4F_freeDecompressionContext topic_pattern_create topic_pattern_destroy)
+        LZ4F_freeDecompressionContext pattern_create pattern_destroy)
     target_link_options(sim_cluster INTERFACE LINKER:--wrap=${name},--undefined=__wrap_${name})
 endforeach()
 millrace_program(millrace-sim SOURCES main.c LINK sim_cluster sim)

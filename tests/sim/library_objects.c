@@ -4,7 +4,7 @@
  * A simulated process crashes only between events or in a call of its env, so allocations that end within one library
  * call need no entry: zlib's deflate stream, LZ4's compressor, OpenSSL's digests. ISA-L's state comes from memory.h,
  * and the simulated network has no TLS. */
-#include "storage-node/coordinator/runtime/topic_pattern.h"
+#include "common/pattern/pattern.h"
 #include "tests/sim/ownership.h"
 
 #include <lz4frame.h>
@@ -19,8 +19,8 @@ WRAPPED(ZSTD_createCCtx);
 WRAPPED(ZSTD_freeCCtx);
 WRAPPED(LZ4F_createDecompressionContext);
 WRAPPED(LZ4F_freeDecompressionContext);
-WRAPPED(topic_pattern_create);
-WRAPPED(topic_pattern_destroy);
+WRAPPED(pattern_create);
+WRAPPED(pattern_destroy);
 
 static void zstd_reader_release(void *reader)
 {
@@ -77,17 +77,17 @@ LZ4F_errorCode_t __wrap_LZ4F_freeDecompressionContext(LZ4F_dctx *reader)
 
 static void pattern_release(void *pattern)
 {
-    __real_topic_pattern_destroy(pattern);
+    __real_pattern_destroy(pattern);
 }
 
-struct topic_pattern *__wrap_topic_pattern_create(const char *text, size_t size, char *problem, size_t problem_size)
+struct pattern *__wrap_pattern_create(const char *text, size_t size, char *problem, size_t problem_size)
 {
-    return ownership_adopt(__real_topic_pattern_create(text, size, problem, problem_size), pattern_release);
+    return ownership_adopt(__real_pattern_create(text, size, problem, problem_size), pattern_release);
 }
 
-void __wrap_topic_pattern_destroy(struct topic_pattern *pattern)
+void __wrap_pattern_destroy(struct pattern *pattern)
 {
     ownership_forget(pattern);
-    __real_topic_pattern_destroy(pattern);
+    __real_pattern_destroy(pattern);
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */

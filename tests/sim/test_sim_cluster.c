@@ -1,6 +1,6 @@
 /* Whole clusters: they come up, keep what they promised, stop in good order, and do the same for the same seed. */
 #include "common/batch/compression.h"
-#include "storage-node/coordinator/runtime/topic_pattern.h"
+#include "common/pattern/pattern.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/client.h"
 #include "tests/sim/cluster.h"
@@ -276,8 +276,8 @@ static void keep_library_objects(void *context)
         buffer_deinit(&packed);
         buffer_deinit(&plain);
     }
-    assert_non_null(topic_pattern_create("a.*", 3, problem, sizeof(problem)));
-    topic_pattern_destroy(topic_pattern_create("b.*", 3, problem, sizeof(problem)));
+    assert_non_null(pattern_create("a.*", 3, problem, sizeof(problem)));
+    pattern_destroy(pattern_create("b.*", 3, problem, sizeof(problem)));
 }
 
 static void a_crash_releases_the_objects_of_libraries(void **state)

@@ -4,13 +4,13 @@
  * only topics that the sender of that heartbeat may describe. */
 #include "common/base/memory.h"
 #include "common/metadata/acls.h"
+#include "common/pattern/pattern.h"
 #include "common/wire/error.h"
 #include "storage-node/coordinator/group/classic/classic_members.h"
 #include "storage-node/coordinator/group/consumer/consumer_members.h"
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 #include "storage-node/coordinator/runtime/names.h"
 #include "storage-node/coordinator/runtime/owned_string.h"
-#include "storage-node/coordinator/runtime/topic_pattern.h"
 
 #define PROBLEM_MAX 256
 /* The minimum interval between two refreshes of a group's patterns. */
@@ -41,15 +41,15 @@ struct pattern_job {
 
 static void match_topics(struct matched_pattern *matched, const struct image *image, const struct acl_view *rights)
 {
-    struct topic_pattern *pattern =
-        topic_pattern_create(matched->text.data, matched->text.size, matched->problem, sizeof(matched->problem));
+    struct pattern *pattern =
+        pattern_create(matched->text.data, matched->text.size, matched->problem, sizeof(matched->problem));
     const size_t count = image_topic_count(image);
     size_t capacity = 0;
 
     for (size_t i = 0; pattern != NULL && i < count; i++) {
         const struct string name = topic_image_name(image_topic_at(image, i));
 
-        if (!topic_pattern_matches(pattern, name.data, name.size) ||
+        if (!pattern_matches(pattern, name.data, name.size) ||
             !acl_view_allows(rights, ACL_DESCRIBE, ACL_TOPIC, name)) {
             continue;
         }
@@ -59,7 +59,7 @@ static void match_topics(struct matched_pattern *matched, const struct image *im
         }
         matched->topics[matched->count++] = name;
     }
-    topic_pattern_destroy(pattern);
+    pattern_destroy(pattern);
 }
 
 static void job_work(struct env_job *job)

@@ -81,7 +81,7 @@ struct transaction_list {
         struct list_transactions_response_transaction_states transaction;
     } *first;
     int32_t count;
-    const struct topic_pattern *pattern; /* filter on transactional ids; NULL: none */
+    const struct pattern *pattern; /* filter on transactional ids; NULL: none */
 };
 
 /* Examines up to `count` transactions from the cursor `*at` (initially 0) and adds those that match the request's

@@ -1,7 +1,7 @@
 /* The coordinator's side of DescribeTransactions and ListTransactions. */
 #include "common/base/memory.h"
+#include "common/pattern/pattern.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "storage-node/coordinator/transaction/transaction_private.h"
 
 void transaction_coordinator_copy(struct transaction_coordinator *transactions, struct string id,
@@ -69,8 +69,7 @@ bool transaction_coordinator_list(struct transaction_coordinator *transactions,
 
         count--;
         if (!is_wanted(value, request, wall_ms) ||
-            (list->pattern != NULL &&
-             !topic_pattern_matches(list->pattern, transaction->id.data, transaction->id.size))) {
+            (list->pattern != NULL && !pattern_matches(list->pattern, transaction->id.data, transaction->id.size))) {
             continue;
         }
         row = arena_need(arena, 1, sizeof(*row));

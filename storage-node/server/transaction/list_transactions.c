@@ -1,7 +1,7 @@
 /* ListTransactions (KIP-664, KIP-994, KIP-1152): the transactions that this node coordinates. Visits every loop. */
 #include "common/base/threshold.h"
+#include "common/pattern/pattern.h"
 #include "common/wire/error.h"
-#include "storage-node/coordinator/runtime/topic_pattern.h"
 #include "storage-node/server/shard/coordinator_route.h"
 #include "storage-node/server/transaction/transaction_handlers.h"
 
@@ -12,7 +12,7 @@
 struct list_walk {
     struct coordinator_listing listing;
     struct transaction_list list;
-    struct topic_pattern *pattern; /* owns list.pattern; NULL: none */
+    struct pattern *pattern; /* owns list.pattern; NULL: none */
 };
 
 static bool list_some(struct coordinator_listing *listing, struct rpc_request *request, void *coordinator,
@@ -44,7 +44,7 @@ static void list_finish(struct coordinator_listing *listing, struct rpc_request 
             response->unknown_state_filters[response->unknown_state_filters_count++] = body->state_filters[i];
         }
     }
-    topic_pattern_destroy(walk->pattern);
+    pattern_destroy(walk->pattern);
     rpc_request_complete(request);
 }
 
@@ -57,8 +57,8 @@ void handle_list_transactions(struct rpc_request *request)
     if (body->transactional_id_pattern.size > 0) {
         char problem[PROBLEM_MAX];
 
-        walk->pattern = topic_pattern_create(body->transactional_id_pattern.data, body->transactional_id_pattern.size,
-                                             problem, sizeof(problem));
+        walk->pattern = pattern_create(body->transactional_id_pattern.data, body->transactional_id_pattern.size,
+                                       problem, sizeof(problem));
         if (walk->pattern == NULL) {
             response->error_code = ERROR_INVALID_REGULAR_EXPRESSION;
             rpc_request_complete(request);
