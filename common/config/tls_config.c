@@ -1,6 +1,7 @@
 /* See tls_config.h. */
 #include "common/config/tls_config.h"
 
+#include "common/base/assert.h"
 #include "common/config/node_config.h"
 #include "common/sasl/membership.h"
 #include "common/trace/trace.h"
@@ -68,6 +69,52 @@ struct tls_listener *tls_config_listeners(const struct config *config, struct ar
         secured[(*count)++] = (struct tls_listener){controllers, false};
     }
     return secured;
+}
+
+static struct string rules_of(const struct config *config, const struct config_listener *listener)
+{
+    return config_of_listener(config, listener->name, "ssl.principal.mapping.rules")->value.text;
+}
+
+bool tls_config_maps_principals(const struct config *config, const struct config_listener *listener)
+{
+    return listener->protocol == SECURITY_SSL && !string_is(rules_of(config, listener), "DEFAULT");
+}
+
+struct principal_rules *tls_config_principal_rules(const struct config *config, const struct config_listener *listener)
+{
+    char why[PRINCIPAL_RULES_PROBLEM_MAX];
+    struct principal_rules *rules = NULL;
+
+    if (tls_config_maps_principals(config, listener)) {
+        rules = principal_rules_create(rules_of(config, listener), why);
+        ASSERT(rules != NULL);
+    }
+    return rules;
+}
+
+void tls_config_check_rules(struct config *config, struct arena *arena)
+{
+    size_t count;
+    const struct config_listener *listeners = server_config_listeners(config, arena, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct string text = rules_of(config, &listeners[i]);
+        char why[PRINCIPAL_RULES_PROBLEM_MAX];
+        struct principal_rules *rules = principal_rules_create(text, why);
+        struct config_problem problem;
+        bool is_new = rules == NULL;
+
+        principal_rules_destroy(rules);
+        for (size_t k = 0; k < i && is_new; k++) {
+            is_new = !string_equal(text, rules_of(config, &listeners[k]));
+        }
+        if (is_new) {
+            config_problem_set(&problem, "ssl.principal.mapping.rules: %s (listener %.*s)", why,
+                               STRING_ARGS(listeners[i].name));
+            (void)config_passes(config, STATUS_INVALID, &problem);
+        }
+    }
 }
 
 static struct tls_settings settings_of(const struct config *config, const struct tls_listener *secured)

@@ -4,6 +4,7 @@
 #define CONFIG_TLS_CONFIG_H
 
 #include "common/config/config.h"
+#include "common/tls/principal_rules.h"
 #include "common/tls/tls.h"
 
 /* A listener that needs keys or certificates. */
@@ -16,6 +17,13 @@ struct tls_listener {
 struct tls_listener *tls_config_listeners(const struct config *config, struct arena *arena, size_t *count);
 /* Whether clients of `listener` are asked for a certificate. */
 enum tls_client_auth tls_config_client_auth(const struct config *config, const struct config_listener *listener);
+/* Whether `listener` takes its principals from certificates, by other rules than DEFAULT. */
+bool tls_config_maps_principals(const struct config *config, const struct config_listener *listener);
+/* The listener's ssl.principal.mapping.rules, which borrow from `config` and which the caller destroys. NULL unless
+ * tls_config_maps_principals. Requires that tls_config_check_rules has passed. */
+struct principal_rules *tls_config_principal_rules(const struct config *config, const struct config_listener *listener);
+/* For a schema's check: reports each distinct ssl.principal.mapping.rules that is invalid to config_passes. */
+void tls_config_check_rules(struct config *config, struct arena *arena);
 /* Refuses a node that would call the controllers anonymously: they would deny its registration for ever. */
 MUST_USE enum status tls_config_require_certificate(const struct config *config, const struct tls_listener *secured,
                                                     struct config_problem *problem);

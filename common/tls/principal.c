@@ -3,12 +3,11 @@
 
 #include "common/base/buffer.h"
 #include "common/base/memory.h"
+#include "common/tls/principal_rules.h"
 
 #include <openssl/x509v3.h>
 
 #include <arpa/inet.h>
-
-#define PRINCIPAL_MAX 1024
 
 static bool write_subject(const X509 *certificate, struct buffer *name)
 {
@@ -81,7 +80,7 @@ static bool write_fingerprint(const X509 *certificate, struct buffer *name)
     if (X509_digest(certificate, EVP_sha256(), digest, &size) != 1) {
         return false;
     }
-    buffer_append_format(name, "fingerprint=");
+    buffer_append_format(name, PRINCIPAL_FINGERPRINT);
     for (unsigned i = 0; i < size; i++) {
         buffer_append_format(name, "%02x", digest[i]);
     }
@@ -97,7 +96,7 @@ char *tls_principal_of(const X509 *certificate)
 
     buffer_init(&name);
     written = has_subject ? write_subject(certificate, &name) : write_alternatives(certificate, &name);
-    if (!written || name.size > PRINCIPAL_MAX) {
+    if (!written || name.size > PRINCIPAL_NAME_MAX) {
         buffer_clear(&name);
         written = write_fingerprint(certificate, &name);
     }
