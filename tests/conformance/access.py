@@ -1,0 +1,105 @@
+"""ACLs. Every API gives the responses that Apache Kafka gave in the same state of rights (access_kafka.txt), at a node,
+the active controller and a follower. A refused request changes nothing, and a revocation reaches open sessions."""
+import os
+import random
+import re
+import shutil
+import tempfile
+
+import access_revocations
+import wire
+from access_cases import CASES, METADATA_TOPIC
+from access_matrix import read_table, run_matrix
+from access_world import NODE_SETTINGS, PASSWORD, SETTINGS, World
+from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster
+from suite import BUILD, Failure, command, expect
+
+EQUAL_MIN = 300
+# Where Millrace differs on purpose: a pattern for 'SERVER API CASE vVERSION', Kafka's outcome, Millrace's, the reason.
+# Besides, a case for members has in every state the outcome that Kafka gives without rights: ClusterAction and
+# super.users do not make a client a member (docs/security.md).
+DIFFERENCES = (
+)
+
+
+def start(directory):
+    """Returns the World of a new cluster with one node and three controllers."""
+    credentials = os.path.join(directory, 'member.conf')
+    with open(os.open(credentials, os.O_WRONLY | os.O_CREAT, 0o600), 'w', encoding='utf-8') as file:
+        file.write('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=member\n'
+                   f'sasl.password={PASSWORD}\n')
+    cluster = Cluster(directory=os.path.join(directory, 'cluster'))
+    words = ['up', '--port', str(random.randrange(*PORTS)), '--nodes', '1', '--controllers', '3', '-X',
+             '@' + credentials]
+    for setting in (*SETTINGS, 'super.users=User:super'):
+        words += ['--set', setting, '--set-controller', setting]
+    cluster.dev(*words, *(word for setting in NODE_SETTINGS for word in ('--set', setting)))
+    controllers = cluster.controllers.split(',')
+    world = World({'node': cluster.bootstrap})
+    leader = world.admin('DescribeQuorum', 1, topics=[{'topic_name': METADATA_TOPIC, 'partitions': [{}]}])
+    world.close()
+    active = cluster.members('controller').index(leader['topics'][0]['partitions'][0]['leader_id'])
+    return World({'node': cluster.bootstrap, 'controller': controllers[active], 'follower': controllers[active - 1]})
+
+
+def every_api_has_a_case(world):
+    names = {message.key: message.name for message in wire.MESSAGES.values() if message.kind == 'request'}
+    for server in ('node', 'controller'):
+        covered = {case.api for case in CASES if case.only in ('', server)}
+        expect(f'APIs of the {server} without a case in access_cases.py', [],
+               [names.get(key, key) for key in world.versions[server] if names.get(key) not in covered])
+
+
+def kafkas_outcomes(table, row):
+    """Where Kafka lacks the API at this kind of server, or lists it without serving it, its other server counts."""
+    for server in ('node', 'controller') if row.server == 'node' else ('controller', 'node'):
+        for age in (row.age, 'newest'):
+            outcomes = table.get((server, row.case.api, row.case.name, age))
+            if outcomes and outcomes != {'*': '-1'}:
+                return outcomes
+    raise Failure(f'{row}: access_kafka.txt lacks it; access_matrix.py says how to record the table')
+
+
+def outcomes_are_kafkas(rows):
+    table = read_table()
+    equal, deliberate, used, wrong = 0, 0, set(), {}
+    for row in rows:
+        outcomes = kafkas_outcomes(table, row)
+        for state, got in row.outcomes.items():
+            kafkas = outcomes.get(state, outcomes['*'])
+            expected = outcomes.get('none', outcomes['*']) if row.case.members else kafkas
+            for difference in DIFFERENCES:
+                if re.search(difference[0], str(row)) and expected == difference[1]:
+                    expected = difference[2]
+                    used.add(difference)
+            if got != expected:
+                wrong.setdefault(f'{row}: expected {expected!r}, got {got!r} for', []).append(state)
+            equal += got == kafkas
+            deliberate += got == expected != kafkas
+    print(f'access: {equal} outcomes equal Kafka\'s, {deliberate} differ on purpose')
+    if wrong:
+        raise Failure('\n'.join(' '.join([text, *states]) for text, states in wrong.items()))
+    expect('differences that no longer apply', [], [each for each in DIFFERENCES if each not in used])
+    expect(f'at least {EQUAL_MIN} equal outcomes', True, equal >= EQUAL_MIN)
+
+
+def refusals_change_nothing(rows):
+    problems = [problem for row in rows for problem in row.problems]
+    if problems:
+        raise Failure('\n'.join(problems))
+
+
+def run(suite):
+    directory = tempfile.mkdtemp(prefix='access-', dir=BUILD)
+    try:
+        world = start(directory)
+        rows = []
+        suite.test('every API has a case', every_api_has_a_case, world)
+        if suite.test('the matrix runs', lambda: rows.extend(run_matrix(world))):
+            suite.test("the outcomes are Kafka's", outcomes_are_kafkas, rows)
+            suite.test('refused requests change nothing', refusals_change_nothing, rows)
+        access_revocations.run(suite, world)
+        world.close()
+    finally:
+        command([MILLRACE, 'dev', 'down', '--purge', '--dir', os.path.join(directory, 'cluster')], UP_SECONDS)
+        shutil.rmtree(directory, ignore_errors=True)
