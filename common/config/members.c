@@ -26,6 +26,14 @@ struct acl_settings members_acl_settings(const struct config *config)
                                  .allow_if_no_acl = config_boolean(config, "allow.everyone.if.no.acl.found")};
 }
 
+/* With mapping rules any listed name can be a certificate's. */
+static bool lists_certificates(const struct config *config, const struct config_listener *listener,
+                               const struct membership *membership)
+{
+    return membership_lists_certificates(membership) ||
+           (tls_config_maps_principals(config, listener) && membership->listed.size + membership->super_users.size > 0);
+}
+
 struct membership members_of_listener(const struct config *config, const struct config_listener *listener,
                                       struct string user)
 {
@@ -48,7 +56,7 @@ struct membership members_of_listener(const struct config *config, const struct 
     if ((membership.serves_members && !asks_for_certificate) ||
         (auth != TLS_CLIENT_AUTH_REQUIRED && membership_names(&membership, STRING("ANONYMOUS")))) {
         membership.presumes = PRESUME_EVERYBODY;
-    } else if (membership.serves_members && !acls.enabled && !membership_lists_certificates(&membership)) {
+    } else if (membership.serves_members && !acls.enabled && !lists_certificates(config, listener, &membership)) {
         /* Each server may have a certificate of its own, and nothing says which subjects those have. With an
          * authorizer nothing is presumed, because every client with a certificate could then get around the ACLs. */
         membership.presumes = PRESUME_AUTHENTICATED;

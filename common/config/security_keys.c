@@ -37,6 +37,9 @@ static const struct config_definition rows[] = {
     CONFIG_WORD("ssl.client.auth", LISTENER | ANY_CASE, "none", client_auths,
                 "Whether clients must present a certificate: required, requested (optional) or none. Applies to a "
                 "SASL_SSL listener only if it is set with that listener's prefix."),
+    CONFIG_TEXT("ssl.principal.mapping.rules", LISTENER, "DEFAULT", NULL,
+                "Rules that map a client certificate's subject to its principal, separated by commas: "
+                "RULE:pattern/replacement/ or DEFAULT. A certificate that no rule matches is refused."),
     CONFIG_LIST("ssl.enabled.protocols", LISTENER | ANY_CASE, "TLSv1.2,TLSv1.3", protocols, NULL,
                 "Enabled TLS versions. TLSv1.1 and TLSv1 may be listed but are never negotiated."),
     CONFIG_LIST("ssl.cipher.suites", LISTENER, NULL, NULL, NULL,

@@ -219,6 +219,7 @@ bool server_config_check(struct config *config, struct arena *arena, const char 
     has_listeners = check_protocols(config, arena);
     if (has_listeners) {
         (void)config_passes(config, sasl_config_check(config, arena, &problem), &problem);
+        tls_config_check_rules(config, arena);
         (void)config_passes(config, check_advertised(config, arena, &problem), &problem);
     }
     (void)config_passes(config, check_controllers(config, arena, &problem), &problem);

@@ -189,7 +189,6 @@ const struct config_table server_topic_keys = {topic_rows, ARRAY_COUNT(topic_row
 const struct config_foreign_key server_foreign_keys[] = {
     {"broker.id.generation.enable", "broker IDs are not generated: set node.id on every server"},
     {"zookeeper.*", "ZooKeeper is not supported: list the controllers in controller.quorum.voters"},
-    {"ssl.principal.mapping.rules", "principal mapping is not supported: the principal is the certificate's subject"},
     {"ssl.engine.factory.class", "Java classes cannot be loaded"},
     {"ssl.protocol", NULL},
     {"ssl.provider", NULL},
@@ -287,7 +286,6 @@ const struct config_pair server_harmless_settings[] = {
     {"max.connection.creation.rate", "2147483647"},
     {"principal.builder.class", "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder"},
     {"remote.log.storage.system.enable", "false"},
-    {"ssl.principal.mapping.rules", "DEFAULT"},
     {"zookeeper.metadata.migration.enable", "false"},
     {NULL, NULL},
 };

@@ -2,7 +2,7 @@
 millrace_library(rpc
     SOURCES deferred_free.c problems.c client/channel.c client/client.c client/client_authenticator.c client/forward.c
         server/access.c server/acl_apis.c server/api_versions.c server/audit.c server/authorizer.c
-        server/connection.c server/connection_limiter.c server/envelope.c
+        server/certificate.c server/connection.c server/connection_limiter.c server/envelope.c
         server/error_response.c server/image_request.c server/offload.c server/order.c server/receive_block.c
         server/request.c server/request_counters.c server/server.c server/server_authenticator.c
-    LINK metadata wire env metrics sasl trace base)
+    LINK metadata wire env metrics sasl tls trace base)

@@ -28,6 +28,7 @@ struct membership {
     struct string user;        /* the SASL user that members authenticate as; null: none */
     struct string listed;      /* further members, from cluster.members: "User:NAME;User:NAME"; null: none */
     struct string super_users; /* likewise; null with an authorizer, where a super user is no member */
+    struct principal_rules *mapping; /* from subjects to names (common/tls); NULL: the subject is the name */
     enum membership_presumption presumes;
     bool serves_members;    /* other members connect to this listener */
     bool refuses_anonymous; /* although the transport lets anonymous callers connect */

@@ -6,6 +6,7 @@
 #include "common/config/members.h"
 #include "common/config/sasl_config.h"
 #include "common/config/server_config.h"
+#include "common/config/tls_config.h"
 #include "common/env/env.h"
 #include "common/trace/trace.h"
 
@@ -15,7 +16,8 @@ struct credentials {
     struct sasl_listener *credentials; /* of our listeners, and last of the controllers' */
     size_t count;
     const struct sasl_rules **rules;
-    struct membership *members;
+    struct membership *members; /* own their mappings */
+    size_t listener_count;
     bool to_controllers; /* the controllers require SASL */
 };
 
@@ -101,7 +103,9 @@ struct credentials *credentials_create(const struct config *config, const uint8_
             credentials->rules[i] = &credentials->credentials[credentials->count - 1].rules;
         }
         credentials->members[i] = make_members(config, &listeners[i], credentials->rules[i]);
+        credentials->members[i].mapping = tls_config_principal_rules(config, &listeners[i]);
     }
+    credentials->listener_count = count;
     credentials->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
     if (credentials->to_controllers) {
         add_login(credentials, config, server_config_controller_listener(config));
@@ -112,6 +116,9 @@ struct credentials *credentials_create(const struct config *config, const uint8_
 void credentials_destroy(struct credentials *credentials)
 {
     if (credentials != NULL) {
+        for (size_t i = 0; i < credentials->listener_count; i++) {
+            principal_rules_destroy(credentials->members[i].mapping);
+        }
         arena_deinit(&credentials->arena);
         memory_free(credentials);
     }

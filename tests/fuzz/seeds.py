@@ -226,6 +226,7 @@ def journal_entry(offset, epoch):
 
 
 TEXTS = {
+    'principal_rules': [b'CN=a,OU=b\nRULE:^CN=(.*?),OU=(.*)$/$1@$2/L, DEFAULT', b'CN=a/b\nRULE:(.*)\\/|.*?/\\$$10/U'],
     'checkpoint': [b'\x000\n2\nevents 0 1200\nevents 1 800\n',
                    b'\x000\n2\nevents 0 AQIDAAAAAAAAAAAAAAAAAA\nevents 1 AAAAAAAAAAAAAAAAAAAAAA\n',
                    b'\1version=1\ncluster.id=abc\\:def\nnode.id=3\ndirectory.id=AQIDAAAAAAAAAAAAAAAAAA\n',

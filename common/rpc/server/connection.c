@@ -713,31 +713,14 @@ static void rpc_connection_parse(struct rpc_connection *connection)
     (void)rpc_connection_reclaim(connection);
 }
 
-/* Who shows a certificate is known by its subject; with SASL the credentials count, as with Kafka. */
-static void rpc_connection_look_at_certificate(struct rpc_connection *connection)
-{
-    const struct rpc_server_options *options = &connection->server->options;
-    const char *subject = stream_subject(connection->stream);
-    struct buffer name;
-
-    if (subject != NULL) {
-        buffer_init(&name);
-        buffer_append_format(&name, "User:%s", subject);
-        (void)rpc_connection_sign_in(connection, (struct string){(const char *)name.data, name.size});
-        buffer_deinit(&name);
-        if (options->is_server_certificate != NULL &&
-            options->is_server_certificate(options->service, connection->listener, string_of(subject))) {
-            connection->role = rpc_access_role(connection, connection->principal, true);
-        }
-    }
-}
-
 static void rpc_connection_received(void *context, size_t size)
 {
     struct rpc_connection *connection = context;
 
-    if (connection->protocol == SECURITY_SSL && connection->principal.data == NULL) {
-        rpc_connection_look_at_certificate(connection);
+    if (connection->protocol == SECURITY_SSL && connection->principal.data == NULL &&
+        !rpc_connection_admit_certificate(connection)) {
+        rpc_connection_close(connection);
+        return;
     }
     connection->active_ns = env_now_ns(connection->server->env);
     if (!connection->started) {

@@ -146,6 +146,9 @@ bool rpc_connection_sign_in(struct rpc_connection *connection, struct string pri
 void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepted, uint32_t listener,
                          struct rpc_place *place);
 void rpc_connection_close(struct rpc_connection *connection);
+/* Takes the principal from the peer's certificate, if it has shown one. False if the listener's mapping rules refuse
+ * the certificate, which has been logged. */
+bool rpc_connection_admit_certificate(struct rpc_connection *connection);
 /* Counts what the connection does in this turn. */
 void rpc_connection_spend(struct rpc_connection *connection, size_t cost);
 /* True if the connection has had its share of this turn. */

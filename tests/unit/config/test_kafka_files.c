@@ -140,8 +140,9 @@ static void lines_that_ask_for_nothing_missing_are_accepted(void **state)
                 NULL);
     assert_int_equal(config_int32(fixture->config, "node.id"), 7);
     assert_string_equal(config_string(fixture->config, "ssl.endpoint.identification.algorithm"), "https");
-    ASSERT_NODE(NODE "allow.everyone.if.no.acl.found=false\nlistener.name.a.ssl.principal.mapping.rules=RULE:x\n",
-                "line 3: allow.everyone", "line 4: ssl.principal", NULL);
+    ASSERT_NODE(NODE "allow.everyone.if.no.acl.found=false\nlistener.name.a.ssl.engine.factory.class=x\n",
+                "line 4: ssl.engine.factory.class", NULL);
+    ASSERT_NODE(NODE "ssl.principal.mapping.rules=DEFAULT,RULE:x\n", "ssl.principal.mapping.rules: rule 2", NULL);
 }
 
 static void the_environment_has_keys_of_single_listeners(void **state)

@@ -3,3 +3,4 @@ millrace_test(test_tls_stores SOURCES test_stores.c ../../support/memory_disk.c 
 target_compile_definitions(test_tls_stores PRIVATE MILLRACE_SOURCE="${CMAKE_SOURCE_DIR}")
 millrace_test(test_tls_sessions SOURCES test_sessions.c LINK tls env base)
 target_link_options(test_tls_sessions PRIVATE LINKER:--wrap=BIO_ctrl)
+millrace_test(test_principal_rules SOURCES test_principal_rules.c LINK tls base)
