@@ -15,10 +15,18 @@ from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster
 from suite import BUILD, Failure, command, expect
 
 EQUAL_MIN = 300
-# Where Millrace differs on purpose: a pattern for 'SERVER API CASE vVERSION', Kafka's outcome, Millrace's, the reason.
-# Besides, a case for members has in every state the outcome that Kafka gives without rights: ClusterAction and
-# super.users do not make a client a member (docs/security.md).
+# Where Millrace differs on purpose. A case for members has in every state the outcome that Kafka gives without rights,
+# because neither ClusterAction nor super.users makes a client a member (docs/security.md). Each further entry has a
+# pattern for 'SERVER API CASE vVERSION STATE', Kafka's outcome, and a pattern for Millrace's.
 DIFFERENCES = (
+    # A replica's Fetch is refused like every other request of members, and not as a read of the topic.
+    ('Fetch replica', 'm-topic=29', '(31 )?m-topic=31'),
+    # Kafka lets ClusterAction stand in for Describe for the sake of followers. Here followers are members.
+    ('OffsetForLeaderEpoch cluster v. (?!describe|super)', 'm-topic=0', 'm-topic=29'),
+    # The command line finds the active controller by this request, also for users who may not alter the cluster.
+    ('DescribeCluster controllers', '31', '0/[0-9a-f]+'),
+    # The error of the whole request is not repeated for each partition. Clients read that one first.
+    ('AlterPartitionReassignments', '31 m-topic=31 x-topic=31', '31'),
 )
 
 
@@ -68,18 +76,20 @@ def outcomes_are_kafkas(rows):
         for state, got in row.outcomes.items():
             kafkas = outcomes.get(state, outcomes['*'])
             expected = outcomes.get('none', outcomes['*']) if row.case.members else kafkas
+            fits = got == expected
             for difference in DIFFERENCES:
-                if re.search(difference[0], str(row)) and expected == difference[1]:
+                if re.search(difference[0], f'{row} {state}') and expected == difference[1]:
                     expected = difference[2]
+                    fits = re.fullmatch(expected, got) is not None
                     used.add(difference)
-            if got != expected:
+            if not fits:
                 wrong.setdefault(f'{row}: expected {expected!r}, got {got!r} for', []).append(state)
             equal += got == kafkas
-            deliberate += got == expected != kafkas
+            deliberate += fits and got != kafkas
     print(f'access: {equal} outcomes equal Kafka\'s, {deliberate} differ on purpose')
     if wrong:
         raise Failure('\n'.join(' '.join([text, *states]) for text, states in wrong.items()))
-    expect('differences that no longer apply', [], [each for each in DIFFERENCES if each not in used])
+    expect('differences that apply to no outcome', [], [each for each in DIFFERENCES if each not in used])
     expect(f'at least {EQUAL_MIN} equal outcomes', True, equal >= EQUAL_MIN)
 
 

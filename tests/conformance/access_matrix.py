@@ -11,8 +11,17 @@ import sys
 
 import wire
 from access_cases import CASES
-from access_world import (ALLOWED_STATES, EVERYONE, MISSING_ID, NODE_SETTINGS, REFUSED_STATES, SETTINGS, World,
-                          acls_of_states, literal)
+from access_world import (
+    ALLOWED_STATES,
+    EVERYONE,
+    MISSING_ID,
+    NODE_SETTINGS,
+    REFUSED_STATES,
+    SETTINGS,
+    World,
+    acls_of_states,
+    literal,
+)
 from cluster import wait_until
 from suite import Failure
 
