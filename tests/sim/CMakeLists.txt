@@ -15,6 +15,7 @@ target_sources(sim_cluster PRIVATE caller.c claims.c offset_batch.c subscriber.c
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)
 target_sources(sim_cluster PRIVATE scene.c ${parts})
 target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c transactor_offsets.c)
+target_sources(sim_cluster PRIVATE acl_admin.c acl_history.c acl_model.c tenant.c tenant_metadata.c tenant_records.c)
 target_sources(sim_cluster PRIVATE library_objects.c)
 # --undefined takes the wrappers from this archive, which the linker reads before those of their callers.
 foreach(name ZSTD_createDCtx ZSTD_freeDCtx ZSTD_createCCtx ZSTD_freeCCtx LZ4F_createDecompressionContext
@@ -30,7 +31,7 @@ millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_c
 millrace_test(test_sim_leaderless SOURCES test_sim_leaderless.c LINK sim_cluster sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.
-foreach(workload chatter cluster replicas orders majority retention)
+foreach(workload chatter cluster replicas tenants orders majority retention)
     add_test(NAME sim_${workload} COMMAND millrace-sim --workload ${workload} --seeds 1..5 --twice)
     set_tests_properties(sim_${workload} PROPERTIES LABELS sim TIMEOUT 900)
 endforeach()

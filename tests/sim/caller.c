@@ -172,7 +172,9 @@ static enum status caller_start(struct sim_process *process, void *context)
     if (caller->dead) {
         return STATUS_OK;
     }
-    agent_init(&caller->agent, process, &scene->ledger, scene->hosts, CLUSTER_NODE_PORT, caller_step, caller);
+    agent_init(&caller->agent, process, &scene->ledger, scene->hosts,
+               caller->options.identity != NULL ? CLUSTER_TENANT_PORT : CLUSTER_NODE_PORT, caller_step, caller);
+    caller->agent.identity = caller->options.identity;
     if (caller->pending && caller->done != NULL) {
         caller->done(caller->options.context, NULL); /* of the request that the crash interrupted */
     }

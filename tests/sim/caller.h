@@ -19,6 +19,7 @@ typedef void caller_done(void *context, const void *response);
 struct caller_options {
     struct scene *scene;
     uint64_t pace_most_ns;        /* between two calls of `act` */
+    const struct sasl_identity *identity; /* for CLUSTER_TENANT_PORT, borrowed; NULL: it uses the plaintext listeners */
     void (*begin)(void *context); /* the process has started; may be NULL */
     void (*act)(void *context);   /* no request is under way */
     void *context;

@@ -80,6 +80,25 @@ static void settings_add_voters(struct settings *settings, const struct cluster 
     settings_add(settings, "controller.quorum.voters", voters);
 }
 
+static void settings_add_listeners(struct settings *settings, const struct member *member)
+{
+    const char *host = sim_process_name(member->process);
+    char text[SETTING_SIZE / 2];
+    const int size = snprintf(text, sizeof(text), "%s://%s:%d", member->controls ? "CONTROLLER" : "PLAINTEXT", host,
+                              member->controls ? CLUSTER_CONTROLLER_PORT : CLUSTER_NODE_PORT);
+
+    if (member->cluster->options.tenants) {
+        snprintf(text + size, sizeof(text) - (size_t)size, ",TENANTS://%s:%d", host, CLUSTER_TENANT_PORT);
+        settings_add(settings, "listener.security.protocol.map",
+                     "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,TENANTS:SASL_PLAINTEXT");
+        if (!member->controls) {
+            settings_add(settings, "inter.broker.listener.name", "PLAINTEXT");
+        }
+    }
+    settings_add(settings, "listeners", text);
+    settings_add(settings, "advertised.listeners", text);
+}
+
 static struct settings *settings_create(const struct member *member)
 {
     struct settings *settings = memory_alloc_zero(1, sizeof(*settings));
@@ -91,10 +110,7 @@ static struct settings *settings_create(const struct member *member)
     settings_add(settings, "node.id", text);
     settings_add(settings, "process.roles", member->controls ? "controller" : "broker");
     settings_add(settings, "cluster.id", CLUSTER_ID);
-    snprintf(text, sizeof(text), "%s://%s:%d", member->controls ? "CONTROLLER" : "PLAINTEXT",
-             sim_process_name(member->process), member->controls ? CLUSTER_CONTROLLER_PORT : CLUSTER_NODE_PORT);
-    settings_add(settings, "listeners", text);
-    settings_add(settings, "advertised.listeners", text);
+    settings_add_listeners(settings, member);
     settings_add(settings, member->controls ? "metadata.log.dir" : "log.dirs", "/data");
     settings_add_voters(settings, member->cluster);
     if (options->racks && !member->controls) {

@@ -12,6 +12,7 @@
 #define CLUSTER_NODES_MAX 8
 #define CLUSTER_NODE_PORT 9092
 #define CLUSTER_CONTROLLER_PORT 9093
+#define CLUSTER_TENANT_PORT 9094
 #define CLUSTER_NODE_ID_FIRST 101
 
 struct cluster;
@@ -23,6 +24,7 @@ struct cluster_options {
     unsigned nodes;
     unsigned loops; /* of each node */
     bool racks;     /* each node is in a rack that has its name */
+    bool tenants;   /* each server also has the SASL_PLAINTEXT listener TENANTS, on CLUSTER_TENANT_PORT */
     /* "key=value", over what the cluster sets itself; NULL at the end; the array may be NULL. Borrowed for the
      * cluster's life. */
     const char *const *controller_settings;

@@ -187,6 +187,10 @@ static uint16_t question_port(const struct question *question)
 
 static bool question_check(const struct observer *observer, const struct question *question, int16_t error)
 {
+    /* With an authorizer these requests have other results, which part `access` checks. */
+    if (question->expected == ERROR_SECURITY_DISABLED && observer->scene->shape.tenants) {
+        return true;
+    }
     if (error != question->expected) {
         sim_fail(observer->scene->world, "question %d of the observer, a %s, gets %s instead of %s",
                  (int)(question - questions), api_find(question->key)->name, kafka_error_name(error),

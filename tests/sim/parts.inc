@@ -7,6 +7,7 @@ PART(durability)
 PART(controller_disk)
 PART(lost_metadata)
 PART(lossy)
+PART(access)
 
 /* Faults and thresholds. */
 PART(late)

@@ -26,6 +26,7 @@ struct sim_process *sim_process_add(struct sim_world *world, const char *name, u
     process->index = index;
     process->name = sim_alloc(strlen(name) + 1);
     memcpy(process->name, name, strlen(name));
+    process->address = process->name;
     process->program = program;
     process->loop_count = loops;
     process->next_port = PORT_FIRST;
@@ -58,6 +59,7 @@ bool process_execute(struct sim_process *process, struct sim_loop *loop, bool wo
                      void *context)
 {
     struct sim_world *const world = process->world;
+    bool left;
 
     ASSERT(world->scene.process == NULL);
     world->scene = (struct sim_scene){.process = process, .loop = loop, .worker = worker};
@@ -69,13 +71,27 @@ bool process_execute(struct sim_process *process, struct sim_loop *loop, bool wo
     }
     /* A process that left keeps its scene until here. */
     world->ownership.current = NULL;
-    if (world->scene.process != NULL) {
-        world->scene = (struct sim_scene){.process = NULL};
-        process_end(process, world->exit_how);
-        return false;
-    }
+    left = world->scene.process != NULL;
     world->scene = (struct sim_scene){.process = NULL};
-    return true;
+    if (world->observe != NULL && process->state == PROCESS_RUNNING) {
+        world->observe(world->observe_context, process);
+    }
+    if (left) {
+        process_end(process, world->exit_how);
+    }
+    return !left;
+}
+
+void sim_observer_set(struct sim_world *world, void (*observe)(void *context, const struct sim_process *process),
+                      void *context)
+{
+    world->observe = observe;
+    world->observe_context = context;
+}
+
+void sim_process_set_address(struct sim_process *process, const char *address)
+{
+    process->address = address;
 }
 
 void process_leave(struct sim_process *process, enum sim_crash how)

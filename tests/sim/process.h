@@ -57,6 +57,7 @@ struct sim_process {
     struct sim_world *world;
     unsigned index;
     char *name;
+    const char *address; /* as servers see it */
     const struct sim_program *program;
     enum process_state state;
     bool paused;

@@ -125,7 +125,8 @@ static void scene_parts_shape(struct scene *scene)
 void scene_parts_draw(struct scene *scene)
 {
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
-        if (part_is_drawn(parts[i], scene->seed)) {
+        if (scene->only_part != NULL ? strcmp(parts[i]->name, scene->only_part) == 0
+                                     : part_is_drawn(parts[i], scene->seed)) {
             void *state = calloc(1, parts[i]->size > 0 ? parts[i]->size : 1);
 
             ASSERT(state != NULL);
@@ -144,6 +145,16 @@ void scene_parts_open(struct scene *scene)
             scene->roles[i].part->open(scene, scene->roles[i].state);
         }
     }
+}
+
+bool scene_parts_prepare(struct scene *scene)
+{
+    for (unsigned i = 0; i < scene->role_count && sim_failure(scene->world) == NULL; i++) {
+        if (scene->roles[i].part->prepare != NULL && !scene->roles[i].part->prepare(scene, scene->roles[i].state)) {
+            return false;
+        }
+    }
+    return sim_failure(scene->world) == NULL;
 }
 
 void scene_parts_storm(struct scene *scene, struct nemesis_options *faults)

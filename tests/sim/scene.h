@@ -2,8 +2,8 @@
  * the seed has drawn. A part is one feature with its clients, faults and checks. Each seed has a few of them, so that
  * features meet each other and a seed stays cheap.
  *
- *     shape -> configure -> open -> storm -> rest -> recover -> quiet -> audit -> end -> tally -> close
- *                                            '------------- calm spell --------'
+ *     shape -> configure -> open -> prepare -> storm -> rest -> recover -> quiet -> audit -> end -> tally -> close
+ *                                                       '------------- calm spell --------'
  *
  * To add a part, define `const struct scene_part part_NAME` in part_NAME.c and list it in parts.inc. With
  * SIM_WITH=NAME in the environment, millrace-sim skips the seeds that lack that part. */
@@ -17,7 +17,7 @@
 
 #define SCENE_PARTS_MAX 32
 #define SCENE_SETTINGS_MAX 48
-#define SCENE_SETTING_SIZE 96
+#define SCENE_SETTING_SIZE 256
 /* The bound for recovery from a storm, in simulated time. */
 #define SCENE_PATIENCE_NS (60 * NS_PER_SECOND)
 
@@ -36,6 +36,8 @@ struct scene_part {
     bool (*configure)(struct scene *scene, void *state);
     /* The cluster exists and does not run yet: adds clients, which create their own topics. */
     void (*open)(struct scene *scene, void *state);
+    /* The cluster is ready and no client runs yet: sets up what the clients rely on. May run the world. */
+    bool (*prepare)(struct scene *scene, void *state);
     /* The cluster is ready and the storm begins: may change the faults that were drawn. */
     void (*storm)(struct scene *scene, void *state, struct nemesis_options *faults);
     /* The storm is over. Does not run the world. */
@@ -60,6 +62,7 @@ struct scene_settings {
 
 struct scene {
     uint64_t seed;
+    const char *only_part; /* the name of the one part that every seed has; NULL: the seed draws the parts */
     struct sim_world *world;
     struct ledger ledger;
     struct cluster_options shape;
@@ -105,6 +108,7 @@ bool scene_draws(uint64_t seed, const char *name);
 /* Draws the parts, then calls `shape` and `configure`. */
 void scene_parts_draw(struct scene *scene);
 void scene_parts_open(struct scene *scene);
+bool scene_parts_prepare(struct scene *scene);
 void scene_parts_storm(struct scene *scene, struct nemesis_options *faults);
 void scene_parts_rest(struct scene *scene);
 bool scene_parts_recover(struct scene *scene);

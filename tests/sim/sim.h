@@ -113,11 +113,18 @@ bool sim_process_running(const struct sim_process *process);
 /* sim_process_start was called and its program has not begun. */
 bool sim_process_starting(const struct sim_process *process);
 const char *sim_process_name(const struct sim_process *process);
+/* Servers see its connections come from this IPv4 address, and not from its name. `address` is static. */
+void sim_process_set_address(struct sim_process *process, const char *address);
 struct sim_world *sim_process_world(const struct sim_process *process);
 struct env *sim_env(struct sim_process *process, unsigned loop);
 
 /* Runs `run` on a loop of a running process, now: how a test reaches into it. */
 void sim_process_run(struct sim_process *process, unsigned loop, void (*run)(void *context), void *context);
+
+/* From now on `observe` is called, outside all processes, whenever code of a running process has returned or crashed.
+ * The process still has its memory then. It may read and fail the world, nothing else. NULL: nobody observes. */
+void sim_observer_set(struct sim_world *world, void (*observe)(void *context, const struct sim_process *process),
+                      void *context);
 
 enum sim_crash {
     SIM_KILL,      /* kill -9: the system closes its connections and keeps its unsynced writes */

@@ -467,7 +467,7 @@ static void handshake_greet(struct sim_connection *connection, struct sim_proces
     world->counters.connections++;
     sim_note(world, client->host->index, target->index);
     server->host = target;
-    snprintf(server->peer, sizeof(server->peer), "%s:%u", client->host->name,
+    snprintf(server->peer, sizeof(server->peer), "%s:%u", client->host->address,
              30000U + (unsigned)(world->counters.connections % 30000));
     listener_welcome(listener, server);
     sim_event_schedule(world, &connection->handshake, cable_delay_ns(target, client->host));

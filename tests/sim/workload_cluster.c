@@ -3,7 +3,7 @@
  * sync, and everything that was promised is read back. The seed adds further features as parts (scene.h).
  *
  * Workload `replicas` is the same in small: three nodes and a controller that nobody disturbs, which has partitions led
- * by others all the time. */
+ * by others all the time. Workload `tenants` has part `access` in every seed, and no other part. */
 #include "tests/sim/consumer.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/keyed.h"
@@ -418,7 +418,8 @@ static bool scene_play(struct scene *scene)
     struct core *core = core_of(scene);
 
     cluster_start(scene->cluster);
-    if (!scene_wait(scene, cluster_ready, scene->cluster, "a controller becomes active and all nodes ready")) {
+    if (!scene_wait(scene, cluster_ready, scene->cluster, "a controller becomes active and all nodes ready") ||
+        !scene_parts_prepare(scene)) {
         return false;
     }
     for (unsigned i = 0; i < scene->client_count; i++) {
@@ -478,9 +479,9 @@ static void scene_tally(struct scene *scene, struct tally *tally)
     }
 }
 
-static void scene_run(const struct sim_options *options, struct verdict *verdict, bool small)
+static void scene_run(const struct sim_options *options, struct verdict *verdict, bool small, const char *only_part)
 {
-    struct core core = {.scene = {.seed = options->seed}, .small = small};
+    struct core core = {.scene = {.seed = options->seed, .only_part = only_part}, .small = small};
     struct scene *scene = &core.scene;
 
     scene_open(scene, options);
@@ -497,11 +498,16 @@ void workload_cluster(const struct sim_options *options, struct verdict *verdict
 
     *verdict = (struct verdict){.failed = false};
     if (wanted == NULL || scene_draws(options->seed, wanted)) {
-        scene_run(options, verdict, false);
+        scene_run(options, verdict, false, NULL);
     }
 }
 
 void workload_replicas(const struct sim_options *options, struct verdict *verdict)
 {
-    scene_run(options, verdict, true);
+    scene_run(options, verdict, true, NULL);
+}
+
+void workload_tenants(const struct sim_options *options, struct verdict *verdict)
+{
+    scene_run(options, verdict, false, "access");
 }

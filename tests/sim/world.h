@@ -49,6 +49,8 @@ struct sim_world {
     enum sim_crash exit_how;
     bool (*power_guard)(void *context, const struct sim_process *process); /* may be NULL */
     void *power_guard_context;
+    void (*observe)(void *context, const struct sim_process *process); /* may be NULL */
+    void *observe_context;
     uint64_t hash;
     struct sim_counters counters;
     struct trace *trace;

@@ -1,0 +1,167 @@
+/* Part `access`: the cluster has an authorizer. An administrator changes ACLs (acl_admin.h) while tenants (tenant.h)
+ * use a SASL listener of their own, and acl_history.h checks every response. The other clients and the servers use the
+ * plaintext listeners as User:ANONYMOUS, which is a super user or has ACLs for everything. In addition:
+ *
+ *     A1 a tenant's record is in a log, and its offset in a group, only if the write was allowed
+ *     A2 in the calm spell every server gets the newest ACLs, lists them, and decides by them */
+#include "tests/sim/acl_admin.h"
+#include "tests/sim/situations.h"
+#include "tests/sim/stored_log.h"
+#include "tests/sim/tenant.h"
+
+#include <stdio.h>
+
+#define LISTENER "listener.name.tenants."
+#define USER(name) " user_" name "=\"" TENANT_PASSWORD "\""
+#define PLACE_SIZE 48
+
+SITUATIONS("other workloads run under ACLs", "resources without an ACL are open", "tenant's record is in a log",
+           "every server enforces the final ACLs");
+
+struct access_part {
+    struct tenancy tenancy;
+    struct acl_admin admin;
+    struct tenant tenants[MODEL_CLIENTS];
+    char place[PLACE_SIZE]; /* the replica that is being read */
+};
+
+static void access_set(struct scene_settings *settings, const struct acl_model *model)
+{
+    scene_set(settings, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    scene_set(settings, "allow.everyone.if.no.acl.found=%s", model->allow_if_no_acl ? "true" : "false");
+    scene_set(settings, "super.users=User:" ACL_ADMIN_USER "%s", model->anonymous == 0 ? ";User:ANONYMOUS" : "");
+    scene_set(settings, LISTENER "sasl.enabled.mechanisms=PLAIN");
+    scene_set(settings, LISTENER "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "
+                                 "required" USER(ACL_ADMIN_USER) USER("alice") USER("bob") ";");
+}
+
+static bool access_configure(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+    struct acl_model *model = &part->tenancy.history.model;
+
+    acl_model_draw(model, sim_prng(scene->world));
+    scene->shape.tenants = true;
+    access_set(&scene->node_settings, model);
+    access_set(&scene->controller_settings, model);
+    for (int i = 0; i < MODEL_POOL_MAX; i++) {
+        const struct model_acl *acl = &model->pool[i];
+
+        sim_say(scene->world, "ACL %#llx: %s %.*s at %.*s %s on %s %.*s%s", 1ULL << i,
+                acl->permission == MODEL_ALLOW ? "allow" : "deny", STRING_ARGS(acl->principal), STRING_ARGS(acl->host),
+                model_operation_name((enum model_operation)acl->operation), model_type_name((enum model_type)acl->type),
+                STRING_ARGS(acl->name), acl->pattern == MODEL_PREFIXED ? "..." : "");
+    }
+    if (model->anonymous != 0) {
+        sim_reached(scene->world, "other workloads run under ACLs");
+    } else if (model->allow_if_no_acl) {
+        sim_reached(scene->world, "resources without an ACL are open");
+    }
+    return true;
+}
+
+static void access_open(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+
+    acl_history_start(&part->tenancy.history, scene);
+    acl_admin_add(&part->admin, &part->tenancy.history);
+    for (unsigned i = 0; i < MODEL_CLIENTS; i++) {
+        tenant_add(&part->tenants[i], &part->tenancy, i);
+    }
+}
+
+static bool has_image(void *cluster)
+{
+    return peek_image(cluster) != NULL;
+}
+
+static bool access_prepare(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+
+    if (!acl_admin_prepare(&part->admin) || !scene_wait(scene, has_image, scene->cluster, "a controller is active")) {
+        return false;
+    }
+    for (size_t i = 0; i < MODEL_SHARED_TOPICS; i++) {
+        part->tenancy.topic_ids[i] =
+            topic_image_id(image_topic_by_name(peek_image(scene->cluster), string_of(model_topics[i])));
+    }
+    return true;
+}
+
+static void access_rest(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+
+    (void)scene;
+    part->admin.resting = true;
+}
+
+/* A2. */
+static bool access_recover(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+    bool well = acl_admin_verify(&part->admin);
+
+    for (size_t i = 0; i < MODEL_CLIENTS; i++) {
+        tenant_sweep(&part->tenants[i]);
+    }
+    for (size_t i = 0; well && i < MODEL_CLIENTS; i++) {
+        well = scene_wait(scene, tenant_has_swept, &part->tenants[i], "a tenant gets verdicts from every server");
+    }
+    if (well) {
+        sim_reached(scene->world, "every server enforces the final ACLs");
+    }
+    return well;
+}
+
+static void access_visit(void *context, const struct batch_header *header, struct record_iterator *records)
+{
+    const struct access_part *part = context;
+
+    (void)records;
+    if (!header->control && header->record_count > 0) {
+        sim_reached(part->tenancy.history.scene->world, "tenant's record is in a log");
+        tenancy_judge_write(&part->tenancy, header->max_timestamp, part->place);
+    }
+}
+
+/* A1. */
+static bool access_audit(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+
+    for (size_t i = 0; i < MODEL_SHARED_TOPICS; i++) {
+        for (unsigned node = 0; node < scene->shape.nodes; node++) {
+            const int32_t id = CLUSTER_NODE_ID_FIRST + (int32_t)node;
+            const struct partition *replica = peek_replica(scene->cluster, id, part->tenancy.topic_ids[i], 0);
+
+            if (replica != NULL) {
+                snprintf(part->place, sizeof(part->place), "%s on %s", model_topics[i], scene->hosts[node]);
+                stored_log_walk(scene->cluster, id, replica, false, access_visit, part);
+            }
+        }
+    }
+    /* The controllers may lose their disks in the end. */
+    acl_history_stop(&part->tenancy.history);
+    return sim_failure(scene->world) == NULL;
+}
+
+static void access_close(void *state)
+{
+    struct access_part *part = state;
+
+    acl_history_deinit(&part->tenancy.history);
+}
+
+const struct scene_part part_access = {.name = "access",
+                                       .percent = 25,
+                                       .size = sizeof(struct access_part),
+                                       .configure = access_configure,
+                                       .open = access_open,
+                                       .prepare = access_prepare,
+                                       .rest = access_rest,
+                                       .recover = access_recover,
+                                       .audit = access_audit,
+                                       .close = access_close};
