@@ -18,6 +18,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#define CLIENT ((struct group_client){.id = STRING("c"), .host = STRING("/h")})
+
 #define TOPICS 6
 
 struct samples {
@@ -103,7 +105,7 @@ static void send(struct samples *samples, struct string id, struct string instan
             names[request.subscribed_topic_names_count++] = arena_format(&samples->arena, "topic-%d", i);
         }
     }
-    consumer_group_heartbeat(samples->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &response,
+    consumer_group_heartbeat(samples->group, &request, &CLIENT, &response,
                              &samples->arena, &step);
     if (response.error_code != 0) {
         fprintf(stderr, "error %d: %.*s\n", response.error_code, STRING_ARGS(response.error_message));

@@ -6,6 +6,8 @@
 
 #include <stdio.h>
 
+#define CLIENT ((struct group_client){.id = STRING("c"), .host = STRING("/h")})
+
 #define SESSION_MS 10000
 #define REBALANCE_MS 60000
 #define DELAY_MS 3000
@@ -126,7 +128,7 @@ static void join(struct fixture *fixture, int index, int16_t version)
     client->join = (struct group_wait){
         .arena = &fixture->arena, .response = &client->joined, .version = version, .answered = on_joined};
     list_init(&client->join.link);
-    classic_group_join(&fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &client->join,
+    classic_group_join(&fixture->group, &request, &CLIENT, &client->join,
                        &step);
     carry_out(fixture, &step);
 }
@@ -474,7 +476,7 @@ static void who_speaks_another_protocol_is_refused(void **state)
     stranger->join = (struct group_wait){
         .arena = &fixture->arena, .response = &stranger->joined, .version = 9, .answered = on_joined};
     list_init(&stranger->join.link);
-    classic_group_join(&fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")},
+    classic_group_join(&fixture->group, &request, &CLIENT,
                        &stranger->join, &step);
     carry_out(fixture, &step);
     assert_int_equal(stranger->joined.error_code, ERROR_INCONSISTENT_GROUP_PROTOCOL);

@@ -13,6 +13,8 @@
 
 #include <stdio.h>
 
+#define CLIENT ((struct group_client){.id = STRING("c"), .host = STRING("/h")})
+
 #define CLIENTS 6
 #define TOPICS 2
 #define PARTITIONS 12
@@ -221,7 +223,7 @@ static void beat(struct fixture *fixture, int index, bool lost)
     request.subscribed_topic_names = names;
     request.subscribed_topic_names_count = client->reads;
     tell_owned(fixture, client, &request);
-    consumer_group_heartbeat(fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &response,
+    consumer_group_heartbeat(fixture->group, &request, &CLIENT, &response,
                              &fixture->arena, &step);
     if (lost) {
         return;
@@ -276,7 +278,7 @@ static void leave(struct fixture *fixture, int index, int32_t epoch)
     request.member_id = string_of(client->id);
     request.instance_id = string_of(client->instance);
     request.member_epoch = epoch;
-    consumer_group_heartbeat(fixture->group, &request, &(struct group_client){STRING("c"), STRING("/h")}, &response,
+    consumer_group_heartbeat(fixture->group, &request, &CLIENT, &response,
                              &fixture->arena, &step);
     client->error = response.error_code;
     client->alive = false;
@@ -495,7 +497,7 @@ static void join_classic(struct fixture *fixture, struct client *client)
     list_init(&wait.link);
     join_group_response_init(&joined);
     sync_group_response_init(&synced);
-    consumer_group_join_classic(fixture->group, &join, &(struct group_client){STRING("c"), STRING("/h")}, &wait,
+    consumer_group_join_classic(fixture->group, &join, &CLIENT, &wait,
                                 &step);
     assert_int_equal(joined.error_code, ERROR_NONE);
     client->epoch = sync.generation_id = joined.generation_id;
