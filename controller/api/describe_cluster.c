@@ -2,6 +2,7 @@
  * controllers refuse the second question; ours answer it, because the command line talks to controllers. */
 #include "controller/api/api.h"
 
+#include "common/rpc/server/authorizer.h"
 #include "common/wire/error.h"
 #include "wire/describe_cluster.h"
 
@@ -61,6 +62,9 @@ void api_describe_cluster(struct rpc_request *request)
     response->cluster_id = string_of(machine->options.cluster_id);
     response->endpoint_type = body->endpoint_type;
     response->brokers_count = 0;
+    if (body->include_cluster_authorized_operations) {
+        response->cluster_authorized_operations = rpc_authorized_operations(request, ACL_CLUSTER, ACL_CLUSTER_NAME);
+    }
     if (body->endpoint_type == ENDPOINT_TYPE_CONTROLLERS) {
         list_controllers(request, response);
     } else if (body->endpoint_type == ENDPOINT_TYPE_NODES) {

@@ -75,6 +75,9 @@ static struct describe_topic_partitions_response_topics *add_topic(struct page *
     describe_topic_partitions_response_topics_init(topic);
     topic->name = name;
     topic->partitions_count = 0;
+    if (rpc_is_allowed(page->request, ACL_DESCRIBE, ACL_TOPIC, name)) {
+        topic->topic_authorized_operations = rpc_authorized_operations(page->request, ACL_TOPIC, name);
+    }
     return topic;
 }
 

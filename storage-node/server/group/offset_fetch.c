@@ -172,6 +172,8 @@ static void fetch_identify(const struct image *image, bool by_id, struct offset_
         if (topic != NULL) {
             wanted->name = topic_image_name(topic);
             wanted->topic_id = topic_image_id(topic);
+        } else if (by_id) {
+            wanted->name = STRING_NULL;
         }
     }
 }
