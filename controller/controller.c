@@ -182,6 +182,18 @@ static const struct image *machine_image(void *service)
     return machine->image;
 }
 
+static bool machine_has_caught_up(void *service)
+{
+    struct machine *machine = service;
+    struct quorum_status status;
+
+    if (!machine->has_caught_up && machine->quorum != NULL) {
+        quorum_status_get(machine->quorum, &status);
+        machine->has_caught_up = status.caught_up;
+    }
+    return machine->has_caught_up;
+}
+
 static void make_server(struct controller *controller)
 {
     const struct controller_options *options = &controller->options;
@@ -195,6 +207,7 @@ static void make_server(struct controller *controller)
         .logins = credentials_rules(controller->logins),
         .image = machine_image,
         .acls = members_acl_settings(options->config),
+        .has_caught_up = machine_has_caught_up,
         .member_client_id = RPC_FORWARD_NODE_CLIENT_ID,
         .protocol_count = options->listener_count,
         .frame_size_max = options->frame_size_max,

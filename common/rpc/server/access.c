@@ -172,6 +172,16 @@ static bool needs_are_met(struct rpc_request *request, const struct rpc_rule *ru
     return true;
 }
 
+/* After a start the image is empty or that of an old snapshot: its ACLs would deny what is allowed, and allow what was
+ * revoked long ago. Nodes accept no request until they have caught up. */
+static bool needs_acls_too_early(const struct rpc_request *request)
+{
+    const struct rpc_server_options *options = &request->connection->server->options;
+
+    return (rpc_is_restricted(request) || (options->acls.enabled && request->api->key == API_DESCRIBE_ACLS)) &&
+           options->has_caught_up != NULL && !options->has_caught_up(options->service);
+}
+
 bool rpc_access_admits(struct rpc_request *request)
 {
     struct rpc_rule rule;
@@ -189,6 +199,9 @@ bool rpc_access_admits(struct rpc_request *request)
         /* The caller acts as a member, even if the listener only presumes that it is one. */
         rpc_rights_unref(request->rights);
         request->rights = NULL;
+    }
+    if (rule.callers != RPC_CLASS_ANYBODY && needs_acls_too_early(request)) {
+        return refuse(request, ERROR_NOT_CONTROLLER, "This controller has not loaded the current ACLs yet; try again.");
     }
     return needs_are_met(request, &rule);
 }

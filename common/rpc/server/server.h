@@ -182,6 +182,8 @@ struct rpc_server_options {
     const struct sasl_rules *const *logins;
     const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */
     struct acl_settings acls;                    /* if they are enabled, `image` is needed */
+    /* Whether `image` has caught up since the start, so that its ACLs may be used. NULL: always. */
+    bool (*has_caught_up)(void *service);
     /* The client id with which members call client APIs of this server for their own purposes; NULL: they do not. */
     const char *member_client_id;
     uint32_t frame_size_max;         /* socket.request.max.bytes */
