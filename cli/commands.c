@@ -392,6 +392,10 @@ const struct command command_table[] = {
      user_create_options, user_create_examples, user_create_command},
     {"user ls", "", 0, 0, "List users and their SCRAM mechanisms", NULL, NULL, NULL, user_ls_command},
     {"user delete", "NAME...", 1, ARGUMENTS_ANY, "Delete users", NULL, user_delete_options, NULL, user_delete_command},
+    {"client ls", "", 0, 0, "List the connections of all storage nodes, with their rates and throttling",
+     "Rates are averages over the last 5 to 10 seconds. THROTTLED is the total time for which quotas have\n"
+     "muted a connection. The command needs Describe on the cluster.",
+     NULL, NULL, client_ls_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
      "no longer join the cluster.",

@@ -13,6 +13,7 @@
 #include "common/config/members.h"
 #include "common/metadata/removals.h"
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/quota_ledger.h"
 #include "common/rpc/server/server.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
@@ -45,6 +46,7 @@ struct controller {
     struct machine *machine;
     struct rpc_server *server;
     struct rpc_gate gate;
+    struct quota_ledger *quotas;
     struct rpc_upgrade upgrade;
     struct door doors[CONTROLLER_LISTENERS_MAX];
     char quorum_directory[DISK_PATH_MAX];
@@ -196,8 +198,10 @@ static bool machine_has_caught_up(void *service)
 
 static void make_server(struct controller *controller)
 {
+    static const char *const unthrottled[] = {RPC_FORWARD_NODE_CLIENT_ID, NULL};
     const struct controller_options *options = &controller->options;
     struct rpc_server_options server = {
+        .unthrottled_client_ids = unthrottled,
         .side_by_side = true, /* nodes' heartbeats share a connection with their clients' administration */
         .is_shared = api_is_shared,
         .service = controller->machine,
@@ -223,6 +227,7 @@ static void make_server(struct controller *controller)
         .bytes = raft_bytes,
         .closed = raft_closed,
     };
+    server.quotas = controller->quotas = quota_ledger_create();
     server.routes = api_routes(&server.route_count);
     controller->server = rpc_server_create(controller->env, &server);
     rpc_gate_init(&controller->gate, controller->env, options->connections_max, options->connections_per_address_max);
@@ -419,6 +424,7 @@ void controller_destroy(struct controller *controller)
     env_timer_stop(controller->env, &controller->hand_over_timer);
     rpc_server_destroy(controller->server);
     rpc_gate_deinit(&controller->gate);
+    quota_ledger_destroy(controller->quotas);
     machine_destroy(controller->machine);
     credentials_destroy(controller->logins);
     keystore_destroy(controller->security);
@@ -462,6 +468,11 @@ struct machine *controller_machine(struct controller *controller)
 const struct quorum *controller_quorum(const struct controller *controller)
 {
     return controller->machine->quorum;
+}
+
+struct quota_ledger *controller_quotas(const struct controller *controller)
+{
+    return controller->quotas;
 }
 
 const struct rpc_server *controller_server(const struct controller *controller)

@@ -92,6 +92,7 @@ const struct quorum *controller_quorum(const struct controller *controller);
 struct machine *controller_machine(struct controller *controller);
 /* What its clients are connected to. */
 const struct rpc_server *controller_server(const struct controller *controller);
+struct quota_ledger *controller_quotas(const struct controller *controller);
 const struct keystore *controller_security(const struct controller *controller);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
+#include "common/rpc/server/quota_ledger.h"
 #include "common/http/snapshot_handoff.h"
 #include "controller/controller.h"
 #include "controller/controller_metrics.h"
@@ -129,6 +130,7 @@ static void controller_metrics(void *context, struct exposition *out)
     monitor_refresh(monitor);
     monitor_update_rates(monitor);
     controller_metrics_write(monitor->last, out);
+    quota_ledger_write_metrics(controller_quotas(monitor->controller), out);
     certificate_metrics_write(monitor->config, controller_security(monitor->controller), out);
 }
 

@@ -24,6 +24,7 @@ int disk_command(struct cli *cli);
 int user_create_command(struct cli *cli);
 int user_ls_command(struct cli *cli);
 int user_delete_command(struct cli *cli);
+int client_ls_command(struct cli *cli);
 int api_command(struct cli *cli);
 
 #endif

@@ -4,6 +4,8 @@
 
 #include "common/metadata/image.h"
 
+#define QUOTA_NAME_MAX 1024 /* bytes of a name that AlterClientQuotas accepts */
+
 enum quota_entity_type { QUOTA_USER, QUOTA_CLIENT_ID, QUOTA_IP, QUOTA_ENTITY_TYPES };
 enum quota_match { QUOTA_ABSENT, QUOTA_DEFAULT, QUOTA_NAMED };
 

@@ -5,4 +5,5 @@ millrace_library(rpc
         server/certificate.c server/connection.c server/connection_limiter.c server/envelope.c
         server/error_response.c server/image_request.c server/offload.c server/order.c server/receive_block.c
         server/request.c server/request_counters.c server/server.c server/server_authenticator.c
+        server/client_quotas.c server/connection_usage.c server/quota_ledger.c server/quota_limit.c server/throttling.c
     LINK metadata wire env metrics sasl tls trace base)

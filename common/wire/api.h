@@ -25,6 +25,7 @@ struct api {
     int16_t flexible_since;   /* first version with tagged fields and compact sizes; INT16_MAX: none */
     struct message_type request;
     struct message_type response;
+    ptrdiff_t throttle_offset; /* of throttle_time_ms in the response's struct; -1: it has none */
 };
 
 /* The row of `key`, or NULL if we have no schema for it. */

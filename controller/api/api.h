@@ -21,6 +21,8 @@ struct api_write {
     /* The records are applied; the first is at `offset`. What could not be told before goes into the response. May be
      * NULL. */
     void (*applied)(struct machine *machine, struct rpc_request *request, int64_t offset);
+    /* The first version that knows THROTTLING_QUOTA_EXCEEDED (KIP-599); 0: mutation quotas do not apply. */
+    int16_t mutation_errors_since;
     /* Sent with the error if the write fails as a whole (api_fail). May be NULL. */
     const char *error_message;
     /* If no record was decided and nothing else is on its way, the answer needs no proof that this controller still

@@ -4,6 +4,7 @@
 #include "common/base/attributes.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/acl_apis.h"
+#include "common/rpc/server/client_quotas.h"
 #include "common/rpc/server/envelope.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
@@ -36,6 +37,9 @@ static const struct rpc_route routes[] = {
      rpc_fail_alter_partition_reassignments},
     {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, api_list_partition_reassignments, rpc_cluster_describe,
      rpc_fail_list_partition_reassignments},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, rpc_handle_describe_client_quotas, rpc_cluster_describe_configs,
+     rpc_fail_describe_client_quotas},
+    {API_ALTER_CLIENT_QUOTAS, 0, 1, api_write_handle, rpc_cluster_alter_configs, rpc_fail_alter_client_quotas},
     {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, api_describe_user_scram_credentials, rpc_cluster_describe,
      rpc_fail_describe_user_scram_credentials},
     {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, api_write_handle, rpc_credentials_access,

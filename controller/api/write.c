@@ -10,6 +10,7 @@
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/image_request.h"
+#include "common/rpc/server/throttling.h"
 #include "common/wire/error.h"
 
 /* Decisions that are made anew on a worker so often; then the loop makes them, which nothing can come between. */
@@ -22,6 +23,7 @@ struct api_pending {
     const struct api_write *kind;
     struct record_list records;
     struct decision decision;
+    struct mutation_budget mutations;
     /* For one that takes long to decide. */
     struct list link; /* in machine->deliberated */
     struct arena_mark before;
@@ -113,6 +115,10 @@ static void carry_out(struct api_pending *pending)
 {
     struct machine *machine = api_machine(pending->request);
 
+    if (pending->mutations.taken > 0 || pending->mutations.refused) {
+        rpc_mutations_charge(pending->request, pending->mutations.taken,
+                             pending->mutations.refused || !pending->mutations.strict);
+    }
     if (pending->records.count > 0) {
         machine_propose(machine, &pending->decision, &pending->write);
     } else if (pending->kind->hasty && machine->ahead == NULL && !quorum_is_late(machine->quorum)) {
@@ -140,6 +146,11 @@ static void begin(struct api_pending *pending)
     pending->decision.request = request;
     pending->changes = machine->changes;
     pending->losses = machine->losses;
+    if (pending->kind->mutation_errors_since > 0) {
+        pending->mutations = (struct mutation_budget){
+            .left = rpc_mutations_left(request), .strict = request->version >= pending->kind->mutation_errors_since};
+        pending->decision.mutations = &pending->mutations;
+    }
 }
 
 static void decide(struct api_pending *pending)

@@ -8,6 +8,7 @@
 #include "controller/state/feature_table.h"
 #include "controller/state/partition_table.h"
 #include "controller/state/producer_ids.h"
+#include "controller/state/quota_table.h"
 #include "controller/state/topic_table.h"
 #include "controller/state/user_table.h"
 #include "wire/create_partitions.h"
@@ -123,6 +124,12 @@ static size_t delete_acls_size(const struct rpc_request *request)
     return request->named * (1 + acl_set_count(image_acls(api_machine(request)->image)));
 }
 
+/* AlterClientQuotas (KIP-546). */
+static void alter_client_quotas(const struct decision *decision, struct rpc_request *request)
+{
+    quota_table_alter(decision, request->body, request->response);
+}
+
 /* UpdateFeatures (KIP-584). */
 static void update_features(const struct decision *decision, struct rpc_request *request)
 {
@@ -153,9 +160,12 @@ static void unregister_broker_applied(struct machine *machine, struct rpc_reques
 }
 
 static const struct api_write writes[] = {
-    {.key = API_CREATE_TOPICS, .decide = create_topics, .size = create_topics_size},
-    {.key = API_DELETE_TOPICS, .decide = delete_topics, .size = request_size},
-    {.key = API_CREATE_PARTITIONS, .decide = create_partitions, .size = create_partitions_size},
+    {.key = API_CREATE_TOPICS, .decide = create_topics, .size = create_topics_size, .mutation_errors_since = 6},
+    {.key = API_DELETE_TOPICS, .decide = delete_topics, .size = request_size, .mutation_errors_since = 5},
+    {.key = API_CREATE_PARTITIONS,
+     .decide = create_partitions,
+     .size = create_partitions_size,
+     .mutation_errors_since = 3},
     {.key = API_ALTER_CONFIGS, .decide = alter_configs, .size = request_size},
     {.key = API_INCREMENTAL_ALTER_CONFIGS, .decide = incremental_alter_configs, .size = request_size},
     /* Always decided at once, on the loop: the leader's acknowledgements wait for the result, which must not queue
@@ -184,6 +194,10 @@ static const struct api_write writes[] = {
      .decide = delete_acls,
      .size = delete_acls_size,
      .error_message = "The controllers could not commit the removal of the ACLs."},
+    {.key = API_ALTER_CLIENT_QUOTAS,
+     .decide = alter_client_quotas,
+     .size = request_size,
+     .error_message = "The controllers could not commit the quota change."},
     {.key = API_UPDATE_FEATURES, .decide = update_features},
     {.key = API_ALLOCATE_PRODUCER_IDS, .decide = allocate_producer_ids},
     {.key = API_UNREGISTER_BROKER, .decide = unregister_broker, .applied = unregister_broker_applied},

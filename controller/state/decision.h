@@ -12,6 +12,7 @@
 #include "common/metadata/acls.h"
 #include "common/metadata/records.h"
 #include "common/wire/error.h"
+#include "controller/state/mutation_budget.h"
 
 struct log_ends;
 
@@ -25,6 +26,7 @@ struct decision {
     uint64_t seed;               /* random; the same seed decides the same */
     size_t elections_max;        /* partitions that it may change for a node that comes or goes, at least 1 */
     size_t arena_before;         /* the arena's total when the decision began */
+    struct mutation_budget *mutations; /* charged by decisions about topics; NULL: no limit */
     /* The rights of the request's sender; NULL: unrestricted. `deny` logs a denial and returns the error message. */
     const struct acl_view *rights;
     struct string (*deny)(void *request, enum acl_operation operation, enum acl_resource_type type, struct string name);

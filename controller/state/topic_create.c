@@ -242,6 +242,11 @@ static void create_one(struct creation *creation, struct new_topic *topic)
     if (!check_configs(creation, topic)) {
         return;
     }
+    if (!creation->request->validate_only &&
+        !mutation_budget_take(creation->decision->mutations, topic->assignment.count)) {
+        fail(topic, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING(MUTATION_REFUSAL_TEXT));
+        return;
+    }
     creation->partitions_left -= topic->assignment.count;
     if (acl_view_allows(creation->decision->rights, ACL_DESCRIBE_CONFIGS, ACL_TOPIC, topic->request->name)) {
         topic->response->num_partitions = topic->assignment.count;

@@ -80,6 +80,10 @@ static void delete_one(const struct deletion *deletion, const struct target *tar
     }
     row->name = topic_image_name(target->topic);
     row->topic_id = topic_image_id(target->topic);
+    if (!mutation_budget_take(decision->mutations, topic_image_partition_count(target->topic))) {
+        fail(row, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING(MUTATION_REFUSAL_TEXT));
+        return;
+    }
     record = record_list_add(decision->records, METADATA_REMOVE_TOPIC_RECORD);
     record->topic_id = row->topic_id;
 }

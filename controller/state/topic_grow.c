@@ -88,6 +88,10 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
         result->error_code = (int16_t)error;
         return;
     }
+    if (!growth->request->validate_only && !mutation_budget_take(decision->mutations, assignment.count)) {
+        fail(result, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING(MUTATION_REFUSAL_TEXT));
+        return;
+    }
     growth->partitions_left -= assignment.count;
     if (!growth->request->validate_only) {
         placement_begin_topic(&growth->placement, topic);

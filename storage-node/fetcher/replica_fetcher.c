@@ -11,7 +11,6 @@
 #include "storage-node/fetcher/replica_fetcher_private.h"
 #include "wire/fetch.h"
 
-#define FETCHER_CLIENT_ID "replica"
 #define FETCHER_CONNECT_TIMEOUT_MS 3000
 #define FETCHER_RETRY_MIN_MS 10
 /* Attempts to connect are logged once they have failed for a while, which a leader's orderly restart does not cause,

@@ -21,6 +21,8 @@
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/replica/throttle.h"
 
+#define FETCHER_CLIENT_ID "replica"
+
 struct replica_fetchers;
 
 struct replica_fetchers_options {

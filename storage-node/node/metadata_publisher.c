@@ -209,7 +209,9 @@ static void node_set_limits(struct node *node, const struct image *image)
     const struct topic_config_sources sources = {
         .image = image, .config = node->options.config, .broker_id = node->id};
     struct service *service = &node->service;
+    const int64_t creation_rate = node_config_number(&sources, "max.connection.creation.rate");
 
+    node->gate.creation_rate = creation_rate < INT32_MAX ? (uint32_t)creation_rate : 0;
     throttle_set(&service->fetch_throttle, node_config_number(&sources, "follower.replication.throttled.rate"));
     throttle_set(&service->move_throttle,
                  node_config_number(&sources, "replica.alter.log.dirs.io.max.bytes.per.second"));

@@ -12,16 +12,19 @@
 #include "common/base/threshold.h"
 #include "common/config/members.h"
 #include "common/config/node_config.h"
+#include "common/rpc/server/quota_ledger.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
+#include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/lag/end_offset_client.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/server/admin/features.h"
+#include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/route_access.h"
 #include "storage-node/server/routes.h"
@@ -379,6 +382,7 @@ static const struct image *shard_image(void *service)
 
 static struct rpc_server *node_create_server(struct node *node, struct shard *shard)
 {
+    static const char *const unthrottled[] = {FETCHER_CLIENT_ID, LAG_CLIENT_ID, RELAY_CLIENT_ID, NULL};
     const struct config *config = node->options.config;
     const int64_t idle_ms = config_int64(config, "connections.max.idle.ms");
     struct rpc_server_options options = {
@@ -389,6 +393,9 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .image = shard_image,
         .acls = members_acl_settings(config),
         .member_client_id = LAG_CLIENT_ID,
+        .quotas = node->gate.quotas,
+        .throttles_traffic = true,
+        .unthrottled_client_ids = unthrottled,
         .frame_size_max = (uint32_t)config_int64(config, "socket.request.max.bytes"),
         .requests_in_flight_max = NODE_REQUESTS_IN_FLIGHT,
         .order = node_request_order,
@@ -524,6 +531,8 @@ enum status node_create(const struct node_options *options, struct node **out, c
         memory_free(node);
         return status;
     }
+    node->gate.quotas = quota_ledger_create();
+    node->gate.image = &node->image;
     node->service.shards = memory_alloc_zero(node->service.shard_count, sizeof(*node->service.shards));
     for (uint32_t i = 0; i < node->service.shard_count; i++) {
         node_create_shard(node, i);
@@ -890,6 +899,7 @@ void node_destroy(struct node *node)
     keystore_destroy(node->security);
     image_unref(node->image);
     topic_wishes_free(&node->service);
+    quota_ledger_destroy(node->gate.quotas);
     rpc_gate_deinit(&node->gate);
     arena_deinit(&node->arena);
     memory_free(node);

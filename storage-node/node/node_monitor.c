@@ -5,6 +5,7 @@
 #include "common/env/disk.h"
 #include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
+#include "common/rpc/server/quota_ledger.h"
 #include "storage-node/lag/lag_service.h"
 #include "storage-node/monitor/node_pages.h"
 #include "storage-node/monitor/topic_metrics.h"
@@ -221,6 +222,7 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
         node_pages_partitions(&view, out);
     } else {
         node_pages_metrics(&view, &monitor->topics, out);
+        quota_ledger_write_metrics(monitor->node->gate.quotas, out);
         certificate_metrics_write(monitor->node->options.config, monitor->node->security, out);
     }
 }

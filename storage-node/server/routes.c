@@ -1,6 +1,7 @@
 /* The APIs that a storage node offers, who may call them, and how they fail. */
 #include "common/base/attributes.h"
 #include "common/rpc/server/acl_apis.h"
+#include "common/rpc/server/client_quotas.h"
 #include "common/rpc/server/envelope.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
@@ -63,7 +64,9 @@ static const struct rpc_route ROUTES[] = {
     {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, handle_forward, forwarded_access, rpc_fail_alter_partition_reassignments},
     {API_LIST_PARTITION_REASSIGNMENTS, 0, 0, handle_forward, forwarded_access, rpc_fail_list_partition_reassignments},
     {API_OFFSET_DELETE, 0, 0, handle_offset_delete, offset_delete_access, fail_offset_delete},
-    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, handle_describe_client_quotas, rpc_for_clients, NULL},
+    {API_DESCRIBE_CLIENT_QUOTAS, 0, 1, rpc_handle_describe_client_quotas, rpc_cluster_describe_configs,
+     rpc_fail_describe_client_quotas},
+    {API_ALTER_CLIENT_QUOTAS, 0, 1, handle_forward, forwarded_access, rpc_fail_alter_client_quotas},
     {API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0, 0, handle_forward, forwarded_access,
      rpc_fail_describe_user_scram_credentials},
     {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, handle_forward, rpc_credentials_access,

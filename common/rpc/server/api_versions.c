@@ -1,6 +1,7 @@
 /* The answer to ApiVersions (KIP-35, KIP-511, KIP-584, KIP-1242). */
 #include "common/rpc/server/api_versions.h"
 
+#include "common/rpc/server/connection_usage.h"
 #include "common/wire/error.h"
 #include "wire/api_versions.h"
 
@@ -69,6 +70,9 @@ void rpc_answer_api_versions(struct rpc_request *request, const struct rpc_route
                                   !rpc_software_text_valid(body->client_software_version))) {
         response->error_code = ERROR_INVALID_REQUEST;
         return;
+    }
+    if (request->version >= 3 && !request->enveloped) {
+        rpc_usage_set_software(request, body->client_software_name, body->client_software_version);
     }
     if ((body->cluster_id.data != NULL && !string_equal(body->cluster_id, cluster_id)) ||
         (body->node_id >= 0 && body->node_id != node_id)) {

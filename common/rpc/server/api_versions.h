@@ -15,7 +15,7 @@ struct rpc_feature {
 /* Fills request->response from the server's routes. `epoch`: metadata offset that `finalized` levels are from; -1: not
  * known, then no level is told. If the client names a cluster id or node id (version 5, KIP-1242) that are not ours,
  * the answer is REBOOTSTRAP_REQUIRED. `cluster_id` borrowed until the answer is sent. The caller completes the
- * request. */
+ * request. On the request's own loop. */
 void rpc_answer_api_versions(struct rpc_request *request, const struct rpc_route *routes, size_t route_count,
                              const struct rpc_feature *features, size_t feature_count, int64_t epoch,
                              struct string cluster_id, int32_t node_id);

@@ -100,6 +100,9 @@ void rpc_connection_open(struct rpc_server *server, struct net_accepted *accepte
     server->stats.connections++;
     server->stats.by_listener[rpc_listener_place(listener)]++;
     connection->serial = ++server->stats.connections_total;
+    connection->usage.opened_ns = connection->active_ns;
+    rpc_throttle_init(connection);
+    rpc_throttle_mute(connection, rpc_place_delay_ns(place));
 }
 
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal)
@@ -111,6 +114,7 @@ bool rpc_connection_sign_in(struct rpc_connection *connection, struct string pri
     connection->role = rpc_access_role(connection, principal, false);
     rpc_rights_unref(connection->rights);
     connection->rights = NULL;
+    connection->throttle.limits_offset = -1;
     return true;
 }
 
@@ -125,7 +129,8 @@ void rpc_connection_close(struct rpc_connection *connection)
 /* So many requests in flight of a connection that the service knows are listened behind, whatever others hold. */
 #define RPC_KNOWN_HEARD 8
 
-/* True if answers must be given, or taken by the client, before it is listened to again. */
+/* True if answers must be given, or taken by the client, or a throttle time must pass, before it is listened
+ * to again. */
 static bool rpc_connection_is_full(const struct rpc_connection *connection)
 {
     const struct rpc_server *server = connection->server;
@@ -133,6 +138,7 @@ static bool rpc_connection_is_full(const struct rpc_connection *connection)
     const uint32_t heard = connection->session != NULL ? RPC_KNOWN_HEARD : 0;
 
     return connection->ahead != NULL || connection->in_flight >= server->options.requests_in_flight_max ||
+           connection->throttle.muted_until_ns != 0 ||
            (connection->in_flight > heard && server->held_bytes > server->options.held_bytes_max) ||
            (connection->stream != NULL && stream_unsent(connection->stream) >= RPC_UNSENT_MAX);
 }
@@ -360,13 +366,25 @@ static void rpc_request_start(struct rpc_request *request)
     struct rpc_connection *connection = request->connection;
     const size_t named = request->named < RPC_REQUEST_ELEMENTS_FEW ? request->named : RPC_REQUEST_ELEMENTS_FEW;
     size_t used = arena_used(&request->arena);
+    uint64_t begun_ns = 0;
+    bool timed = false;
 
     /* What handlers take from now on is in proportion to what was decoded. */
     request->arena.limit = SIZE_MAX / 2;
     connection->server->stats.requests_total++;
+    rpc_usage_begin(request);
+    if (rpc_server_has_quotas(connection->server)) {
+        rpc_throttle_begin(request);
+        timed = request->metered && connection->throttle.limits[QUOTA_REQUEST].key != 0;
+        begun_ns = timed ? env_clock_ns(request->env) : 0;
+    }
     if (rpc_access_admits(request)) {
         rpc_order_begin(request);
         request->route->handle(request);
+    }
+    if (timed) {
+        /* The simulator's clock stands still within a turn, so its runs stay repeatable. */
+        connection->throttle.busy_ns += env_clock_ns(connection->server->env) - begun_ns;
     }
     /* What a handler takes tells what it does, or how much the request names: of one that travels nothing else is
      * known. */
@@ -763,6 +781,7 @@ static void rpc_connection_closed(void *context, enum status why)
     (void)why;
     connection->stream = NULL;
     connection->closing = true;
+    env_timer_stop(connection->server->env, &connection->throttle.timer);
     list_remove(&connection->starved_link);
     list_remove(&connection->postponed_link);
     if (connection->upgraded != NULL) {

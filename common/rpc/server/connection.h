@@ -4,9 +4,11 @@
 
 #include "common/acl/ip_address.h"
 #include "common/base/threshold.h"
+#include "common/rpc/server/connection_usage.h"
 #include "common/rpc/server/receive_block.h"
 #include "common/rpc/server/server.h"
 #include "common/rpc/server/server_authenticator.h"
+#include "common/rpc/server/throttling.h"
 
 /* With others waiting for receive memory, a half frame that keeps some of it must grow within this time, and all in all
  * come in at this rate. */
@@ -137,7 +139,22 @@ struct rpc_connection {
     void *upgraded;           /* not Kafka's protocol: see struct rpc_upgrade */
     void *session;
     void (*session_gone)(void *session);
+    struct rpc_usage usage;
+    struct rpc_throttle throttle;
 };
+
+static inline bool rpc_server_has_quotas(const struct rpc_server *server)
+{
+    return server->options.quotas != NULL && image_quota_count(server->options.image(server->options.service)) > 0;
+}
+
+/* For how much longer a quota keeps the connection from being read. */
+static inline uint64_t rpc_connection_muted_ns(const struct rpc_connection *connection)
+{
+    const uint64_t now_ns = env_now_ns(connection->server->env);
+
+    return connection->throttle.muted_until_ns > now_ns ? connection->throttle.muted_until_ns - now_ns : 0;
+}
 
 /* Who is at the other end is known from now on; false if somebody else was. */
 bool rpc_connection_sign_in(struct rpc_connection *connection, struct string principal);

@@ -1,11 +1,17 @@
 /* Places for connections: see connection_limiter.h. */
 #include "common/rpc/server/connection_limiter.h"
 
+#include "common/acl/ip_address.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/rpc/server/quota_ledger.h"
 #include "common/trace/trace.h"
 
 #define ROOM_PAUSE_NS (100 * NS_PER_MS)
+/* A connection that would have to wait longer for its turn is closed. The first is Kafka's; instead of the second,
+ * Kafka lets the listen backlog overflow. */
+#define ADDRESS_WAIT_MAX_SECONDS 1
+#define SERVER_WAIT_MAX_SECONDS 5
 
 struct gate_address {
     uint64_t hash;
@@ -17,6 +23,7 @@ struct rpc_place {
     struct env_message message;
     struct rpc_gate *gate;
     struct gate_address *address; /* NULL: not counted */
+    uint64_t delay_ns;
 };
 
 void rpc_gate_init(struct rpc_gate *gate, struct env *env, uint32_t places_max, uint32_t places_per_address_max)
@@ -73,9 +80,56 @@ static struct rpc_place *gate_refuse(const struct rpc_gate *gate, const struct n
     return NULL;
 }
 
+static bool gate_has_rates(const struct rpc_gate *gate)
+{
+    return gate->quotas != NULL && (gate->creation_rate > 0 || image_quota_count(*gate->image) > 0);
+}
+
 bool rpc_gate_is_narrow(const struct rpc_gate *gate)
 {
-    return gate->places >= gate->places_max || gate->places_per_address_max != UINT32_MAX;
+    return gate->places >= gate->places_max || gate->places_per_address_max != UINT32_MAX || gate_has_rates(gate);
+}
+
+/* Charges a new connection and sets its delay. Returns NULL, or the name of the limit that refuses it. A refused
+ * connection is not charged, so one address cannot use up the server's rate. */
+static const char *gate_pace(struct rpc_gate *gate, const struct net_accepted *accepted, uint64_t *delay_ns)
+{
+    static const char *const names[] = {"connection_creation_rate", "max.connection.creation.rate"};
+    static const double waits_max[] = {ADDRESS_WAIT_MAX_SECONDS, SERVER_WAIT_MAX_SECONDS};
+    const uint64_t now_ns = env_now_ns(gate->env);
+    char peer[NET_ADDRESS_TEXT_MAX];
+    struct quota_client client = {0};
+    struct quota_limit limits[2] = {{0}};
+
+    net_accepted_peer(gate->env->net, accepted, peer);
+    client.address = ip_address_of_peer(peer);
+    limits[0] = quota_limit_find(*gate->image, QUOTA_CONNECTIONS, &client);
+    if (gate->creation_rate > 0) {
+        limits[1] = quota_limit_for_all(QUOTA_CONNECTIONS, gate->creation_rate);
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(limits); i++) {
+        if (limits[i].key != 0 &&
+            quota_ledger_balance(gate->quotas, &limits[i], now_ns) + waits_max[i] * limits[i].rate < 1) {
+            quota_ledger_note(gate->quotas, &limits[i], &client, 0, now_ns);
+            return names[i];
+        }
+    }
+    for (size_t i = 0; i < ARRAY_COUNT(limits); i++) {
+        const uint64_t wait_ns = limits[i].key != 0 ? quota_ledger_charge(gate->quotas, &limits[i], 1, now_ns) : 0;
+
+        if (wait_ns > 0) {
+            quota_ledger_note(gate->quotas, &limits[i], &client, wait_ns, now_ns);
+            *delay_ns = wait_ns > *delay_ns ? wait_ns : *delay_ns;
+        }
+    }
+    return NULL;
+}
+
+static void place_free(struct rpc_place *place);
+
+uint64_t rpc_place_delay_ns(const struct rpc_place *place)
+{
+    return place != NULL ? place->delay_ns : 0;
 }
 
 struct rpc_place *rpc_gate_enter(struct rpc_gate *gate, const struct net_accepted *accepted, bool expected)
@@ -83,6 +137,7 @@ struct rpc_place *rpc_gate_enter(struct rpc_gate *gate, const struct net_accepte
     const uint64_t places_max = gate->places_max + (expected ? UINT64_C(1) * RPC_PLACES_RESERVED : 0);
     struct gate_address *address = NULL;
     struct rpc_place *place;
+    const char *exceeded;
 
     if (gate->places >= places_max) {
         return gate_refuse(gate, accepted, gate->places_limit);
@@ -98,6 +153,11 @@ struct rpc_place *rpc_gate_enter(struct rpc_gate *gate, const struct net_accepte
     place = memory_alloc_zero(1, sizeof(*place));
     place->gate = gate;
     place->address = address;
+    exceeded = !expected && gate_has_rates(gate) ? gate_pace(gate, accepted, &place->delay_ns) : NULL;
+    if (exceeded != NULL) {
+        place_free(place);
+        return gate_refuse(gate, accepted, exceeded);
+    }
     return place;
 }
 

@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/authorizer.h"
+#include "common/rpc/server/connection_usage.h"
 #include "common/wire/error.h"
 
 #include "wire/envelope.h"
@@ -16,6 +17,7 @@
 /* Far above Kafka's own tags, as in our schemas. */
 #define TAG_MEMBER 10000
 #define TAG_RESTRICTED 10001
+#define TAG_CLIENT_ID 10002
 #define FRAME_SIZE_BYTES 4
 
 /* The values of TAG_MEMBER. */
@@ -24,6 +26,7 @@ enum membership_verdict { VERDICT_CLIENT, VERDICT_PRESUMED_MEMBER, VERDICT_MEMBE
 /* What a forwarder says about the sender of a request. */
 struct sender {
     struct string name;
+    struct string client_id;
     uint8_t verdict;
     bool by_token;
     bool restricted;
@@ -40,16 +43,20 @@ static void write_principal(struct writer *writer, const struct rpc_request *sen
 {
     const struct string name = {sender->principal.data + PREFIX_SIZE, sender->principal.size - PREFIX_SIZE};
     const int8_t unproved = rpc_request_is_from_member(sender) ? VERDICT_PRESUMED_MEMBER : VERDICT_CLIENT;
+    const struct string client_id = rpc_client_id_kept(rpc_request_sender_client_id(sender));
 
     write_int16(writer, PRINCIPAL_VERSION);
     write_string(writer, PRINCIPAL_TYPE, true);
     write_string(writer, name, true);
     write_bool(writer, sender->by_token);
-    write_uvarint(writer, rpc_is_restricted(sender) ? 2 : 1);
+    write_uvarint(writer, rpc_is_restricted(sender) ? 3 : 2);
     write_tag(writer, TAG_MEMBER, sender->role == CALLER_MEMBER ? (int8_t)VERDICT_MEMBER : unproved);
     if (rpc_is_restricted(sender)) {
         write_tag(writer, TAG_RESTRICTED, 1);
     }
+    write_uvarint(writer, TAG_CLIENT_ID);
+    write_uvarint(writer, (uint32_t)client_id.size);
+    buffer_append(&writer->buffer, client_id.data, client_id.size);
 }
 
 /* False if `data` is no principal of type User. */
@@ -71,6 +78,9 @@ static bool read_principal(struct bytes data, struct sender *sender)
 
         if (tag == TAG_MEMBER && value.size == 1) {
             sender->verdict = value.data[0];
+        }
+        if (tag == TAG_CLIENT_ID) {
+            sender->client_id = value.size > 0 ? (struct string){(const char *)value.data, value.size} : STRING("");
         }
         sender->restricted = sender->restricted || tag == TAG_RESTRICTED;
     }
@@ -129,6 +139,7 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
     request->principal = (struct string){principal, PREFIX_SIZE + sender.name.size};
     request->address = format_address(envelope.client_host_address, principal + request->principal.size);
     request->by_token = sender.by_token;
+    request->envelope_client_id = sender.client_id;
     request->restricted_by_forwarder = sender.restricted;
     request->role = role_of_sender(request, &sender);
     reader_init(reader, envelope.request_data, reader->arena);

@@ -214,10 +214,12 @@ static void rpc_request_tally(const struct rpc_request *request)
     struct rpc_counters *tally = request->tally;
     const uint64_t now_ns = env_clock_ns(request->env);
     const int error = request->encoded ? request->writer.error : 0;
+    const size_t bytes_out = request->encoded ? writer_size(&request->writer) : 0;
 
     histogram_add(&tally->latency, now_ns > request->received_ns ? now_ns - request->received_ns : 0);
     tally->bytes_in += request->frame_size;
-    tally->bytes_out += request->encoded ? writer_size(&request->writer) : 0;
+    tally->bytes_out += bytes_out;
+    rpc_usage_end(request, bytes_out);
     if (UNLIKELY(error != 0)) {
         tally->errors[error < 0 ? 0 : error < RPC_ERRORS ? error : RPC_ERRORS - 1]++;
     }
@@ -228,9 +230,9 @@ static void rpc_request_retire(struct rpc_request *request)
 {
     struct rpc_connection *connection = request->connection;
 
+    connection->active_ns = env_now_ns(connection->server->env);
     rpc_request_tally(request);
     connection->in_flight--;
-    connection->active_ns = env_now_ns(connection->server->env);
     rpc_request_release(request);
     if (connection->blocked) {
         env_at_turn_end(connection->server->env, &connection->resume_hook);
@@ -326,6 +328,9 @@ static void rpc_request_encode(struct rpc_request *request)
         request->encoded = true;
         return;
     }
+    if (request->throttle_ms > 0 && rpc_throttle_field(request) != NULL) {
+        *rpc_throttle_field(request) = request->throttle_ms;
+    }
     write_int32(writer, 0);
     response_header_write(request->correlation_id, request->api->key, request->version, writer);
     request->api->response.write(request->response, writer, request->version);
@@ -387,6 +392,9 @@ void rpc_pipeline_drain(struct rpc_connection *connection)
                 continue; /* its handler still has it, or a worker */
             }
             break;
+        }
+        if (request->metered) {
+            rpc_throttle_end(request);
         }
         if (request->silent || connection->stream == NULL || connection->closing) {
             if (request->close_after && connection->stream != NULL && !connection->closing) {

@@ -124,6 +124,12 @@ static bool rpc_connection_is_deaf(struct rpc_connection *connection, uint64_t n
            now_ns - connection->taken_ns >= RPC_STALL_NS;
 }
 
+/* A throttled client must not keep the receive memory that others wait for throughout a long delay. */
+static bool rpc_connection_is_muted_for_long(const struct rpc_connection *connection)
+{
+    return !connection->closing && rpc_connection_muted_ns(connection) >= RPC_STALL_NS;
+}
+
 static void rpc_connection_close_stalled(struct rpc_connection *connection)
 {
     trace_info("connection_stalled", T_TEXT("peer", stream_peer(connection->stream)));
@@ -145,7 +151,8 @@ static void rpc_server_check_stalled(void *context)
         struct rpc_connection *connection = LIST_ENTRY(link, struct rpc_connection, link);
 
         if (rpc_connection_is_stalled(connection, now_ns) ||
-            (connection->block != NULL && rpc_connection_is_deaf(connection, now_ns))) {
+            (connection->block != NULL &&
+             (rpc_connection_is_deaf(connection, now_ns) || rpc_connection_is_muted_for_long(connection)))) {
             rpc_connection_close_stalled(connection);
         }
     }
@@ -552,6 +559,7 @@ void rpc_connection_reap(struct rpc_connection *connection)
     env_hook_cancel(&connection->resume_hook);
     rpc_place_leave(connection->place, server->env);
     memory_free((void *)(uintptr_t)connection->principal.data);
+    memory_free((void *)(uintptr_t)connection->usage.client_id.data);
     rpc_authenticator_destroy(connection->login);
     rpc_rights_unref(connection->rights);
     server->stats.by_listener[rpc_listener_place(connection->listener)]--;

@@ -33,6 +33,7 @@ struct rpc_connection;
 struct rpc_block;
 struct rpc_rights;
 struct image;
+struct quota_ledger;
 struct sasl_rules;
 
 /* Logins are not to wait behind large requests, nor for each other's hashes where they need none. */
@@ -80,6 +81,9 @@ struct rpc_request {
     struct rpc_counters *tally;
     int32_t envelope_correlation_id;
     bool restricted_by_forwarder; /* the forwarder applies ACLs to the sender */
+    struct string envelope_client_id; /* the sender's, borrowed from the frame; null if the forwarder did not tell */
+    bool metered;                     /* quotas apply, and rpc_throttle_end is still to come */
+    int32_t throttle_ms;              /* for the response */
     struct env_message message;
     struct env_step step;
     struct env_job job;
@@ -186,6 +190,11 @@ struct rpc_server_options {
     bool (*has_caught_up)(void *service);
     /* The client id with which members call client APIs of this server for their own purposes; NULL: they do not. */
     const char *member_client_id;
+    /* Shared by the servers of a process; borrowed. NULL: no quotas apply. Otherwise `image` is needed. */
+    struct quota_ledger *quotas;
+    bool throttles_traffic; /* quotas on request time and fetched bytes apply */
+    /* Client ids, up to a NULL, that exempt a presumed member from quotas; borrowed. May be NULL. */
+    const char *const *unthrottled_client_ids;
     uint32_t frame_size_max;         /* socket.request.max.bytes */
     uint32_t requests_in_flight_max; /* per connection */
     size_t receive_bytes_max;        /* of all connections' blocks together */
@@ -246,6 +255,11 @@ void rpc_request_complete_and_close(struct rpc_request *request);
 void rpc_request_complete_by_closing(struct rpc_request *request);
 /* Its client has gone: for a request that comes back from a worker, where it could not be cancelled. */
 bool rpc_request_is_deserted(const struct rpc_request *request);
+/* The client id of whoever sent the request first, also if it was forwarded. */
+static inline struct string rpc_request_sender_client_id(const struct rpc_request *request)
+{
+    return request->envelope_client_id.data != NULL ? request->envelope_client_id : request->client_id;
+}
 /* "address:port" of the client. */
 const char *rpc_request_peer(const struct rpc_request *request);
 /* The server numbers its connections from 1, in the order in which it accepts them. */

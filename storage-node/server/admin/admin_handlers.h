@@ -16,7 +16,6 @@ void handle_create_delegation_token(struct rpc_request *request);
 void handle_renew_delegation_token(struct rpc_request *request);
 void handle_expire_delegation_token(struct rpc_request *request);
 void handle_describe_delegation_token(struct rpc_request *request);
-void handle_describe_client_quotas(struct rpc_request *request);
 /* Forwards the request to the active controller: CreateTopics, DeleteTopics, CreatePartitions, AlterConfigs, etc. */
 void handle_forward(struct rpc_request *request);
 /* Like handle_forward. `amend`, unless NULL, is called on the first loop and may edit the response before it is

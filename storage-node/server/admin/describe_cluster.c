@@ -2,6 +2,9 @@
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/rpc/problems.h"
+#include "common/rpc/server/authorizer.h"
+#include "common/rpc/server/connection_usage.h"
+#include "common/rpc/server/error_response.h"
 #include "common/wire/error.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/service.h"
@@ -16,6 +19,35 @@ static void add_problems(struct rpc_request *request)
 
     service->find_problems(service, &(struct problems){.arena = &request->arena, .response = request->response});
     rpc_request_complete(request);
+}
+
+/* On each loop in turn; `handler_state` is its shard. */
+static void add_connections(struct rpc_request *request)
+{
+    struct shard *shard = request->handler_state;
+
+    rpc_server_list_connections(shard->server, request);
+    if (shard->index + 1 < shard->count) {
+        request->handler_state = shard_at(shard, shard->index + 1);
+        rpc_request_run_on(request, shard_at(shard, shard->index + 1)->env, add_connections);
+        return;
+    }
+    rpc_request_complete(request);
+}
+
+static void list_connections(struct rpc_request *request)
+{
+    const struct rpc_need need = {ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME};
+    struct shard *first = shard_at(shard_of_request(request), 0);
+
+    if (!rpc_authorize(request, need.operation, need.type, need.name)) {
+        (void)rpc_answer_failure(request, acl_denial_error(need.type), rpc_denial_text(request, &need).data);
+        rpc_request_complete(request);
+        return;
+    }
+    rpc_request_hold_back(request); /* so that one connection has one such list in memory at a time */
+    request->handler_state = first;
+    rpc_request_run_on(request, first->env, add_connections);
 }
 
 void handle_describe_cluster(struct rpc_request *request)
@@ -57,6 +89,10 @@ void handle_describe_cluster(struct rpc_request *request)
         if (in_service && (response->controller_id < 0 || broker->id == shard->node_id)) {
             response->controller_id = broker->id;
         }
+    }
+    if (body->include_connections) {
+        list_connections(request);
+        return;
     }
     if (body->include_problems && shard->service->find_problems != NULL) {
         rpc_request_run_on(request, shard_at(shard, 0)->env, add_problems);

@@ -138,7 +138,7 @@ void produce_relay_init(struct produce_relay *relay, struct env *env, int32_t no
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
                                                .network = *network,
-                                               .client_id = "produce relay",
+                                               .client_id = RELAY_CLIENT_ID,
                                                .timeout_ms = RELAY_TIMEOUT_MS,
                                                .count_max = 1,
                                                .api = API_PRODUCE,

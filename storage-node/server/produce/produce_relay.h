@@ -8,6 +8,8 @@
 #include "common/rpc/server/server.h"
 #include "storage-node/peer/peer_endpoint.h"
 
+#define RELAY_CLIENT_ID "produce relay"
+
 struct peer_queue;
 
 struct produce_relay {

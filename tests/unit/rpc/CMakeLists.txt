@@ -7,6 +7,7 @@ millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c te
               LINK rpc)
 millrace_test(test_rpc_login SOURCES ${world} test_authenticator.c LINK rpc)
 millrace_test(test_rpc_access SOURCES ${world} test_access.c LINK rpc)
+millrace_test(test_rpc_quotas SOURCES ${world} test_quotas.c LINK rpc)
 millrace_test(test_rpc_block SOURCES test_receive_block.c LINK rpc)
 # Real ones.
 millrace_test(test_rpc_loopback SOURCES test_loopback.c LINK rpc runtime)

@@ -79,6 +79,7 @@ int run_move_tests(void);
 int run_node_setting_tests(void);
 int run_partition_tests(void);
 int run_placement_tests(void);
+int run_quota_tests(void);
 int run_session_tests(void);
 int run_topic_tests(void);
 int run_user_tests(void);

@@ -511,7 +511,7 @@ static void what_only_kafka_has_is_kept_and_shown(void **state)
     config = describe(fixture, CONFIG_BROKER, "1", "num.io.threads", -1).results[0].configs;
     assert_true(string_is(config->value, "16"));
     /* With the reason, as in a file. */
-    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "max.connection.creation.rate", SET, "3"), ERROR_INVALID_CONFIG);
+    assert_int_equal(alter(fixture, CONFIG_BROKER, "", "principal.builder.class", SET, "x"), ERROR_INVALID_CONFIG);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)

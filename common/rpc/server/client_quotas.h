@@ -1,0 +1,13 @@
+/* What nodes and controllers share of the client quota APIs (KIP-546). */
+#ifndef RPC_CLIENT_QUOTAS_H
+#define RPC_CLIENT_QUOTAS_H
+
+#include "common/rpc/server/server.h"
+
+/* Responds from the server's own metadata. */
+void rpc_handle_describe_client_quotas(struct rpc_request *request);
+
+rpc_error_builder rpc_fail_alter_client_quotas;
+rpc_error_builder rpc_fail_describe_client_quotas;
+
+#endif

@@ -1,0 +1,262 @@
+/* See throttling.h. */
+#include "common/rpc/server/throttling.h"
+
+#include "common/rpc/server/connection.h"
+
+#include "wire/fetch.h"
+
+#include <math.h>
+
+/* How soon a muted connection notices that its quota was changed or removed. */
+#define MUTE_CHECK_NS NS_PER_SECOND
+/* As in Kafka. A longer delay would cost a consumer its group session. */
+#define REQUEST_DELAY_MAX_NS NS_PER_SECOND
+/* Estimates for the request time that cannot be measured around the handler: system calls, encoding, and work on other
+ * loops and on workers. */
+#define REQUEST_NS 10000
+#define ELEMENT_NS 1000
+#define BYTES_PER_NS 2
+/* One Fetch takes at most this part of a second's quota, so that delays are short and many consumers share evenly. */
+#define FETCH_SHARE 0.25
+#define FETCH_SHARE_IN_DEBT 0.05
+
+static struct quota_client client_of(struct string principal, struct string client_id)
+{
+    const size_t prefix = sizeof(PRINCIPAL_PREFIX) - 1;
+
+    return (struct quota_client){.user = {principal.data + prefix, principal.size - prefix},
+                                 .client_id = rpc_client_id_kept(client_id)};
+}
+
+static struct quota_client client_of_connection(const struct rpc_connection *connection)
+{
+    return client_of(connection->principal.data != NULL ? connection->principal : RPC_ANONYMOUS,
+                     connection->usage.client_id);
+}
+
+static const struct image *image_of(const struct rpc_server *server)
+{
+    return server->options.image(server->options.service);
+}
+
+/* A listener that presumes membership cannot keep anybody from acting as a member, so trusting the client id there
+ * gives nothing away. It keeps ordinary applications on such a listener under their quotas. */
+static bool is_from_member(const struct rpc_request *request, struct string client_id)
+{
+    const char *const *exempt = request->connection->server->options.unthrottled_client_ids;
+
+    if (request->role != CALLER_PRESUMED_MEMBER) {
+        return request->role == CALLER_MEMBER;
+    }
+    for (; exempt != NULL && *exempt != NULL; exempt++) {
+        if (string_is(client_id, *exempt)) {
+            return true;
+        }
+    }
+    return request->route->access(request).callers == RPC_CLASS_MEMBERS;
+}
+
+/* Opening a connection and authenticating are not charged, and a forwarder's connection serves many clients. */
+static bool is_exempt(const struct rpc_request *request)
+{
+    const int16_t key = request->api->key;
+
+    return request->enveloped || request->role == CALLER_UNAUTHENTICATED || key == API_SASL_HANDSHAKE ||
+           key == API_SASL_AUTHENTICATE || (key == API_API_VERSIONS && request->connection->usage.requests <= 2) ||
+           is_from_member(request, request->client_id);
+}
+
+/* True if a limit that the connection had is no longer the same. */
+static bool refresh_limits(struct rpc_connection *connection)
+{
+    struct rpc_throttle *throttle = &connection->throttle;
+    const struct image *image = image_of(connection->server);
+    const struct quota_client client = client_of_connection(connection);
+    bool changed = false;
+
+    if (throttle->limits_offset == image_offset(image)) {
+        return false;
+    }
+    throttle->limits_offset = image_offset(image);
+    for (int kind = 0; kind < QUOTA_CONNECTIONS; kind++) {
+        const struct quota_limit limit = quota_limit_find(image, (enum quota_kind)kind, &client);
+
+        changed = changed || (throttle->limits[kind].key != 0 && throttle->limits[kind].key != limit.key);
+        throttle->limits[kind] = limit;
+    }
+    return changed;
+}
+
+static void start_timer(struct rpc_connection *connection, uint64_t left_ns)
+{
+    env_timer_start(connection->server->env, &connection->throttle.timer,
+                    left_ns < MUTE_CHECK_NS ? left_ns : MUTE_CHECK_NS);
+}
+
+static void check_mute(void *context)
+{
+    struct rpc_connection *connection = context;
+    struct rpc_throttle *throttle = &connection->throttle;
+    const uint64_t left_ns = rpc_connection_muted_ns(connection);
+
+    /* A connection that waits to be admitted has no principal yet, so nothing may be looked up for it. */
+    if (left_ns > 0 && !(throttle->limits_offset >= 0 && refresh_limits(connection))) {
+        start_timer(connection, left_ns);
+        return;
+    }
+    throttle->muted_total_ns -= left_ns;
+    throttle->muted_until_ns = 0;
+    if (connection->blocked) {
+        rpc_connection_resume(connection);
+    }
+}
+
+void rpc_throttle_init(struct rpc_connection *connection)
+{
+    connection->throttle.limits_offset = -1;
+    env_timer_init(&connection->throttle.timer, check_mute, connection);
+}
+
+void rpc_throttle_mute(struct rpc_connection *connection, uint64_t delay_ns)
+{
+    const uint64_t left_ns = rpc_connection_muted_ns(connection);
+
+    if (delay_ns > left_ns && !connection->closing) {
+        connection->throttle.muted_total_ns += delay_ns - left_ns;
+        connection->throttle.muted_until_ns = env_now_ns(connection->server->env) + delay_ns;
+        start_timer(connection, delay_ns);
+    }
+}
+
+static void charge(struct rpc_connection *connection, enum quota_kind kind, double amount)
+{
+    struct quota_ledger *ledger = connection->server->options.quotas;
+    const struct quota_limit *limit = &connection->throttle.limits[kind];
+    const uint64_t now_ns = env_now_ns(connection->server->env);
+    uint64_t delay_ns = limit->key != 0 ? quota_ledger_charge(ledger, limit, amount, now_ns) : 0;
+
+    if (delay_ns > 0) {
+        const struct quota_client client = client_of_connection(connection);
+
+        delay_ns = kind == QUOTA_REQUEST && delay_ns > REQUEST_DELAY_MAX_NS ? REQUEST_DELAY_MAX_NS : delay_ns;
+        quota_ledger_note(ledger, limit, &client, delay_ns, now_ns);
+        rpc_throttle_mute(connection, delay_ns);
+    }
+}
+
+/* The first batch is returned even if it is larger (KIP-74), so a consumer always makes progress. */
+static void limit_fetch(struct rpc_request *request, const struct quota_limit *limit)
+{
+    struct fetch_request *body = request->body;
+    const double balance =
+        quota_ledger_balance(request->connection->server->options.quotas, limit, env_now_ns(request->env));
+    const double bytes = 1 + limit->rate * (balance < 0 ? FETCH_SHARE_IN_DEBT : FETCH_SHARE);
+
+    if (bytes < body->max_bytes) {
+        body->max_bytes = (int32_t)bytes;
+    }
+}
+
+void rpc_throttle_begin(struct rpc_request *request)
+{
+    struct rpc_connection *connection = request->connection;
+
+    request->metered = !is_exempt(request);
+    if (!request->metered) {
+        return;
+    }
+    (void)refresh_limits(connection);
+    if (request->api->key == API_PRODUCE) {
+        /* Now and not at its end, so that the requests behind it in the buffer wait, too. */
+        charge(connection, QUOTA_PRODUCE, (double)request->frame_size);
+    } else if (request->api->key == API_FETCH && connection->throttle.limits[QUOTA_FETCH].key != 0) {
+        limit_fetch(request, &connection->throttle.limits[QUOTA_FETCH]);
+    }
+}
+
+static size_t fetched_bytes(const struct fetch_response *response)
+{
+    size_t bytes = 0;
+
+    for (int32_t i = 0; i < response->responses_count; i++) {
+        for (int32_t j = 0; j < response->responses[i].partitions_count; j++) {
+            bytes += response->responses[i].partitions[j].records.size;
+        }
+    }
+    return bytes;
+}
+
+static int32_t to_ms(uint64_t ns)
+{
+    return (int32_t)((ns + NS_PER_MS - 1) / NS_PER_MS);
+}
+
+int32_t *rpc_throttle_field(const struct rpc_request *request)
+{
+    const ptrdiff_t offset = request->api->throttle_offset;
+
+    return offset >= 0 && request->response != NULL ? (void *)((char *)request->response + offset) : NULL;
+}
+
+void rpc_throttle_end(struct rpc_request *request)
+{
+    struct rpc_connection *connection = request->connection;
+    const int32_t *told_ms = rpc_throttle_field(request);
+    size_t fetched = 0;
+
+    request->metered = false;
+    if (connection->server->options.throttles_traffic) {
+        uint64_t busy_ns = connection->throttle.busy_ns + REQUEST_NS + (uint64_t)request->named * ELEMENT_NS;
+
+        if (request->api->key == API_FETCH && !request->silent) {
+            fetched = fetched_bytes(request->response);
+        }
+        if (fetched > 0) {
+            charge(connection, QUOTA_FETCH, (double)fetched);
+        }
+        busy_ns += (request->frame_size + fetched + arena_used(&request->arena)) / BYTES_PER_NS;
+        charge(connection, QUOTA_REQUEST, (double)busy_ns);
+    }
+    connection->throttle.busy_ns = 0;
+    /* The active controller has told of a mutation quota. */
+    if (told_ms != NULL && *told_ms > 0) {
+        rpc_throttle_mute(connection, (uint64_t)*told_ms * NS_PER_MS);
+    }
+    request->throttle_ms = to_ms(rpc_connection_muted_ns(connection));
+}
+
+static struct quota_limit mutation_limit(const struct rpc_request *request, struct quota_client *client)
+{
+    const struct rpc_server *server = request->connection->server;
+    const struct string client_id = rpc_request_sender_client_id(request);
+
+    if (!rpc_server_has_quotas(server) || is_from_member(request, client_id)) {
+        return (struct quota_limit){0};
+    }
+    *client = client_of(request->principal, client_id);
+    return quota_limit_find(image_of(server), QUOTA_MUTATIONS, client);
+}
+
+double rpc_mutations_left(const struct rpc_request *request)
+{
+    struct quota_client client;
+    const struct quota_limit limit = mutation_limit(request, &client);
+
+    return limit.key != 0
+               ? quota_ledger_balance(request->connection->server->options.quotas, &limit, env_now_ns(request->env))
+               : (double)INFINITY;
+}
+
+void rpc_mutations_charge(struct rpc_request *request, double partitions, bool tell)
+{
+    struct quota_ledger *ledger = request->connection->server->options.quotas;
+    struct quota_client client;
+    const struct quota_limit limit = mutation_limit(request, &client);
+    const uint64_t now_ns = env_now_ns(request->env);
+    const uint64_t delay_ns = limit.key != 0 ? quota_ledger_charge(ledger, &limit, partitions, now_ns) : 0;
+
+    if (delay_ns > 0 && tell) {
+        quota_ledger_note(ledger, &limit, &client, delay_ns, now_ns);
+        *rpc_throttle_field(request) = to_ms(delay_ns);
+    }
+}
