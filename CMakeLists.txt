@@ -140,8 +140,9 @@ enable_testing()
 
 foreach(folder
         common/base common/acl common/balance common/batch common/env common/json common/metrics common/pattern
-        common/sasl common/trace common/tls common/wire common/metadata common/config common/rpc common/runtime
-        common/security common/http controller/quorum controller/state controller/machine controller/api controller
+        common/sasl common/trace common/audit common/tls common/wire common/metadata common/config common/rpc
+        common/runtime common/security common/http
+        controller/quorum controller/state controller/machine controller/api controller
         storage-node/log storage-node/log_dirs storage-node/peer storage-node/replica storage-node/cluster
         storage-node/fetcher storage-node/coordinator/runtime storage-node/coordinator/group/base
         storage-node/coordinator/group/assignor storage-node/coordinator/group/classic

@@ -6,11 +6,13 @@
  * closed. */
 #include "controller/controller.h"
 
+#include "common/audit/audit_log.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/config/controller_config.h"
 #include "common/config/members.h"
+#include "common/config/monitoring_config.h"
 #include "common/metadata/removals.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/quota_ledger.h"
@@ -43,6 +45,7 @@ struct controller {
     struct file *lock;
     struct keystore *security;
     struct credentials *logins;
+    struct audit_log *audit; /* NULL: none */
     struct machine *machine;
     struct rpc_server *server;
     struct rpc_gate gate;
@@ -212,6 +215,7 @@ static void make_server(struct controller *controller)
         .image = machine_image,
         .acls = members_acl_settings(options->config),
         .has_caught_up = machine_has_caught_up,
+        .audit = controller->audit,
         .member_client_id = RPC_FORWARD_NODE_CLIENT_ID,
         .protocol_count = options->listener_count,
         .frame_size_max = options->frame_size_max,
@@ -279,6 +283,9 @@ enum status controller_create(struct env *env, const struct controller_options *
     if (status == STATUS_OK) {
         status = keystore_create(env, options->config, &controller->security, problem);
     }
+    if (status == STATUS_OK) {
+        status = monitoring_config_open_audit(options->config, "controller", env, &controller->audit, problem);
+    }
     controller->logins = credentials_create(options->config, options->secret);
     if (status == STATUS_OK) {
         status = identity_settle(env, options->directory, options->id, options->voter_count == 1, &cluster_id, problem);
@@ -293,6 +300,7 @@ enum status controller_create(struct env *env, const struct controller_options *
         status = machine_create(env, &machine, &MACHINE_HANDLER, controller, &controller->machine);
     }
     if (status != STATUS_OK) {
+        audit_log_destroy(controller->audit);
         credentials_destroy(controller->logins);
         keystore_destroy(controller->security);
         file_unref(controller->lock);
@@ -426,6 +434,7 @@ void controller_destroy(struct controller *controller)
     rpc_gate_deinit(&controller->gate);
     quota_ledger_destroy(controller->quotas);
     machine_destroy(controller->machine);
+    audit_log_destroy(controller->audit);
     credentials_destroy(controller->logins);
     keystore_destroy(controller->security);
     file_unref(controller->lock);
@@ -483,4 +492,14 @@ const struct rpc_server *controller_server(const struct controller *controller)
 const struct keystore *controller_security(const struct controller *controller)
 {
     return controller->security;
+}
+
+const struct credentials *controller_credentials(const struct controller *controller)
+{
+    return controller->logins;
+}
+
+struct audit_log *controller_audit(const struct controller *controller)
+{
+    return controller->audit;
 }

@@ -94,5 +94,7 @@ struct machine *controller_machine(struct controller *controller);
 const struct rpc_server *controller_server(const struct controller *controller);
 struct quota_ledger *controller_quotas(const struct controller *controller);
 const struct keystore *controller_security(const struct controller *controller);
+const struct credentials *controller_credentials(const struct controller *controller);
+struct audit_log *controller_audit(const struct controller *controller); /* NULL: it has none */
 
 #endif

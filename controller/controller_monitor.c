@@ -3,7 +3,6 @@
 #include "controller/controller_monitor.h"
 
 #include "common/base/memory.h"
-#include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "common/http/snapshot_handoff.h"
@@ -28,7 +27,6 @@ struct rates {
 
 struct controller_monitor {
     struct env *env;
-    const struct config *config;
     struct rates rates;
     struct controller *controller;
     struct monitor *pages;
@@ -131,17 +129,26 @@ static void controller_metrics(void *context, struct exposition *out)
     monitor_update_rates(monitor);
     controller_metrics_write(monitor->last, out);
     quota_ledger_write_metrics(controller_quotas(monitor->controller), out);
-    certificate_metrics_write(monitor->config, controller_security(monitor->controller), out);
+}
+
+static const struct image *monitor_image(void *context)
+{
+    struct controller_monitor *monitor = context;
+
+    monitor_refresh(monitor);
+    return monitor->last->image;
 }
 
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
                                                     const struct config *config)
 {
-    static const struct monitor_pages pages = {.health = controller_health, .metrics = controller_metrics};
+    static const struct monitor_pages pages = {
+        .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
+    const struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
+                                          controller_audit(controller)};
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;
-    monitor->config = config;
     monitor->controller = controller;
     monitor->handoff = (struct handoff){.env = env, .gather = monitor_gather};
     for (int i = 0; i < 2; i++) {
@@ -154,7 +161,7 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->draft = &monitor->metrics[1];
     handoffs_init(&monitor->handoffs);
     handoffs_add(&monitor->handoffs, &monitor->handoff);
-    monitor->pages = monitor_start(config, &pages, monitor);
+    monitor->pages = monitor_start(&server, &pages, monitor);
     return monitor;
 }
 

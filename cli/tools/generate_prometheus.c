@@ -43,12 +43,31 @@ static int64_t assumed_http_port(const struct describe_cluster_response *nodes,
     return HTTP_PORT;
 }
 
+/* Takes the port, and says what the jobs need for a protected listener: those files are on Prometheus's machine. */
+static void read_http_settings(const struct describe_configs_response_results *result, int32_t node, int64_t *port)
+{
+    char text[16];
+
+    for (int32_t i = 0; i < result->configs_count; i++) {
+        const struct string value = result->configs[i].value;
+
+        if (string_is(result->configs[i].name, "http.port")) {
+            snprintf(text, sizeof(text), "%.*s", STRING_ARGS(value));
+            (void)integer_parse(text, port);
+        } else if (string_is(value, "true")) {
+            cli_note("node %d uses TLS: add scheme: https and tls_config to each job", node);
+        } else if (string_is(value, "basic")) {
+            cli_note("node %d requires a password: add basic_auth to each job", node);
+        }
+    }
+}
+
 /* The node's http.port; 0: it has no HTTP listener. A guess if the node does not report it. */
 static int64_t node_http_port(struct session *session, const struct describe_cluster_response *nodes,
                               const struct describe_cluster_response_brokers *node)
 {
     struct server *server = server_at_host(session, node->host, node->port);
-    struct string key = STRING("http.port");
+    struct string keys[] = {STRING("http.port"), STRING("http.ssl.enable"), STRING("http.authentication")};
     const struct describe_configs_response_results *result = NULL;
     struct reply reply = {.done = false};
     int64_t port = HTTP_PORT;
@@ -56,14 +75,13 @@ static int64_t node_http_port(struct session *session, const struct describe_clu
 
     snprintf(name, sizeof(name), "%d", node->broker_id);
     if (server_wait(server, session->cli->timeout_ms)) {
-        result = configs_describe(server, RESOURCE_NODE, string_of(name), &key, 1, &reply);
+        result = configs_describe(server, RESOURCE_NODE, string_of(name), keys, ARRAY_COUNT(keys), &reply);
     }
     if (!reply.done || reply.call.status != STATUS_OK) {
         port = assumed_http_port(nodes, node);
         cli_note("node %d did not report its http.port; assuming %d", node->broker_id, (int)port);
-    } else if (result != NULL && result->configs_count == 1) {
-        snprintf(name, sizeof(name), "%.*s", STRING_ARGS(result->configs[0].value));
-        (void)integer_parse(name, &port);
+    } else if (result != NULL) {
+        read_http_settings(result, node->broker_id, &port);
     }
     reply_deinit(&reply);
     return port;

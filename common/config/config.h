@@ -17,7 +17,7 @@ struct buffer;
 struct config;
 struct disk;
 
-#define CONFIG_TABLES_MAX 8
+#define CONFIG_TABLES_MAX 12
 
 /* Where a value comes from, weakest first. For DescribeConfigs all but the default are STATIC_BROKER_CONFIG. */
 enum config_source { CONFIG_SOURCE_DEFAULT, CONFIG_SOURCE_FILE, CONFIG_SOURCE_ENVIRONMENT, CONFIG_SOURCE_FLAG };

@@ -1,6 +1,7 @@
 /* The controller's own keys and the rules between them. */
 #include "common/config/controller_config.h"
 
+#include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 
 #define NONE CONFIG_FLAG_NONE
@@ -90,7 +91,7 @@ const struct config_schema *controller_config_schema(void)
 {
     static const struct config_schema schema = {
         .tables = {&server_identity_keys, &server_network_keys, &server_security_keys, &server_topic_keys,
-                   &controller_keys},
+                   &server_monitoring_keys, &controller_keys},
         .other_role = &node_keys,
         .foreign = server_foreign_keys,
         .harmless = server_harmless_settings,

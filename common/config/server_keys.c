@@ -84,7 +84,7 @@ static const struct config_definition network_rows[] = {
                  "Port of the HTTP listener for metrics and health probes; 0 disables it. If the port is in use, the "
                  "server runs without the listener."),
     CONFIG_TEXT("http.host", OWN, "127.0.0.1", NULL,
-                "Address of the HTTP listener; empty binds to all interfaces. The listener has no authentication."),
+                "Address of the HTTP listener; empty binds to all interfaces. See also http.authentication."),
     CONFIG_INT32("http.max.connections", PLAIN, OWN, "32", 1, 1000,
                  "Maximum number of open connections to the HTTP listener."),
 };

@@ -2,6 +2,7 @@
 #include "common/config/tls_config.h"
 
 #include "common/base/assert.h"
+#include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 #include "common/sasl/membership.h"
 #include "common/trace/trace.h"
@@ -55,18 +56,23 @@ struct tls_listener *tls_config_listeners(const struct config *config, struct ar
                                                 .protocol = server_config_controller_protocol(config)};
     size_t own_count;
     const struct config_listener *own = server_config_listeners(config, arena, &own_count);
-    struct tls_listener *secured = arena_need(arena, own_count + 1, sizeof(*secured));
+    struct tls_listener *secured = arena_need(arena, own_count + 2, sizeof(*secured));
     bool has_controllers = false;
+    bool needs_http = monitoring_config_http_tls(config);
 
     *count = 0;
     for (size_t i = 0; i < own_count; i++) {
         has_controllers = has_controllers || is_controllers(config, &own[i]);
         if (security_is_encrypted(own[i].protocol)) {
             secured[(*count)++] = (struct tls_listener){own[i], true};
+            needs_http = needs_http && !string_equal(own[i].name, HTTP_LISTENER_NAME);
         }
     }
     if (!has_controllers && security_is_encrypted(controllers.protocol)) {
         secured[(*count)++] = (struct tls_listener){controllers, false};
+    }
+    if (needs_http) {
+        secured[(*count)++] = (struct tls_listener){{.name = HTTP_LISTENER_NAME, .protocol = SECURITY_SSL}, true};
     }
     return secured;
 }

@@ -1,15 +1,25 @@
 /* A server's monitoring pages; see monitor.h. */
 #include "common/http/monitor.h"
 
+#include "common/audit/audit_log.h"
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/version.h"
+#include "common/config/members.h"
+#include "common/config/monitoring_config.h"
+#include "common/config/server_config.h"
+#include "common/http/basic_auth.h"
+#include "common/http/certificate_metrics.h"
 #include "common/http/http.h"
 #include "common/http/process_metrics.h"
 #include "common/json/json.h"
+#include "common/security/credentials.h"
+#include "common/security/keystore.h"
 #include "common/trace/trace.h"
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/random.h>
 #include <time.h>
 
 #define IDLE_SECONDS_MAX 60
@@ -18,6 +28,8 @@ struct monitor {
     struct http_server *server;
     const struct monitor_pages *pages;
     void *context;
+    struct monitor_server parts;
+    struct basic_auth *auth; /* NULL: the metrics are open */
 };
 
 void health_add(struct health *health, const char *name, bool ok, const char *reason, ...)
@@ -78,6 +90,34 @@ static double seconds_now(void)
     return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
 }
 
+/* Otherwise fills `answer` with the refusal. */
+static bool may_read_metrics(const struct monitor *monitor, const struct http_request *request,
+                             struct http_response *answer)
+{
+    static const struct {
+        unsigned code;
+        const char *text;
+    } refusals[] = {
+        [BASIC_AUTH_FAILED] = {401, "metrics require a valid user name and password"},
+        [BASIC_AUTH_FORBIDDEN] = {403, "metrics require Describe on the cluster"},
+        [BASIC_AUTH_TOO_SOON] = {429, "too many failed authentications; try again in a second"},
+    };
+    enum basic_auth_result result = monitor->auth == NULL ? BASIC_AUTH_ALLOWED : BASIC_AUTH_FAILED;
+
+    if (monitor->auth != NULL && request->user != NULL) {
+        const struct image *image = monitor->pages->image(monitor->context);
+        const struct basic_auth_request check = {request->user, request->password, request->address, image,
+                                                 (uint64_t)(seconds_now() * 1e9)};
+
+        result = basic_auth_check(monitor->auth, &check);
+    }
+    if (result != BASIC_AUTH_ALLOWED) {
+        answer->code = refusals[result].code;
+        buffer_append_format(answer->body, "%s\n", refusals[result].text);
+    }
+    return result == BASIC_AUTH_ALLOWED;
+}
+
 static void answer_metrics(const struct monitor *monitor, const struct http_request *request, bool partitions,
                            struct http_response *answer)
 {
@@ -86,6 +126,9 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
     const double begun = seconds_now();
     struct exposition out;
 
+    if (!may_read_metrics(monitor, request, answer)) {
+        return;
+    }
     exposition_init(&out, open);
     if (partitions) {
         monitor->pages->partitions(monitor->context, &out);
@@ -94,6 +137,8 @@ static void answer_metrics(const struct monitor *monitor, const struct http_requ
         exposition_count(&out, &version, 1, 1);
         process_metrics_write(&out);
         monitor->pages->metrics(monitor->context, &out);
+        certificate_metrics_write(monitor->parts.config, monitor->parts.keystore, &out);
+        audit_log_metrics(monitor->parts.audit, &out);
         exposition_family(&out, METRIC_GAUGE, "millrace_scrape_seconds", "Time taken to generate this page.");
         exposition_number(&out, NULL, 0, seconds_now() - begun);
     }
@@ -130,8 +175,44 @@ static void monitor_handle(void *context, const struct http_request *request, st
     }
 }
 
-struct monitor *monitor_start(const struct config *config, const struct monitor_pages *pages, void *context)
+/* The user with which the server authenticates to the controllers, else that of its first listener with one. */
+static const struct sasl_identity *member_identity(const struct monitor_server *server)
 {
+    const struct sasl_identity *identity = credentials_to_controllers(server->credentials);
+    const struct config_listener *listeners;
+    struct arena arena;
+    size_t count;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    listeners = server_config_listeners(server->config, &arena, &count);
+    for (size_t i = 0; i < count && identity == NULL; i++) {
+        identity = credentials_identity(server->credentials, listeners[i].name);
+    }
+    arena_deinit(&arena);
+    return identity;
+}
+
+static struct basic_auth *auth_create(const struct monitor_server *server)
+{
+    const struct sasl_identity *member = member_identity(server);
+    struct basic_auth *auth = memory_alloc_zero(1, sizeof(*auth));
+
+    if (member != NULL) {
+        auth->member.name = member->name;
+        auth->member.password = member->password;
+    }
+    auth->members = string_of(config_string(server->config, "cluster.members"));
+    auth->acls = members_acl_settings(server->config);
+    auth->audit = server->audit;
+    ASSERT(getrandom(auth->secret, sizeof(auth->secret), 0) == (ssize_t)sizeof(auth->secret));
+    return auth;
+}
+
+struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context)
+{
+    const struct config *config = server->config;
+    const struct config_value *versions =
+        &config_of_listener(config, HTTP_LISTENER_NAME, "ssl.enabled.protocols")->value;
     const char *host = config_string(config, "http.host");
     struct monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
     const struct http_options options = {
@@ -139,6 +220,9 @@ struct monitor *monitor_start(const struct config *config, const struct monitor_
         .port = (uint16_t)config_int32(config, "http.port"),
         .connections_max = (uint32_t)config_int32(config, "http.max.connections"),
         .idle_seconds_max = IDLE_SECONDS_MAX,
+        .tls = monitoring_config_http_tls(config) ? keystore_of_listener(server->keystore, HTTP_LISTENER_NAME) : NULL,
+        .tls_1_2 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.2")),
+        .tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3")),
         .handle = monitor_handle,
         .context = monitor,
     };
@@ -146,9 +230,17 @@ struct monitor *monitor_start(const struct config *config, const struct monitor_
 
     monitor->pages = pages;
     monitor->context = context;
+    monitor->parts = *server;
+    ASSERT((options.tls != NULL) == monitoring_config_http_tls(config));
+    if (strcmp(config_string(config, "http.authentication"), "basic") == 0) {
+        monitor->auth = auth_create(server);
+    }
     status = options.port == 0 ? STATUS_CLOSED : http_server_start(&options, &monitor->server);
     if (status == STATUS_OK) {
         trace_info("http_listening", T_TEXT("host", host), T_UINT("port", http_server_port(monitor->server)));
+        if (monitor->auth != NULL && options.tls == NULL) {
+            trace_warn("http_passwords_in_plaintext", T_TEXT("to_do", "set http.ssl.enable=true"));
+        }
         return monitor;
     }
     if (options.port != 0) {
@@ -156,7 +248,7 @@ struct monitor *monitor_start(const struct config *config, const struct monitor_
                    T_TEXT("then", "the server runs without metrics and health probes"),
                    T_TEXT("to_change", "set http.port and http.host"));
     }
-    memory_free(monitor);
+    monitor_stop(monitor);
     return NULL;
 }
 
@@ -164,6 +256,7 @@ void monitor_stop(struct monitor *monitor)
 {
     if (monitor != NULL) {
         http_server_stop(monitor->server);
+        memory_free(monitor->auth);
         memory_free(monitor);
     }
 }

@@ -6,12 +6,17 @@
  *     /startupz             it has started
  *     /readyz, /health      clients are served, and the next member may be taken down
  *
- * Probes return 200 or 503; `?verbose` adds the reasons, as JSON. */
+ * Probes return 200 or 503; `?verbose` adds the reasons, as JSON. http.authentication applies to the metrics only. */
 #ifndef HTTP_MONITOR_H
 #define HTTP_MONITOR_H
 
 #include "common/config/config.h"
 #include "common/metrics/exposition.h"
+
+struct audit_log;
+struct credentials;
+struct image;
+struct keystore;
 
 #define HEALTH_CHECKS_MAX 8
 #define HEALTH_REASON_MAX 192
@@ -36,13 +41,23 @@ struct monitor_pages {
     void (*health)(void *context, enum health_question question, struct health *health);
     void (*metrics)(void *context, struct exposition *out);
     void (*partitions)(void *context, struct exposition *out); /* NULL: there is no such page */
+    /* The current metadata, borrowed until the next call of any of these; NULL: there is none yet. */
+    const struct image *(*image)(void *context);
+};
+
+/* The parts of the server that the listener uses. */
+struct monitor_server {
+    const struct config *config;
+    const struct keystore *keystore;
+    const struct credentials *credentials;
+    struct audit_log *audit; /* may be NULL */
 };
 
 struct monitor;
 
 /* Listens as http.* configures it. NULL: the listener is disabled, or has failed, which is logged; the server then runs
- * without it. Borrows all but `config`. */
-struct monitor *monitor_start(const struct config *config, const struct monitor_pages *pages, void *context);
+ * without it. Borrows all but `server` itself. */
+struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context);
 void monitor_stop(struct monitor *monitor); /* NULL is allowed */
 
 #endif

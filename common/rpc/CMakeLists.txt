@@ -1,9 +1,9 @@
 # The Kafka protocol on connections. Its folders use each other downwards only: this one < server < client.
 millrace_library(rpc
     SOURCES deferred_free.c problems.c client/channel.c client/client.c client/client_authenticator.c client/forward.c
-        server/access.c server/acl_apis.c server/api_versions.c server/audit.c server/authorizer.c
-        server/certificate.c server/connection.c server/connection_limiter.c server/envelope.c
+        server/access.c server/acl_apis.c server/api_versions.c server/audit.c server/audit_changes.c
+        server/authorizer.c server/certificate.c server/connection.c server/connection_limiter.c server/envelope.c
         server/error_response.c server/image_request.c server/offload.c server/order.c server/receive_block.c
         server/request.c server/request_counters.c server/server.c server/server_authenticator.c
         server/client_quotas.c server/connection_usage.c server/quota_ledger.c server/quota_limit.c server/throttling.c
-    LINK metadata wire env metrics sasl tls trace base)
+    LINK audit topic_config metadata wire env metrics sasl tls trace base)

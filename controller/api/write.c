@@ -303,7 +303,9 @@ void api_write_handle(struct rpc_request *request)
         rpc_request_hold_back(request);
     }
     if (machine_is_active(machine)) {
-        write_here(request, kind, slow);
+        if (rpc_audit_begin_change(request)) {
+            write_here(request, kind, slow);
+        }
     } else if (machine->active || kind->direct) {
         api_fail(request, ERROR_NOT_CONTROLLER);
     } else {

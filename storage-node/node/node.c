@@ -7,10 +7,12 @@
  * nothing exists, and some clients never ask again. */
 #include "storage-node/node/node.h"
 
+#include "common/audit/audit_log.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/config/members.h"
+#include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "common/security/credentials.h"
@@ -392,6 +394,7 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .logins = credentials_rules(node->logins),
         .image = shard_image,
         .acls = members_acl_settings(config),
+        .audit = node->audit,
         .member_client_id = LAG_CLIENT_ID,
         .quotas = node->gate.quotas,
         .throttles_traffic = true,
@@ -471,8 +474,11 @@ void node_tune_gate(struct node *node, int64_t connections, int64_t connections_
 static enum status node_read_credentials(struct node *node, char problem[NODE_PROBLEM_MAX])
 {
     struct config_problem reason;
-    const enum status status = keystore_create(node->env, node->options.config, &node->security, &reason);
+    enum status status = keystore_create(node->env, node->options.config, &node->security, &reason);
 
+    if (status == STATUS_OK) {
+        status = monitoring_config_open_audit(node->options.config, "node", node->env, &node->audit, &reason);
+    }
     if (status != STATUS_OK) {
         snprintf(problem, NODE_PROBLEM_MAX, "%s", reason.text);
     }
@@ -523,6 +529,7 @@ enum status node_create(const struct node_options *options, struct node **out, c
         status = node_open_directories(node, problem);
     }
     if (status != STATUS_OK) {
+        audit_log_destroy(node->audit);
         credentials_destroy(node->logins);
         keystore_destroy(node->security);
         image_unref(node->image);
@@ -895,6 +902,7 @@ void node_destroy(struct node *node)
     }
     node_drop_strays(node);
     directories_close(node->service.directories);
+    audit_log_destroy(node->audit);
     credentials_destroy(node->logins);
     keystore_destroy(node->security);
     image_unref(node->image);

@@ -3,7 +3,6 @@
 
 #include "common/base/memory.h"
 #include "common/env/disk.h"
-#include "common/http/certificate_metrics.h"
 #include "common/http/monitor.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "storage-node/lag/lag_service.h"
@@ -223,7 +222,6 @@ static void write_page(struct node_monitor *monitor, bool partitions, struct exp
     } else {
         node_pages_metrics(&view, &monitor->topics, out);
         quota_ledger_write_metrics(monitor->node->gate.quotas, out);
-        certificate_metrics_write(monitor->node->options.config, monitor->node->security, out);
     }
 }
 
@@ -237,10 +235,19 @@ static void node_partitions(void *context, struct exposition *out)
     write_page(context, true, out);
 }
 
+static const struct image *node_image(void *context)
+{
+    struct node_monitor *monitor = context;
+
+    monitor_refresh(monitor);
+    return monitor->shards[0].last->node.image;
+}
+
 struct node_monitor *node_monitor_start(struct node *node, struct env *env)
 {
     static const struct monitor_pages pages = {
-        .health = node_health, .metrics = node_metrics, .partitions = node_partitions};
+        .health = node_health, .metrics = node_metrics, .partitions = node_partitions, .image = node_image};
+    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit};
     struct node_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->node = node;
@@ -257,7 +264,7 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
     monitor->shards[0].look_context = node;
     lag_service_init(&monitor->lag, env, &node->service);
     handoffs_add(&monitor->handoffs, &monitor->lag.handoff);
-    monitor->pages = monitor_start(node->options.config, &pages, monitor);
+    monitor->pages = monitor_start(&server, &pages, monitor);
     return monitor;
 }
 

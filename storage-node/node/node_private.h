@@ -28,6 +28,7 @@ struct node {
     struct arena arena; /* what lives as long as the node */
     struct credentials *logins;
     struct keystore *security; /* keys and certificates */
+    struct audit_log *audit;   /* NULL: none */
     int32_t id;
     struct incarnation incarnation;
     enum node_state state;

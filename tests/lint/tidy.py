@@ -27,6 +27,7 @@ LAYERS = {
     "common/pattern": 1,
     "common/sasl": 1,
     "common/trace": 1,
+    "common/audit": 2,
     "common/tls": 2,
     "common/wire": 2,
     "common/metadata": 3,

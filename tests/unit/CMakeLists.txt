@@ -13,6 +13,7 @@ set(box
     ${CMAKE_SOURCE_DIR}/tests/unit/server/box.c)
 
 foreach(folder
+        audit
         balance base batch cli cluster config controller coordinator fetcher http lag log log_dirs metadata metrics
         monitor peer quorum replica rpc runtime sasl server server/admin server/fetch server/group server/produce
         server/shard state tls trace wire)

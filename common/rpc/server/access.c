@@ -2,6 +2,7 @@
 #include "common/rpc/server/access.h"
 
 #include "common/base/assert.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/connection.h"
 #include "common/rpc/server/error_response.h"
@@ -193,6 +194,7 @@ bool rpc_access_admits(struct rpc_request *request)
         why = refusal_text(request, rule.callers);
         trace_warn("request_denied", T_TEXT("peer", rpc_request_peer(request)),
                    T_STRING("principal", request->principal), T_TEXT("api", request->api->name), T_TEXT("why", why));
+        rpc_audit_role_denial(request);
         return refuse(request, ERROR_CLUSTER_AUTHORIZATION_FAILED, why);
     }
     if (rule.callers == RPC_CLASS_MEMBERS && !request->enveloped) {
@@ -203,5 +205,5 @@ bool rpc_access_admits(struct rpc_request *request)
     if (rule.callers != RPC_CLASS_ANYBODY && needs_acls_too_early(request)) {
         return refuse(request, ERROR_NOT_CONTROLLER, "This controller has not loaded the current ACLs yet; try again.");
     }
-    return needs_are_met(request, &rule);
+    return needs_are_met(request, &rule) && rpc_audit_admits(request);
 }

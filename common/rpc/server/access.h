@@ -40,6 +40,9 @@ static inline bool rpc_request_is_from_member(const struct rpc_request *request)
  * the request's own loop. */
 bool rpc_request_came_through_member(const struct rpc_request *request);
 
+/* The client id with which transaction coordinators send their markers. */
+#define RPC_MARKER_CLIENT_ID "transactions"
+
 /* The client id of the connection by which a node passes its clients' requests on to the active controller. */
 #define RPC_FORWARD_NODE_CLIENT_ID "node"
 /* What the client id of a controller's connection for the same purpose begins with. */

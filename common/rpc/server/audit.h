@@ -1,11 +1,35 @@
-/* Records what clients were denied. The functions may be called on any thread that has the request. */
+/* Reports authentications, denials and administrative changes of a server's clients to its audit log
+ * (common/audit/audit_log.h), if it has one. */
 #ifndef RPC_AUDIT_H
 #define RPC_AUDIT_H
 
 #include "common/rpc/server/server.h"
 
-/* The ACLs do not allow the operation. */
+/* The ACLs do not allow the operation. Also goes to the process's log. On any thread that has the request. */
 void rpc_audit_acl_denial(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,
                           struct string name);
+
+/* For the active controller, before it decides a request; on the request's loop. If the request is an administrative
+ * change (audit_changes.h), its completion will be recorded, and the response will wait for the record. False: the
+ * audit log is stalled, and the request has been refused and completed. */
+bool rpc_audit_begin_change(struct rpc_request *request);
+
+/* Internal to rpc; on the connection's loop. */
+
+/* Like rpc_audit_begin_change for the changes that a node makes itself; true for every other request. */
+bool rpc_audit_admits(struct rpc_request *request);
+/* The caller is not a cluster member, or has not authenticated. */
+void rpc_audit_role_denial(const struct rpc_request *request);
+/* The request has ended a SASL exchange. `mechanism` is NULL if none was agreed on. */
+void rpc_audit_login(const struct rpc_request *request, const char *mechanism);
+/* `user` must be null unless it is known to exist: an unknown name may be a password typed into the wrong field. */
+void rpc_audit_login_failure(struct rpc_request *request, const char *mechanism, struct string user);
+/* The client has presented a certificate. `failure` is NULL if the connection has its principal from it. */
+void rpc_audit_certificate(const struct rpc_connection *connection, const char *failure);
+/* The connection has closed. Records a failed TLS handshake. */
+void rpc_audit_closed(const struct rpc_connection *connection, enum status why);
+/* Takes the place of rpc_request_complete for a request that is `audited`, and calls it after the record is stored. On
+ * any thread that has the request. */
+void rpc_audit_complete(struct rpc_request *request);
 
 #endif

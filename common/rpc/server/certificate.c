@@ -1,5 +1,6 @@
 /* The principal of a connection to an SSL listener. With SASL the credentials count instead, as in Kafka. */
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/connection.h"
 #include "common/tls/principal_rules.h"
 #include "common/trace/trace.h"
@@ -43,5 +44,6 @@ bool rpc_connection_admit_certificate(struct rpc_connection *connection)
                    T_TEXT("why", refusal));
     }
     buffer_deinit(&name);
+    rpc_audit_certificate(connection, connection->principal.data != NULL ? NULL : refusal);
     return connection->principal.data != NULL;
 }

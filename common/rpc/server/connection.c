@@ -16,6 +16,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/envelope.h"
 #include "common/trace/trace.h"
@@ -778,7 +779,7 @@ static void rpc_connection_closed(void *context, enum status why)
 {
     struct rpc_connection *connection = context;
 
-    (void)why;
+    rpc_audit_closed(connection, why);
     connection->stream = NULL;
     connection->closing = true;
     env_timer_stop(connection->server->env, &connection->throttle.timer);

@@ -11,6 +11,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/rpc/deferred_free.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/envelope.h"
 
@@ -467,6 +468,10 @@ void rpc_request_complete(struct rpc_request *request)
 {
     struct rpc_connection *connection = request->connection;
 
+    if (UNLIKELY(request->audited)) {
+        rpc_audit_complete(request);
+        return;
+    }
     if (request->at != request->env) {
         if (request->at == NULL && !request->silent) {
             rpc_request_encode(request);

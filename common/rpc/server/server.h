@@ -32,6 +32,7 @@ struct rpc_server;
 struct rpc_connection;
 struct rpc_block;
 struct rpc_rights;
+struct audit_log;
 struct image;
 struct quota_ledger;
 struct sasl_rules;
@@ -80,6 +81,7 @@ struct rpc_request {
     const struct rpc_route *route;
     struct rpc_counters *tally;
     int32_t envelope_correlation_id;
+    bool audited;                 /* an administrative change whose outcome is yet to be recorded (audit.h) */
     bool restricted_by_forwarder; /* the forwarder applies ACLs to the sender */
     struct string envelope_client_id; /* the sender's, borrowed from the frame; null if the forwarder did not tell */
     bool metered;                     /* quotas apply, and rpc_throttle_end is still to come */
@@ -188,6 +190,7 @@ struct rpc_server_options {
     struct acl_settings acls;                    /* if they are enabled, `image` is needed */
     /* Whether `image` has caught up since the start, so that its ACLs may be used. NULL: always. */
     bool (*has_caught_up)(void *service);
+    struct audit_log *audit;                     /* borrowed; NULL: none */
     /* The client id with which members call client APIs of this server for their own purposes; NULL: they do not. */
     const char *member_client_id;
     /* Shared by the servers of a process; borrowed. NULL: no quotas apply. Otherwise `image` is needed. */

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/image.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/connection.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -178,6 +179,7 @@ void rpc_handle_sasl_handshake(struct rpc_request *request)
     list_mechanisms(request, login->rules);
     if (!sasl_mechanism_find(body->mechanism, &mechanism) || !login->rules->offered[mechanism]) {
         response->error_code = ERROR_UNSUPPORTED_SASL_MECHANISM;
+        rpc_audit_login_failure(request, NULL, STRING_NULL);
         rpc_request_hold_back(request);
         fail(request);
         return;
@@ -222,6 +224,8 @@ static void fail_authentication(struct rpc_request *request, struct string why)
     /* The user name is not logged: it may be a password that was typed in the wrong field. */
     trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
                T_TEXT("mechanism", sasl_mechanism_name(login_of(request)->mechanism)));
+    rpc_audit_login_failure(request, sasl_mechanism_name(login_of(request)->mechanism),
+                            login_of(request)->exchange.known ? login_of(request)->exchange.first.name : STRING_NULL);
     refuse(request, ERROR_SASL_AUTHENTICATION_FAILED, why);
     fail(request);
 }
@@ -241,6 +245,7 @@ static void succeed(struct rpc_request *request)
                                                   STRING_ARGS(request->principal), STRING_ARGS(principal)));
         return;
     }
+    rpc_audit_login(request, sasl_mechanism_name(login->mechanism));
     end_exchange(login);
     login->state = LOGIN_DONE;
     /* A member's password is in its configuration for good. */

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/rpc/server/access.h"
 #include "common/trace/trace.h"
 #include "common/wire/api.h"
 #include "common/wire/error.h"
@@ -260,7 +261,7 @@ struct marker_sender *marker_sender_create(struct env *env, int32_t node_id, con
     const struct peer_queue_options options = {.env = env,
                                                .node_id = node_id,
                                                .network = *network,
-                                               .client_id = "transactions",
+                                               .client_id = RPC_MARKER_CLIENT_ID,
                                                .timeout_ms = MARKERS_TIMEOUT_MS,
                                                .count_max = MARKERS_PER_REQUEST,
                                                .api = API_WRITE_TXN_MARKERS,

@@ -1,0 +1,66 @@
+/* See monitoring_config.h. */
+#include "common/config/monitoring_config.h"
+
+#include "common/audit/audit_log.h"
+
+#include <stdio.h>
+
+static const char *const authentications[] = {"none", "basic", NULL};
+
+static const struct config_definition rows[] = {
+    CONFIG_TEXT("audit.log.file", CONFIG_FLAG_OWN, NULL, NULL,
+                "File of the audit log, in a directory that exists. Each server needs its own. If not set, there is no "
+                "audit log."),
+    CONFIG_INT64("audit.log.file.bytes", CONFIG_UNIT_BYTES, CONFIG_FLAG_OWN, "104857600", 4096, INT64_MAX,
+                 "Size at which the audit log is rotated."),
+    CONFIG_INT32("audit.log.backups", CONFIG_UNIT_NONE, CONFIG_FLAG_OWN, "9", 1, 1000,
+                 "Number of rotated files of the audit log to keep."),
+    CONFIG_BOOLEAN("http.ssl.enable", CONFIG_FLAG_OWN, "false",
+                   "Serve HTTPS instead of HTTP, with the ssl.keystore settings or those with the prefix "
+                   "listener.name.http."),
+    CONFIG_WORD("http.authentication", CONFIG_FLAG_OWN | CONFIG_FLAG_ANY_CASE, "none", authentications,
+                "With basic, metrics require the password of a SCRAM user or of the cluster's members, and with an "
+                "authorizer Describe on the cluster. Health probes never require it."),
+};
+
+const struct config_table server_monitoring_keys = {rows, ARRAY_COUNT(rows)};
+
+bool monitoring_config_http_tls(const struct config *config)
+{
+    return config_boolean(config, "http.ssl.enable") && config_int32(config, "http.port") != 0;
+}
+
+enum status monitoring_config_check(const struct config *config, struct config_problem *problem)
+{
+    static const char *const unsupported[] = {"ssl.client.auth", "ssl.cipher.suites"};
+
+    for (size_t i = 0; i < ARRAY_COUNT(unsupported) && monitoring_config_http_tls(config); i++) {
+        if (config_of_listener(config, HTTP_LISTENER_NAME, unsupported[i]) !=
+            config_find(config, string_of(unsupported[i]))) {
+            return config_invalid(problem, "listener.name.http.%s: the HTTP listener does not support this setting",
+                                  unsupported[i]);
+        }
+    }
+    return STATUS_OK;
+}
+
+enum status monitoring_config_open_audit(const struct config *config, const char *role, struct env *env,
+                                         struct audit_log **log, struct config_problem *problem)
+{
+    const char *path = config_string(config, "audit.log.file");
+    struct audit_options options = {
+        .path = path != NULL && path[0] != '\0' ? path : NULL,
+        .file_bytes_max = (uint64_t)config_int64(config, "audit.log.file.bytes"),
+        .backups = (uint32_t)config_int32(config, "audit.log.backups"),
+    };
+    enum status status;
+
+    (void)snprintf(options.server, sizeof(options.server), "%s-%d", role, (int)config_int32(config, "node.id"));
+    status = audit_log_create(env, &options, log);
+    if (status != STATUS_OK) {
+        config_problem_set(problem, "audit.log.file: cannot write %.300s: %s; %s", path, status_text(status),
+                           status == STATUS_LOCKED ? "each server needs its own file"
+                                                   : "name a file in a directory that this user can write to");
+    }
+    return status;
+}

@@ -1,0 +1,23 @@
+/* The settings of the audit log, and those that protect the HTTP listener. */
+#ifndef CONFIG_MONITORING_CONFIG_H
+#define CONFIG_MONITORING_CONFIG_H
+
+#include "common/config/config.h"
+
+struct audit_log;
+struct env;
+
+/* The name under which the HTTP listener takes ssl.* settings: listener.name.http.ssl.keystore.location. */
+#define HTTP_LISTENER_NAME STRING("HTTP")
+
+extern const struct config_table server_monitoring_keys;
+
+/* Whether there is an HTTP listener and it uses TLS. */
+bool monitoring_config_http_tls(const struct config *config);
+/* For a schema's check: refuses TLS settings that are given for the HTTP listener but would have no effect. */
+MUST_USE enum status monitoring_config_check(const struct config *config, struct config_problem *problem);
+/* audit_log_create with the server's settings; `role` is "node" or "controller". Borrows `config`. */
+MUST_USE enum status monitoring_config_open_audit(const struct config *config, const char *role, struct env *env,
+                                                  struct audit_log **log, struct config_problem *problem);
+
+#endif

@@ -1,0 +1,160 @@
+/* See basic_auth.h. */
+#include "common/http/basic_auth.h"
+
+#include "common/audit/audit_log.h"
+#include "common/metadata/acls.h"
+#include "common/trace/trace.h"
+
+#include <stdio.h>
+
+#define MECHANISM "HTTP Basic"
+#define API "HTTP metrics"
+
+static bool find_credential(const void *context, enum sasl_mechanism mechanism, struct string name,
+                            struct scram_credential *credential)
+{
+    const struct credential_image *stored = context != NULL ? image_credential(context, name, (int8_t)mechanism) : NULL;
+
+    if (stored != NULL) {
+        credential->salt = stored->salt;
+        credential->iterations = stored->iterations;
+        memcpy(credential->stored_key.data, stored->stored_key.data, stored->stored_key.size);
+    }
+    return stored != NULL;
+}
+
+static bool is_members_user(const struct basic_auth *auth, const char *user)
+{
+    return string_is(auth->member.name, user);
+}
+
+/* `plain` is the message of SASL/PLAIN, whose check takes the same time for unknown users. */
+static bool password_is_right(const struct basic_auth *auth, const struct image *image, struct string plain)
+{
+    const struct sasl_users users = {.find = find_credential,
+                                     .context = image,
+                                     .member = auth->member.name.data != NULL ? &auth->member : NULL,
+                                     .secret = auth->secret};
+    struct sasl_server exchange;
+    struct bytes answer;
+    enum sasl_result result;
+
+    sasl_server_init(&exchange, SASL_PLAIN, (const uint64_t[2]){0, 0});
+    result = sasl_server_step(&exchange, &users, bytes_of_string(plain), &answer);
+    sasl_server_deinit(&exchange);
+    return result == SASL_DONE;
+}
+
+/* A keyed digest of all that the password's check depends on. Returns whether the user exists. */
+static bool make_digest(const struct basic_auth *auth, const struct basic_auth_request *request, struct string plain,
+                        struct scram_key *digest)
+{
+    struct {
+        struct scram_key parts[3];
+        char address[IP_ADDRESS_TEXT_MAX];
+    } input = {0};
+    const struct bytes secret = bytes_of(auth->secret, sizeof(auth->secret));
+    bool exists = is_members_user(auth, request->user);
+
+    scram_hmac(SASL_SCRAM_SHA_512, secret, bytes_of_string(plain), &input.parts[0]);
+    for (int mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+        struct scram_credential credential = {0};
+
+        if (find_credential(request->image, (enum sasl_mechanism)mechanism, string_of(request->user), &credential)) {
+            input.parts[mechanism] = credential.stored_key;
+            exists = true;
+        }
+    }
+    (void)snprintf(input.address, sizeof(input.address), "%s", request->address);
+    scram_hmac(SASL_SCRAM_SHA_512, secret, bytes_of(&input, sizeof(input)), digest);
+    return exists;
+}
+
+static bool is_remembered(const struct basic_auth *auth, const struct scram_key *digest)
+{
+    for (size_t i = 0; i < BASIC_AUTH_REMEMBERED && i < auth->remembered_total; i++) {
+        if (scram_equal(&auth->remembered[i], digest, sizeof(*digest))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum basic_auth_result authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
+                                           struct string principal, struct string plain)
+{
+    struct audit_authentication login = {.actor = {principal, string_of(request->address), STRING_NULL},
+                                         .mechanism = MECHANISM};
+    struct basic_auth_penalty *unused = NULL;
+    struct scram_key digest;
+    const bool exists = make_digest(auth, request, plain, &digest);
+
+    for (size_t i = 0; i < BASIC_AUTH_PENALTIES; i++) {
+        if (auth->penalties[i].until_ns <= request->now_ns) {
+            unused = &auth->penalties[i];
+        } else if (strcmp(auth->penalties[i].address, request->address) == 0) {
+            return BASIC_AUTH_TOO_SOON;
+        }
+    }
+    if (is_remembered(auth, &digest)) {
+        return BASIC_AUTH_ALLOWED;
+    }
+    if (unused == NULL) {
+        return BASIC_AUTH_TOO_SOON;
+    }
+    if (password_is_right(auth, request->image, plain)) {
+        auth->remembered[auth->remembered_total++ % BASIC_AUTH_REMEMBERED] = digest;
+    } else {
+        (void)snprintf(unused->address, sizeof(unused->address), "%s", request->address);
+        unused->until_ns = request->now_ns + BASIC_AUTH_PENALTY_NS;
+        /* An unknown name may be a password that was typed into the wrong field. */
+        login.actor.principal = exists ? principal : STRING_NULL;
+        login.failure = "invalid credentials";
+        trace_info("login_failed", T_TEXT("peer", request->address), T_TEXT("mechanism", MECHANISM));
+    }
+    audit_log_authentication(auth->audit, &login);
+    return login.failure == NULL ? BASIC_AUTH_ALLOWED : BASIC_AUTH_FAILED;
+}
+
+static bool may_describe(const struct basic_auth *auth, const struct basic_auth_request *request,
+                         struct string principal)
+{
+    const struct audit_denial denial = {{principal, string_of(request->address), STRING_NULL}, API,
+                                        acl_operation_name(ACL_DESCRIBE), acl_resource_type_name(ACL_CLUSTER),
+                                        ACL_CLUSTER_NAME};
+    struct acl_view view;
+
+    if (!auth->acls.enabled || is_members_user(auth, request->user) || principal_list_has(auth->members, principal) ||
+        principal_list_has(auth->acls.super_users, principal)) {
+        return true;
+    }
+    /* Every other user was found in the image, so there is one. */
+    view = acl_view_of(image_acls(request->image), principal, denial.actor.address, auth->acls.allow_if_no_acl);
+    if ((acl_view_operations(&view, ACL_CLUSTER, ACL_CLUSTER_NAME) & ACL_BIT(ACL_DESCRIBE)) != 0) {
+        return true;
+    }
+    trace_info("operation_denied", T_STRING("principal", principal), T_TEXT("address", request->address),
+               T_TEXT("api", API), T_TEXT("operation", denial.operation),
+               T_TEXT("resource_type", denial.resource_type), T_STRING("resource", denial.resource));
+    audit_log_denial(auth->audit, &denial);
+    return false;
+}
+
+enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request)
+{
+    struct arena arena;
+    struct string principal;
+    struct string plain;
+    enum basic_auth_result result;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    principal = arena_format(&arena, PRINCIPAL_PREFIX "%s", request->user);
+    plain = arena_format(&arena, "%c%s%c%s", 0, request->user, 0, request->password);
+    result = authenticate(auth, request, principal, plain);
+    if (result == BASIC_AUTH_ALLOWED && !may_describe(auth, request, principal)) {
+        result = BASIC_AUTH_FORBIDDEN;
+    }
+    scram_cleanse((char *)(uintptr_t)plain.data, plain.size);
+    arena_deinit(&arena);
+    return result;
+}

@@ -1,0 +1,59 @@
+/* HTTP Basic authentication against the cluster's SCRAM users and the members' user, and the check that the user may
+ * describe the cluster. Free of I/O; for one thread.
+ *
+ * A password is hashed once for each address that presents it. The result is remembered together with the stored
+ * credential, so a changed password or a deleted user takes effect at once. After a failure, the address must wait
+ * before any password of it is examined again, including remembered ones, which would otherwise allow fast guessing. */
+#ifndef HTTP_BASIC_AUTH_H
+#define HTTP_BASIC_AUTH_H
+
+#include "common/acl/acl.h"
+#include "common/acl/ip_address.h"
+#include "common/env/env.h"
+#include "common/sasl/membership.h"
+#include "common/sasl/server.h"
+
+#define BASIC_AUTH_PENALTY_NS NS_PER_SECOND
+/* While so many addresses wait, no further password is hashed. This bounds the thread's time for failures. */
+#define BASIC_AUTH_PENALTIES 16
+#define BASIC_AUTH_REMEMBERED 64
+
+struct audit_log;
+struct image;
+
+enum basic_auth_result {
+    BASIC_AUTH_ALLOWED,
+    BASIC_AUTH_FAILED,    /* an unknown user or a wrong password */
+    BASIC_AUTH_FORBIDDEN, /* the ACLs do not allow Describe on the cluster */
+    BASIC_AUTH_TOO_SOON,  /* the password was not examined */
+};
+
+/* Zero it and set the first group; all of that is borrowed. */
+struct basic_auth {
+    struct sasl_member member; /* only name and password; a null name: there is no such user */
+    struct string members;     /* cluster.members */
+    struct acl_settings acls;
+    struct audit_log *audit;          /* may be NULL */
+    uint8_t secret[SASL_SECRET_SIZE]; /* random */
+
+    /* Private. */
+    struct scram_key remembered[BASIC_AUTH_REMEMBERED];
+    uint64_t remembered_total;
+    struct basic_auth_penalty {
+        char address[IP_ADDRESS_TEXT_MAX];
+        uint64_t until_ns;
+    } penalties[BASIC_AUTH_PENALTIES];
+};
+
+struct basic_auth_request {
+    const char *user;
+    const char *password;
+    const char *address;       /* as in ip_address.h */
+    const struct image *image; /* the users and ACLs; NULL: they are not known yet */
+    uint64_t now_ns;           /* monotonic */
+};
+
+/* Takes milliseconds if it hashes the password. */
+enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request);
+
+#endif

@@ -1,0 +1,149 @@
+"""The HTTP listener with TLS and Basic authentication, on a node and a controller."""
+import base64
+import http.client
+import shutil
+import ssl
+import subprocess
+import tempfile
+
+from cluster import wait_until
+from guarded_cluster import ACL_CLUSTER, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
+from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
+
+PASSWORD = 'scraper: hidden 51c2'
+SERVERS = (NODE, 1)
+
+
+def get(cluster, server, path, user=None, password=PASSWORD, header=None):
+    """The status code, the headers and the body."""
+    if user is not None:
+        header = 'Basic ' + base64.b64encode(f'{user}:{password}'.encode()).decode()
+    connection = http.client.HTTPSConnection('127.0.0.1', cluster.port(server, 1), timeout=HANG_SECONDS,
+                                             context=cluster.tls_context())
+    try:
+        connection.request('GET', path, headers={'Authorization': header} if header else {})
+        response = connection.getresponse()
+        return response.status, response.headers, response.read().decode()
+    finally:
+        connection.close()
+
+
+def await_code(cluster, server, code, *credentials):
+    wait_until(f'status {code} from server {server}', HANG_SECONDS,
+               lambda: get(cluster, server, '/metrics', *credentials)[0] == code)
+
+
+def probes_are_open(cluster):
+    for server in SERVERS:
+        for path in ('/livez', '/startupz', '/readyz', '/health'):
+            wait_until(f'{path} of server {server}', HANG_SECONDS,
+                       lambda s=server, p=path: get(cluster, s, p)[0] == 200)
+    connection = http.client.HTTPConnection('127.0.0.1', cluster.port(NODE, 1), timeout=HANG_SECONDS)
+    try:
+        connection.request('GET', '/livez')
+        raise Failure(f'plain HTTP got status {connection.getresponse().status}')
+    except (ConnectionError, http.client.HTTPException):
+        connection.close()
+
+
+def metrics_need_a_password(cluster):
+    for server, path in ((NODE, '/metrics'), (NODE, '/metrics/partitions'), (1, '/metrics')):
+        for header in (None, 'Bearer x', 'Basic', 'Basic ???', 'Basic eA=='):
+            code, headers, _ = get(cluster, server, path, header=header)
+            expect(f'{path} with {header}', 401, code)
+            expect_in('the challenge', 'Basic realm=', headers['WWW-Authenticate'])
+        expect(path + ' for the member', 200, get(cluster, server, path, 'member', MEMBER_PASSWORD)[0])
+    expect_in('metrics', 'millrace_certificate_expiry_timestamp_seconds{listener="HTTP"}',
+              get(cluster, 1, '/metrics', 'member', MEMBER_PASSWORD)[2])
+
+
+def metrics_need_describe(cluster):
+    cluster.set_password('scraper', PASSWORD)
+    cluster.set_password('admin', PASSWORD)
+    for server in SERVERS:
+        await_code(cluster, server, 403, 'scraper')
+        await_code(cluster, server, 200, 'admin')
+    with cluster.login() as member:
+        member.ask('CreateAcls', creations=[grant('scraper', ACL_CLUSTER, 'kafka-cluster', DESCRIBE)])
+    for server in SERVERS:
+        await_code(cluster, server, 200, 'scraper')
+    for _ in range(5):
+        expect('status', 200, get(cluster, NODE, '/metrics', 'scraper')[0])
+    cluster.await_record(NODE, event='denial', principal='User:scraper', api='HTTP metrics')
+    expect('times that the password was hashed', 1,
+           len(cluster.records(NODE, event='authentication', principal='User:scraper', mechanism='HTTP Basic')))
+
+
+def failures_are_slowed(cluster):
+    expect('a wrong password', 401, get(cluster, NODE, '/metrics', 'scraper', 'wrong')[0])
+    wait_until('a guess to be turned away', HANG_SECONDS,
+               lambda: get(cluster, NODE, '/metrics', 'scraper', 'wrong')[0] == 429)
+    expect('a probe meanwhile', 200, get(cluster, NODE, '/livez')[0])
+    await_code(cluster, NODE, 200, 'scraper')
+    cluster.await_record(NODE, event='authentication_failure', principal='User:scraper', mechanism='HTTP Basic')
+    cluster.set_password('scraper', 'another')
+    expect('the previous password', 401, get(cluster, NODE, '/metrics', 'scraper')[0])
+    await_code(cluster, NODE, 200, 'scraper', 'another')
+
+
+def certificate_is_renewed(cluster):
+    certificate = ssl.PEM_cert_to_DER_cert(cluster.issue('server'))
+
+    def presented():
+        try:
+            return ssl.PEM_cert_to_DER_cert(ssl.get_server_certificate(('127.0.0.1', cluster.port(NODE, 1))))
+        except OSError:  # the renewal closes connections
+            return None
+
+    wait_until('the new certificate', HANG_SECONDS, lambda: presented() == certificate)
+    expect('a probe', 200, get(cluster, NODE, '/livez')[0])
+
+
+def generate_says_what_to_set(cluster):
+    done = cluster.run('generate', 'prometheus')
+    expect('exit code', 0, done.returncode)
+    for key in ('scheme: https', 'basic_auth'):
+        expect_in('the notes', key, done.stderr)
+
+
+def keystore_of_its_own(cluster):
+    cluster.issue('web')
+    cluster.openssl('pkcs12', '-export', '-in', cluster.path('web.pem'), '-out', cluster.path('web.p12'), '-passout',
+                    'pass:secret')
+    expect('exit code', 0, cluster.stop(NODE))
+    cluster.settings += ['listener.name.http.ssl.keystore.location=' + cluster.path('web.p12'),
+                         'listener.name.http.ssl.keystore.password=secret',
+                         'listener.name.http.ssl.enabled.protocols=TLSv1.2']
+    cluster.start(NODE)
+    connection = http.client.HTTPSConnection('127.0.0.1', cluster.port(NODE, 1), context=cluster.tls_context())
+    connection.connect()
+    expect('subject and version', (((('commonName', 'web'),),), 'TLSv1.2'),
+           (connection.sock.getpeercert()['subject'], connection.sock.version()))
+    connection.close()
+
+
+def bad_settings_refuse_the_start(cluster):
+    for server in SERVERS:
+        expect('exit code', 0, cluster.stop(server))
+    for server in SERVERS:
+        for setting in ('ssl.keystore.password=wrong', 'ssl.keystore.location=' + cluster.path('none'),
+                        'ssl.client.auth=required'):
+            for check in ([], ['--check-config']):
+                done = subprocess.run(cluster.words(server, 'listener.name.http.' + setting) + check, check=False,
+                                      capture_output=True, text=True, timeout=HANG_SECONDS)
+                expect(f'refused with {setting}', True, done.returncode in (1, 2))
+                expect_in('the reason', 'http', done.stderr.lower())
+
+
+def run(suite):
+    directory = tempfile.mkdtemp(prefix='web-', dir=BUILD)
+    cluster = GuardedCluster(directory, 1, ('http.ssl.enable=true', 'http.authentication=basic'))
+    try:
+        cluster.start()
+        for test in (probes_are_open, metrics_need_a_password, metrics_need_describe, failures_are_slowed,
+                     certificate_is_renewed, generate_says_what_to_set, keystore_of_its_own,
+                     bad_settings_refuse_the_start):
+            suite.test(test.__name__.replace('_', ' '), test, cluster)
+    finally:
+        cluster.kill_all()
+        shutil.rmtree(directory, ignore_errors=True)

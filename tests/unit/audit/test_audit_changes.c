@@ -1,0 +1,155 @@
+/* What the audit log says about administrative requests. tests/conformance/audit.py has the common ones. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/rpc/server/access.h"
+#include "common/rpc/server/audit_changes.h"
+#include "common/wire/error.h"
+
+#include "wire/alter_client_quotas.h"
+#include "wire/alter_partition_reassignments.h"
+#include "wire/create_delegation_token.h"
+#include "wire/expire_delegation_token.h"
+#include "wire/update_features.h"
+
+#define TEXT_MAX 1024
+
+static enum change_effect describe(int16_t key, void *body, void *response, char text[TEXT_MAX])
+{
+    const struct rpc_request request = {.api = api_find(key), .body = body, .response = response};
+    struct audit_record record;
+    enum change_effect effect;
+
+    assert_true(audit_is_change(&request));
+    audit_record_begin(&record, NULL);
+    effect = audit_describe_change(&request, &record);
+    assert_true(record.text.size < TEXT_MAX);
+    for (size_t i = 0; i < record.text.size; i++) {
+        text[i] = (char)(record.text.data[i] == '"' ? '\'' : record.text.data[i]);
+    }
+    text[record.text.size] = '\0';
+    buffer_deinit(&record.text);
+    return effect;
+}
+
+static void every_api_that_is_named_like_a_change_has_a_row(void **state)
+{
+    static const char *const verbs[] = {"Create", "Delete", "Alter", "Update", "Renew",
+                                        "Expire", "Elect", "Unregister"};
+    struct arena arena;
+    char text[TEXT_MAX];
+    size_t count;
+    const struct api *apis = api_all(&count);
+    int found = 0;
+
+    (void)state;
+    arena_init(&arena, SIZE_MAX / 2);
+    for (const struct api *api = apis; api < apis + count; api++) {
+        for (size_t i = 0; i < ARRAY_COUNT(verbs); i++) {
+            if (strstr(api->name, verbs[i]) != NULL && api->key != API_ALTER_PARTITION) {
+                void *body = arena_need(&arena, 1, api->request.size);
+                void *response = arena_need(&arena, 1, api->response.size);
+
+                api->request.init(body);
+                api->response.init(response);
+                assert_int_not_equal(describe(api->key, body, response, text), CHANGE_FAILED);
+                found++;
+            }
+        }
+    }
+    assert_true(found >= 20);
+    arena_deinit(&arena);
+}
+
+static void only_a_coordinator_writes_markers_without_a_record(void **state)
+{
+    struct rpc_request request = {
+        .api = api_find(API_WRITE_TXN_MARKERS), .role = CALLER_CLIENT, .client_id = STRING(RPC_MARKER_CLIENT_ID)};
+
+    (void)state;
+    assert_true(audit_is_change(&request));
+    request.role = CALLER_MEMBER;
+    assert_false(audit_is_change(&request));
+    request.client_id = STRING("millrace");
+    assert_true(audit_is_change(&request));
+}
+
+static void quotas_find_their_results_in_any_order(void **state)
+{
+    struct alter_client_quotas_request_entries_entity asked[] = {{STRING("user"), STRING("a")},
+                                                                 {STRING("user"), STRING_NULL}};
+    struct alter_client_quotas_response_entries_entity told[] = {{STRING("user"), STRING_NULL},
+                                                                 {STRING("user"), STRING("a")}};
+    struct alter_client_quotas_request_entries_ops op = {STRING("producer_byte_rate"), 1048576, false};
+    struct alter_client_quotas_request_entries entries[] = {{1, &asked[0], 1, &op}, {1, &asked[1], 0, NULL}};
+    struct alter_client_quotas_response_entries results[] = {{ERROR_INVALID_REQUEST, STRING("why"), 1, &told[0]},
+                                                             {ERROR_NONE, STRING_NULL, 1, &told[1]}};
+    char text[TEXT_MAX];
+
+    (void)state;
+    assert_int_equal(describe(API_ALTER_CLIENT_QUOTAS, &(struct alter_client_quotas_request){2, entries, false},
+                              &(struct alter_client_quotas_response){0, 2, results}, text),
+                     CHANGE_POSSIBLE);
+    assert_string_equal(text, "{'api':'AlterClientQuotas','resources':[{'type':'ClientQuota','name':null,'entity':"
+                              "[{'type':'user','name':'a'}],'configs':[{'name':'producer_byte_rate','operation':'set',"
+                              "'value':'1048576'}]},{'type':'ClientQuota','name':null,'error':'INVALID_REQUEST',"
+                              "'entity':[{'type':'user','name':null}],'configs':[]}],'outcome':'partial'");
+}
+
+static void a_token_is_linked_by_a_fingerprint_and_its_hmac_is_not_shown(void **state)
+{
+    const struct bytes hmac = bytes_of_string(STRING("very secret"));
+    struct create_delegation_token_response created = {
+        .principal_type = STRING("User"), .principal_name = STRING("a"), .token_id = STRING("id"), .hmac = hmac};
+    char creation[TEXT_MAX];
+    char expiration[TEXT_MAX];
+
+    (void)state;
+    describe(API_CREATE_DELEGATION_TOKEN, &(struct create_delegation_token_request){0}, &created, creation);
+    describe(API_EXPIRE_DELEGATION_TOKEN, &(struct expire_delegation_token_request){.hmac = hmac},
+             &(struct expire_delegation_token_response){0}, expiration);
+    assert_non_null(strstr(creation, "'name':'id'"));
+    assert_non_null(strstr(creation, "'owner':'User:a'"));
+    assert_memory_equal(strstr(creation, "'fingerprint'"), strstr(expiration, "'fingerprint'"), 34);
+    assert_null(strstr(creation, "secret"));
+    assert_null(strstr(expiration, "secret"));
+}
+
+static void an_error_of_the_whole_request_applies_to_each_resource(void **state)
+{
+    struct alter_partition_reassignments_request_topics_partitions moved = {3, 2, (int32_t[]){1, 2}};
+    struct alter_partition_reassignments_request_topics topic = {STRING("t"), 1, &moved};
+    struct update_features_request_feature_updates update = {STRING("metadata.version"), 32, false, 1};
+    char text[TEXT_MAX];
+
+    (void)state;
+    assert_int_equal(describe(API_ALTER_PARTITION_REASSIGNMENTS,
+                              &(struct alter_partition_reassignments_request){.topics_count = 1, .topics = &topic},
+                              &(struct alter_partition_reassignments_response){.error_code = ERROR_REQUEST_TIMED_OUT},
+                              text),
+                     CHANGE_POSSIBLE);
+    assert_non_null(strstr(text, "'partition':3,'operation':'set','replicas':[1,2]}],'error':'REQUEST_TIMED_OUT',"
+                                 "'outcome':'unknown'"));
+    assert_int_equal(describe(API_UPDATE_FEATURES,
+                              &(struct update_features_request){.feature_updates_count = 1, .feature_updates = &update},
+                              &(struct update_features_response){.error_code = ERROR_NOT_CONTROLLER}, text),
+                     CHANGE_FAILED);
+    assert_non_null(strstr(text, "'name':'metadata.version','error':'NOT_CONTROLLER','level':32,'downgrade':false"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_api_that_is_named_like_a_change_has_a_row),
+        cmocka_unit_test(only_a_coordinator_writes_markers_without_a_record),
+        cmocka_unit_test(quotas_find_their_results_in_any_order),
+        cmocka_unit_test(a_token_is_linked_by_a_fingerprint_and_its_hmac_is_not_shown),
+        cmocka_unit_test(an_error_of_the_whole_request_applies_to_each_resource),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

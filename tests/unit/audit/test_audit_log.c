@@ -1,0 +1,234 @@
+/* The audit log on a disk in memory: durability, rotation, floods, and a disk that is full or slow. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/audit/audit_log.h"
+#include "common/base/memory.h"
+#include "tests/support/memory_disk.h"
+#include "tests/unit/rpc/world.h"
+
+#include <stdio.h>
+
+#define PATH "/audit"
+#define FILE_BYTES 4096
+
+struct fixture {
+    struct world world;
+    struct memory_disk disk;
+    struct audit_options options;
+    struct audit_log *log;
+    struct env_message done;
+    int released;
+};
+
+static void on_done(struct env_message *message)
+{
+    CONTAINER_OF(message, struct fixture, done)->released++;
+}
+
+static void open_log(struct fixture *f)
+{
+    assert_int_equal(audit_log_create(world_env(&f->world, 0), &f->options, &f->log), STATUS_OK);
+}
+
+static int set_up(void **state)
+{
+    struct fixture *f = memory_alloc_zero(1, sizeof(*f));
+
+    world_init(&f->world);
+    memory_disk_init(&f->disk, 1);
+    world_set_disk(&f->world, &f->disk.disk);
+    f->options = (struct audit_options){.path = PATH, .file_bytes_max = INT64_MAX, .backups = 2, .server = "node-1"};
+    f->done.deliver = on_done;
+    open_log(f);
+    *state = f;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    struct fixture *f = *state;
+
+    world_run(&f->world);
+    audit_log_destroy(f->log);
+    world_deinit(&f->world);
+    memory_disk_deinit(&f->disk);
+    memory_free(f);
+    return 0;
+}
+
+static void reopen(struct fixture *f)
+{
+    audit_log_destroy(f->log);
+    open_log(f);
+}
+
+/* Waits on the second loop, as a request of another shard does. */
+static void change(struct fixture *f, int number)
+{
+    struct audit_record record;
+
+    audit_record_begin(&record, &(struct audit_actor){.principal = STRING("User:admin")});
+    json_member_number(&record.json, "number", number);
+    audit_log_submit_change(f->log, &record, world_env(&f->world, 1), &f->done);
+    world_run(&f->world);
+}
+
+static void deny(struct fixture *f, const char *principal, struct string resource)
+{
+    audit_log_denial(f->log, &(struct audit_denial){{string_of(principal), STRING("10.0.0.1"), STRING_NULL},
+                                                    "Produce", "Write", "Topic", resource});
+}
+
+static int occurrences(struct fixture *f, const char *path, const char *text)
+{
+    const struct buffer *contents = memory_disk_contents(&f->disk, path);
+    const size_t size = strlen(text);
+    int count = 0;
+
+    for (size_t at = 0; contents != NULL && at + size <= contents->size; at++) {
+        count += memcmp(contents->data + at, text, size) == 0 ? 1 : 0;
+    }
+    return count;
+}
+
+static void a_released_change_survives_a_power_cut(void **state)
+{
+    struct fixture *f = *state;
+
+    change(f, 1);
+    assert_int_equal(f->released, 1);
+    memory_disk_crash(&f->disk, MEMORY_CRASH_LOSES);
+    assert_int_equal(occurrences(f, PATH, "Z\",\"server\":\"node-1\",\"event\":\"change\",\"principal\":\"User:admin\","
+                                          "\"address\":null,\"client_id\":null,\"number\":1}\n"), 1);
+}
+
+static void a_start_tells_how_the_previous_run_ended(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(occurrences(f, PATH, "\"previous_run\":\"none\""), 1);
+    reopen(f);
+    assert_int_equal(occurrences(f, PATH, "\"previous_run\":\"complete\""), 1);
+    audit_log_destroy(f->log);
+    memory_disk_contents(&f->disk, PATH)->size -= 5;
+    open_log(f);
+    assert_int_equal(occurrences(f, PATH, "\"previous_run\":\"incomplete\""), 1);
+    assert_int_equal(occurrences(f, PATH, "\n{\"time\""), 4); /* the half line has been ended */
+}
+
+static void rotation_bounds_the_files_and_keeps_the_newest(void **state)
+{
+    static const char *const paths[] = {PATH, PATH ".1", PATH ".2"};
+    struct fixture *f = *state;
+    int kept = 0;
+    char text[32];
+
+    f->options.file_bytes_max = FILE_BYTES;
+    reopen(f);
+    for (int number = 0; number < 200; number++) {
+        change(f, number);
+    }
+    assert_null(memory_disk_contents(&f->disk, PATH ".3"));
+    for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
+        assert_in_range(memory_disk_contents(&f->disk, paths[i])->size, i == 0 ? 1 : FILE_BYTES - 200, FILE_BYTES);
+        for (int line = occurrences(f, paths[i], "\n"); line > 0; line--) {
+            (void)snprintf(text, sizeof(text), "\"number\":%d}", 199 - kept++);
+            assert_int_equal(occurrences(f, paths[i], text), 1);
+        }
+    }
+}
+
+static void a_flood_is_counted_and_hides_nobody_else(void **state)
+{
+    struct fixture *f = *state;
+
+    for (int i = 0; i < 100000; i++) {
+        deny(f, "User:mallory", STRING("a"));
+    }
+    deny(f, "User:alice", STRING("line\nbreak\xff"));
+    world_sleep(&f->world, AUDIT_WINDOW_NS);
+    assert_int_equal(occurrences(f, PATH, "\"event\":\"denial\",\"principal\":\"User:mallory\""), AUDIT_BURST);
+    assert_int_equal(occurrences(f, PATH, "\"resource\":\"line\\nbreak\xef\xbf\xbd\""), 1);
+    assert_int_equal(occurrences(f, PATH, "\"suppressed_event\":\"denial\",\"count\":99990}"), 1);
+    deny(f, "User:mallory", STRING("next"));
+    world_run(&f->world);
+    assert_int_equal(occurrences(f, PATH, "\"resource\":\"next\""), 1);
+}
+
+static void too_many_sources_are_counted_together_at_the_stop(void **state)
+{
+    struct fixture *f = *state;
+    char principal[32];
+
+    for (int i = 0; i < AUDIT_SOURCES_MAX + 7; i++) {
+        (void)snprintf(principal, sizeof(principal), "User:%d", i);
+        deny(f, principal, STRING("a"));
+    }
+    world_run(&f->world);
+    reopen(f);
+    assert_int_equal(occurrences(f, PATH, "\"event\":\"denial\""), AUDIT_SOURCES_MAX);
+    assert_int_equal(occurrences(f, PATH, "null,\"suppressed_event\":\"denial\",\"count\":7}"), 1);
+}
+
+/* The disk fails from each of the operations of a write on, in turn. */
+static void a_full_disk_refuses_changes_and_loses_none(void **state)
+{
+    struct fixture *f = *state;
+    char text[32];
+
+    f->disk.fail_status = STATUS_NO_SPACE;
+    for (int number = 1; number <= 2; number++) {
+        f->disk.fail_at = f->disk.operations + (uint64_t)number;
+        change(f, number);
+        assert_int_equal(f->released, number);
+        world_sleep(&f->world, 5 * AUDIT_PATIENCE_NS);
+        assert_false(audit_log_allows_change(f->log));
+        f->disk.fail_at = 0;
+        world_sleep(&f->world, AUDIT_PATIENCE_NS);
+        assert_true(audit_log_allows_change(f->log));
+        (void)snprintf(text, sizeof(text), "\"number\":%d}\n", number);
+        assert_true(occurrences(f, PATH, text) >= 1);
+        assert_int_equal(f->released, number);
+    }
+}
+
+static void a_slow_disk_delays_a_response_only_for_a_while(void **state)
+{
+    struct fixture *f = *state;
+
+    f->world.hold_jobs = true;
+    change(f, 1);
+    world_sleep(&f->world, AUDIT_PATIENCE_NS - 1);
+    assert_int_equal(f->released, 0);
+    assert_true(audit_log_allows_change(f->log));
+    world_sleep(&f->world, 1);
+    assert_int_equal(f->released, 1);
+    assert_false(audit_log_allows_change(f->log));
+    change(f, 2); /* it had begun before the stall */
+    assert_int_equal(f->released, 2);
+    f->world.hold_jobs = false;
+    world_run(&f->world);
+    assert_true(audit_log_allows_change(f->log));
+    assert_int_equal(occurrences(f, PATH, "\"event\":\"change\""), 2);
+    assert_int_equal(f->released, 2);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_released_change_survives_a_power_cut, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_start_tells_how_the_previous_run_ended, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(rotation_bounds_the_files_and_keeps_the_newest, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_flood_is_counted_and_hides_nobody_else, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(too_many_sources_are_counted_together_at_the_stop, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_full_disk_refuses_changes_and_loses_none, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_slow_disk_delays_a_response_only_for_a_while, set_up, tear_down),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

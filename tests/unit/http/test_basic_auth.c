@@ -1,0 +1,67 @@
+/* How HTTP Basic authentication slows down guessing. tests/conformance/https.py has stored users and ACLs. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/http/basic_auth.h"
+
+#include <stdio.h>
+
+#define MEMBER {.member = {.name = STRING("member"), .password = STRING("right")}, .acls.enabled = true}
+
+static enum basic_auth_result check(struct basic_auth *auth, const char *password, int host, uint64_t now_ns)
+{
+    char address[IP_ADDRESS_TEXT_MAX];
+
+    (void)snprintf(address, sizeof(address), "10.0.0.%d", host);
+    return basic_auth_check(auth, &(struct basic_auth_request){"member", password, address, NULL, now_ns});
+}
+
+static void after_a_failure_the_address_learns_nothing_for_a_while(void **state)
+{
+    struct basic_auth auth = MEMBER;
+
+    (void)state;
+    assert_int_equal(check(&auth, "right", 1, 0), BASIC_AUTH_ALLOWED);
+    assert_int_equal(check(&auth, "wrong", 1, 0), BASIC_AUTH_FAILED);
+    assert_int_equal(check(&auth, "right", 1, BASIC_AUTH_PENALTY_NS - 1), BASIC_AUTH_TOO_SOON);
+    assert_int_equal(check(&auth, "right", 2, 0), BASIC_AUTH_ALLOWED);
+    assert_int_equal(check(&auth, "right", 1, BASIC_AUTH_PENALTY_NS), BASIC_AUTH_ALLOWED);
+    assert_int_equal(check(&auth, "", 3, 0), BASIC_AUTH_FAILED);
+}
+
+static void failures_of_many_addresses_do_not_lock_out_a_known_scraper(void **state)
+{
+    struct basic_auth auth = MEMBER;
+
+    (void)state;
+    assert_int_equal(check(&auth, "right", 100, 0), BASIC_AUTH_ALLOWED);
+    for (int host = 0; host < BASIC_AUTH_PENALTIES; host++) {
+        assert_int_equal(check(&auth, "wrong", host, 0), BASIC_AUTH_FAILED);
+    }
+    assert_int_equal(check(&auth, "right", 101, 0), BASIC_AUTH_TOO_SOON);
+    assert_int_equal(check(&auth, "right", 100, 0), BASIC_AUTH_ALLOWED);
+}
+
+static void without_a_member_and_metadata_nobody_is_allowed(void **state)
+{
+    struct basic_auth auth = {0};
+
+    (void)state;
+    assert_int_equal(basic_auth_check(&auth, &(struct basic_auth_request){"", "", "::1", NULL, 0}), BASIC_AUTH_FAILED);
+    assert_int_equal(check(&auth, "right", 1, 0), BASIC_AUTH_FAILED);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(after_a_failure_the_address_learns_nothing_for_a_while),
+        cmocka_unit_test(failures_of_many_addresses_do_not_lock_out_a_known_scraper),
+        cmocka_unit_test(without_a_member_and_metadata_nobody_is_allowed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
