@@ -13,8 +13,10 @@
 #include "common/config/controller_config.h"
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
+#include "common/config/token_keys.h"
 #include "common/metadata/removals.h"
 #include "common/rpc/server/access.h"
+#include "common/rpc/server/login_session.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "common/rpc/server/server.h"
 #include "common/security/credentials.h"
@@ -48,6 +50,7 @@ struct controller {
     struct audit_log *audit; /* NULL: none */
     struct machine *machine;
     struct rpc_server *server;
+    struct machine_watch login_watch;
     struct rpc_gate gate;
     struct quota_ledger *quotas;
     struct rpc_upgrade upgrade;
@@ -167,6 +170,7 @@ static void fill_machine_options(const struct controller *controller, struct uui
     };
     uuid_format(cluster_id, machine->cluster_id);
     memcpy(machine->listener_name, options->listener_name, sizeof(machine->listener_name));
+    memcpy(machine->secret, options->secret, sizeof(machine->secret));
     quorum_options_init(quorum);
     quorum->id = options->id;
     memcpy(quorum->voters, options->voters, sizeof(quorum->voters));
@@ -199,6 +203,14 @@ static bool machine_has_caught_up(void *service)
     return machine->has_caught_up;
 }
 
+static void review_logins(struct machine_watch *watch)
+{
+    struct controller *controller = CONTAINER_OF(watch, struct controller, login_watch);
+
+    rpc_login_sessions_review(controller->server);
+    machine_watch(controller->machine, watch);
+}
+
 static void make_server(struct controller *controller)
 {
     static const char *const unthrottled[] = {RPC_FORWARD_NODE_CLIENT_ID, NULL};
@@ -216,6 +228,7 @@ static void make_server(struct controller *controller)
         .acls = members_acl_settings(options->config),
         .has_caught_up = machine_has_caught_up,
         .audit = controller->audit,
+        .token_key = config_token_key(options->config),
         .member_client_id = RPC_FORWARD_NODE_CLIENT_ID,
         .protocol_count = options->listener_count,
         .frame_size_max = options->frame_size_max,
@@ -234,6 +247,9 @@ static void make_server(struct controller *controller)
     server.quotas = controller->quotas = quota_ledger_create();
     server.routes = api_routes(&server.route_count);
     controller->server = rpc_server_create(controller->env, &server);
+    controller->login_watch.wake = review_logins;
+    list_init(&controller->login_watch.link);
+    machine_watch(controller->machine, &controller->login_watch);
     rpc_gate_init(&controller->gate, controller->env, options->connections_max, options->connections_per_address_max);
     if (options->connections_limit != NULL) {
         controller->gate.places_limit = options->connections_limit;

@@ -207,7 +207,6 @@ const struct config_foreign_key server_foreign_keys[] = {
     {"security.protocol", NULL},
     {"security.*", "security providers are not supported"},
     {"principal.builder.class", "Java classes cannot be loaded"},
-    {"delegation.token.*", "delegation tokens are not supported"},
     {"max.connections.per.ip.overrides", "connection limits for individual addresses are not supported"},
     {"quota.window.*", NULL},
     {"quota.*", "default quotas are set with millrace quota or kafka-configs.sh"},

@@ -60,6 +60,7 @@ struct feature_item {
 struct credential_item {
     struct counted counted;
     struct credential_image image;
+    int64_t created_after; /* the image's offset before the credential's first record; -1 if from a snapshot */
 };
 
 struct image {
@@ -67,6 +68,7 @@ struct image {
     int64_t offset;
     int32_t epoch;
     int64_t next_producer_id;
+    int64_t revocation_mark; /* see logins.h: the offset of the last such batch, or of the snapshot */
     size_t partition_count;
     uint64_t topic_names_hash;     /* the sum of the hashes of all topic names */
     struct ordered brokers;        /* of struct broker_item, by id */

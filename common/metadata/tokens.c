@@ -22,8 +22,26 @@ static int token_compare(const void *item, const void *key)
 
 const struct ordered_type token_items = {token_key, token_compare, NULL, memory_free};
 
+struct string token_principal_name(struct string principal)
+{
+    const size_t prefix = principal.size > TOKEN_PRINCIPAL_TYPE.size ? TOKEN_PRINCIPAL_TYPE.size + 1 : principal.size;
+
+    return (struct string){principal.data + prefix, principal.size - prefix};
+}
+
+bool token_is_managed_by(const struct delegation_token_record *token, struct string principal)
+{
+    bool managed = string_equal(token->owner, principal);
+
+    for (int32_t i = 0; i < token->renewers_count && !managed; i++) {
+        managed = string_equal(token->renewers[i], principal);
+    }
+    return managed;
+}
+
 void image_put_token(struct image *image, const struct delegation_token_record *token)
 {
+    const struct delegation_token_record *before = image_token(image, token->token_id);
     size_t size = token->token_id.size + token->owner.size + token->requester.size;
     struct token_item *item;
     char *at;
@@ -42,11 +60,15 @@ void image_put_token(struct image *image, const struct delegation_token_record *
     for (int32_t i = 0; i < token->renewers_count; i++) {
         item->renewers[i] = pack_string(&at, token->renewers[i]);
     }
+    if (before != NULL && token->expiration_timestamp < before->expiration_timestamp) {
+        image->revocation_mark = image->offset + 1;
+    }
     ordered_put(&image->tokens, item);
 }
 
 bool image_remove_token(struct image *image, struct string id)
 {
+    image->revocation_mark = image->offset + 1;
     return ordered_remove(&image->tokens, &id);
 }
 

@@ -3,6 +3,8 @@
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/metadata/logins.h"
+#include "common/sasl/scram.h"
 
 static const void *credential_key(const void *item)
 {
@@ -44,11 +46,16 @@ const struct ordered_type credential_items = {credential_key, credential_compare
 
 void image_put_credential(struct image *image, const struct credential_image *credential)
 {
-    ordered_put(&image->credentials, credential_create(credential));
+    const struct credential_item *before = ordered_find(&image->credentials, credential);
+    struct credential_item *item = credential_create(credential);
+
+    item->created_after = before != NULL ? before->created_after : image->offset;
+    ordered_put(&image->credentials, item);
 }
 
 bool image_remove_credential(struct image *image, struct string user, int8_t mechanism)
 {
+    image->revocation_mark = image->offset + 1;
     return ordered_remove(&image->credentials, &(struct credential_image){.user = user, .mechanism = mechanism});
 }
 
@@ -68,4 +75,24 @@ const struct credential_image *image_credential(const struct image *image, struc
         ordered_find(&image->credentials, &(struct credential_image){.user = user, .mechanism = mechanism});
 
     return item != NULL ? &item->image : NULL;
+}
+
+bool image_credential_exists_since(const struct image *image, struct string user, int8_t mechanism, int64_t offset)
+{
+    const struct credential_item *item =
+        ordered_find(&image->credentials, &(struct credential_image){.user = user, .mechanism = mechanism});
+
+    return item != NULL && item->created_after < offset;
+}
+
+int64_t image_revocation_mark(const struct image *image)
+{
+    return image->revocation_mark;
+}
+
+const uint8_t *image_salt_secret(const struct image *image)
+{
+    const struct string secret = image_config(image, SALT_SECRET_TYPE, SALT_SECRET_RESOURCE, SALT_SECRET_KEY);
+
+    return secret.size == SASL_SECRET_SIZE ? (const uint8_t *)secret.data : NULL;
 }

@@ -2,8 +2,9 @@
 millrace_library(rpc
     SOURCES deferred_free.c problems.c client/channel.c client/client.c client/client_authenticator.c client/forward.c
         server/access.c server/acl_apis.c server/api_versions.c server/audit.c server/audit_changes.c
-        server/authorizer.c server/certificate.c server/connection.c server/connection_limiter.c server/envelope.c
-        server/error_response.c server/image_request.c server/offload.c server/order.c server/receive_block.c
-        server/request.c server/request_counters.c server/server.c server/server_authenticator.c
-        server/client_quotas.c server/connection_usage.c server/quota_ledger.c server/quota_limit.c server/throttling.c
+        server/authorizer.c server/certificate.c server/client_quotas.c server/connection.c server/connection_limiter.c
+        server/connection_usage.c server/envelope.c server/error_response.c server/image_request.c
+        server/login_session.c server/offload.c server/order.c server/quota_ledger.c server/quota_limit.c
+        server/receive_block.c server/request.c server/request_counters.c server/server.c server/server_authenticator.c
+        server/throttling.c server/token_requests.c
     LINK audit topic_config metadata wire env metrics sasl tls trace base)

@@ -10,6 +10,7 @@
 #include <openssl/hmac.h>
 
 #include <inttypes.h>
+#include <strings.h>
 
 static const EVP_MD *hash_of(enum sasl_mechanism mechanism)
 {
@@ -212,6 +213,12 @@ enum status scram_read_first(struct string message, struct arena *arena, struct 
     if (rest.size > 0) {
         first->extensions = rest;
     }
+    while (rest.size > 0 && !first->token) {
+        text = take_item(&rest);
+        /* Kafka reads the value as a Java boolean, which ignores case. */
+        first->token = text.size == STRING("tokenauth=true").size && memcmp(text.data, "tokenauth=", 10) == 0 &&
+                       strncasecmp(text.data + 10, "true", 4) == 0;
+    }
     return STATUS_OK;
 }
 
@@ -265,18 +272,21 @@ enum status scram_read_final(struct string message, struct arena *arena, struct 
     return base64_read((struct string){proof.data + 2, proof.size - 2}, arena, &final->proof);
 }
 
-struct string scram_write_bytes(char attribute, struct bytes bytes, struct arena *arena)
+struct string scram_base64(struct bytes bytes, struct arena *arena)
 {
     struct buffer text;
     struct string copy;
 
     buffer_init(&text);
-    buffer_append(&text, &attribute, 1);
-    buffer_append(&text, "=", 1);
     base64_append(&text, bytes);
     copy = arena_copy_string(arena, (struct string){(const char *)text.data, text.size});
     buffer_deinit(&text);
     return copy;
+}
+
+struct string scram_write_bytes(char attribute, struct bytes bytes, struct arena *arena)
+{
+    return arena_format(arena, "%c=%.*s", attribute, STRING_ARGS(scram_base64(bytes, arena)));
 }
 
 struct string scram_write_challenge(const struct scram_challenge *challenge, struct arena *arena)

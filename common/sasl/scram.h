@@ -60,6 +60,7 @@ struct scram_first {
     struct string name;
     struct string nonce;
     struct string extensions; /* what follows the nonce; null if nothing */
+    bool token;               /* one of them is tokenauth=true: `name` is the id of a delegation token */
 };
 
 /* The server's first message. */
@@ -94,6 +95,8 @@ void scram_prove(enum sasl_mechanism mechanism, const struct scram_key *salted, 
 /* Whether the proof shows that the client knows the password. */
 bool scram_check(enum sasl_mechanism mechanism, const struct scram_credential *credential, struct string signed_text,
                  struct bytes proof);
+/* The result lives in `arena`. */
+struct string scram_base64(struct bytes bytes, struct arena *arena);
 /* Formats an attribute: its letter, '=' and the bytes in base64. */
 struct string scram_write_bytes(char attribute, struct bytes bytes, struct arena *arena);
 

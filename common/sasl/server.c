@@ -1,6 +1,8 @@
 /* The server side of PLAIN and SCRAM. */
 #include "common/sasl/server.h"
 
+#include "common/sasl/token.h"
+
 /* Enough for the messages of an exchange, which are bounded themselves. */
 #define ARENA_MAX ((size_t)256 * 1024)
 /* The salt size of a decoy credential. */
@@ -32,6 +34,12 @@ static void make_secret(const uint8_t *secret, struct bytes text, struct scram_k
     scram_hmac(SASL_SCRAM_SHA_512, bytes_of(secret, SASL_SECRET_SIZE), text, out);
 }
 
+/* A real user has another salt for each mechanism. */
+static struct bytes salt_of(const struct scram_key *salts, enum sasl_mechanism mechanism)
+{
+    return bytes_of(salts->data + (mechanism == SASL_SCRAM_SHA_256 ? SALT_SIZE : 0), SALT_SIZE);
+}
+
 void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_SECRET_SIZE])
 {
     make_secret(secret, bytes_of_string(member->name), &member->salt);
@@ -39,7 +47,7 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
         struct scram_credential *credential = &member->credentials[i];
         struct scram_key salted;
 
-        credential->salt = bytes_of(member->salt.data, SALT_SIZE);
+        credential->salt = salt_of(&member->salt, (enum sasl_mechanism)i);
         credential->iterations = SCRAM_ITERATIONS_MIN;
         scram_salt_password((enum sasl_mechanism)i, bytes_of_string(member->password), credential->salt,
                             credential->iterations, &salted);
@@ -51,14 +59,12 @@ void sasl_member_prepare(struct sasl_member *member, const uint8_t secret[SASL_S
 /* A credential for an unknown user. No password matches it, and like a real one it has a constant salt per name. */
 static void make_decoy(struct sasl_server *server, const struct sasl_users *users, struct string name)
 {
-    struct scram_key salt;
-    uint8_t *copy = arena_need(&server->arena, SALT_SIZE, 1);
+    struct scram_key *salts = arena_need(&server->arena, 1, sizeof(*salts));
 
-    make_secret(users->secret, bytes_of_string(name), &salt);
-    memcpy(copy, salt.data, SALT_SIZE);
-    server->credential = (struct scram_credential){.salt = bytes_of(copy, SALT_SIZE),
-                                                   .iterations = SCRAM_ITERATIONS_MIN};
-    make_secret(users->secret, bytes_of(salt.data, sizeof(salt.data)), &server->credential.stored_key);
+    make_secret(users->salt_secret != NULL ? users->salt_secret : users->secret, bytes_of_string(name), salts);
+    server->credential =
+        (struct scram_credential){.salt = salt_of(salts, server->mechanism), .iterations = SCRAM_ITERATIONS_MIN};
+    make_secret(users->secret, bytes_of(salts->data, sizeof(salts->data)), &server->credential.stored_key);
 }
 
 static bool is_member(const struct sasl_users *users, struct string name)
@@ -83,6 +89,8 @@ static void find_credential(struct sasl_server *server, const struct sasl_users 
 
         memcpy(salt, credential->salt.data, credential->salt.size);
         credential->salt.data = salt;
+        server->basis = SASL_BY_CREDENTIAL;
+        server->stored_mechanism = server->mechanism;
     } else {
         make_decoy(server, users, name);
     }
@@ -93,12 +101,23 @@ static bool acts_as_another(struct string authorization, struct string name)
     return authorization.size > 0 && !string_equal(authorization, name);
 }
 
-/* The "password" would be that of a delegation token, which there are none of. */
-static bool asks_for_token(struct string extensions)
+/* Tokens have no stored credential. Their challenge is a decoy's, and the keys are derived once the proof arrives,
+ * whether the token exists or not. Returns the owner's name, or null. */
+static struct string derive_token_credential(struct sasl_server *server, const struct sasl_users *users)
 {
-    static const struct string token = {"tokenauth=true", 14};
+    const struct string id = server->first.name;
+    const struct string password = scram_base64(token_hmac(users->token_key, id, &server->arena), &server->arena);
+    const struct string owner = users->find_token_owner(users->context, id);
+    struct scram_credential *credential = &server->credential;
+    struct scram_key salted;
 
-    return extensions.size >= token.size && memmem(extensions.data, extensions.size, token.data, token.size) != NULL;
+    scram_salt_password(server->mechanism, bytes_of_string(password), credential->salt, credential->iterations,
+                        &salted);
+    scram_make_keys(server->mechanism, &salted, credential);
+    scram_cleanse(&salted, sizeof(salted));
+    server->known = owner.size > 0;
+    server->basis = SASL_BY_TOKEN;
+    return owner;
 }
 
 static enum sasl_result handle_first(struct sasl_server *server, const struct sasl_users *users, struct string message,
@@ -108,10 +127,14 @@ static enum sasl_result handle_first(struct sasl_server *server, const struct sa
     struct scram_challenge challenge;
 
     if (scram_read_first(message, &server->arena, first) != STATUS_OK ||
-        acts_as_another(first->authorization, first->name) || asks_for_token(first->extensions)) {
+        acts_as_another(first->authorization, first->name) || (first->token && users->token_key.size == 0)) {
         return refuse(server, NULL);
     }
-    find_credential(server, users, first->name);
+    if (first->token) {
+        make_decoy(server, users, first->name);
+    } else {
+        find_credential(server, users, first->name);
+    }
     server->nonce = arena_format(&server->arena, "%.*s%.*s", STRING_ARGS(first->nonce),
                                  STRING_ARGS(scram_make_nonce(users->secret, server->number, &server->arena)));
     challenge = (struct scram_challenge){
@@ -134,12 +157,14 @@ static bool nonce_matches(const struct sasl_server *server, struct string nonce)
     return string_equal(nonce, server->nonce);
 }
 
-static enum sasl_result handle_final(struct sasl_server *server, struct string message, struct bytes *answer)
+static enum sasl_result handle_final(struct sasl_server *server, const struct sasl_users *users, struct string message,
+                                     struct bytes *answer)
 {
     const enum sasl_mechanism mechanism = server->mechanism;
     const struct string header =
         scram_write_bytes('c', bytes_of_string(server->first.header), &server->arena);
     const struct bytes server_key = bytes_of(server->credential.server_key.data, scram_key_size(mechanism));
+    struct string user = server->first.name;
     struct scram_final final;
     struct scram_key signature;
     struct string text;
@@ -148,6 +173,9 @@ static enum sasl_result handle_final(struct sasl_server *server, struct string m
         !string_equal(final.binding, (struct string){header.data + 2, header.size - 2})) {
         return refuse(server, NULL);
     }
+    if (server->first.token) {
+        user = derive_token_credential(server, users);
+    }
     text = scram_signed_text(server->first.bare, server->challenge, final.without_proof, &server->arena);
     if (!scram_check(mechanism, &server->credential, text, final.proof) || !server->known) {
         return refuse(server, NULL);
@@ -155,7 +183,7 @@ static enum sasl_result handle_final(struct sasl_server *server, struct string m
     scram_hmac(mechanism, server_key, bytes_of_string(text), &signature);
     *answer = bytes_of_string(
         scram_write_bytes('v', bytes_of(signature.data, scram_key_size(mechanism)), &server->arena));
-    server->user = server->first.name;
+    server->user = arena_copy_string(&server->arena, user);
     return SASL_DONE;
 }
 
@@ -176,6 +204,8 @@ static bool check_stored(struct sasl_server *server, const struct sasl_users *us
     if (!known) {
         make_decoy(server, users, name);
     }
+    server->basis = SASL_BY_CREDENTIAL;
+    server->stored_mechanism = mechanism;
     scram_salt_password(mechanism, bytes_of_string(password), credential->salt, credential->iterations, &salted);
     scram_make_keys(mechanism, &salted, &made);
     scram_cleanse(&salted, sizeof(salted));
@@ -257,6 +287,11 @@ static enum sasl_result step_plain(struct sasl_server *server, const struct sasl
     return SASL_DONE;
 }
 
+bool sasl_server_will_hash(const struct sasl_server *server)
+{
+    return server->mechanism == SASL_PLAIN || (server->challenged && server->first.token);
+}
+
 enum sasl_result sasl_server_step(struct sasl_server *server, const struct sasl_users *users, struct bytes message,
                                   struct bytes *answer)
 {
@@ -276,5 +311,5 @@ enum sasl_result sasl_server_step(struct sasl_server *server, const struct sasl_
         scram_cleanse((char *)(uintptr_t)text.data, text.size);
         return result;
     }
-    return server->challenged ? handle_final(server, text, answer) : handle_first(server, users, text, answer);
+    return server->challenged ? handle_final(server, users, text, answer) : handle_first(server, users, text, answer);
 }

@@ -72,6 +72,7 @@ void api_find_problems(const struct machine *machine, struct problems *problems)
 
 void api_fetch(struct rpc_request *request);
 void api_api_versions(struct rpc_request *request);
+void api_change_delegation_token(struct rpc_request *request);
 void api_describe_configs(struct rpc_request *request);
 void api_describe_quorum(struct rpc_request *request);
 void api_fetch_snapshot(struct rpc_request *request);
@@ -84,6 +85,8 @@ void api_describe_topic_partitions(struct rpc_request *request);
 /* For the rows of write_table.c. */
 void api_decide_heartbeat(const struct decision *decision, struct rpc_request *request);
 void api_decide_registration(const struct decision *decision, struct rpc_request *request);
+void api_decide_token(const struct decision *decision, struct rpc_request *request);
+size_t api_token_decision_size(const struct rpc_request *request);
 void api_registered(struct machine *machine, struct rpc_request *request, int64_t offset);
 
 /* Of CLUSTER_METADATA_TOPIC. */

@@ -8,6 +8,7 @@
 #include "common/rpc/server/envelope.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
+#include "common/rpc/server/token_requests.h"
 
 const struct uuid metadata_topic_id = {{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
 
@@ -31,6 +32,14 @@ static const struct rpc_route routes[] = {
     {API_ALTER_CONFIGS, 0, 2, api_write_handle, rpc_per_resource, rpc_fail_alter_configs},
     {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody, NULL},
     {API_CREATE_PARTITIONS, 0, 3, api_write_handle, rpc_per_resource, rpc_fail_create_partitions},
+    {API_CREATE_DELEGATION_TOKEN, 1, 3, api_change_delegation_token, rpc_per_resource,
+     rpc_fail_create_delegation_token},
+    {API_RENEW_DELEGATION_TOKEN, 1, 2, api_change_delegation_token, rpc_for_clients,
+     rpc_fail_renew_delegation_token},
+    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, api_change_delegation_token, rpc_for_clients,
+     rpc_fail_expire_delegation_token},
+    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, rpc_handle_describe_delegation_token, rpc_per_resource,
+     rpc_fail_describe_delegation_token},
     {API_ELECT_LEADERS, 0, 2, api_write_handle, rpc_cluster_alter, rpc_fail_elect_leaders},
     {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, api_write_handle, rpc_per_resource, rpc_fail_incremental_alter_configs},
     {API_ALTER_PARTITION_REASSIGNMENTS, 0, 1, api_write_handle, rpc_cluster_alter,

@@ -22,6 +22,7 @@
 #include "common/config/config.h"
 #include "common/metadata/image.h"
 #include "common/metadata/records.h"
+#include "common/sasl/scram.h"
 #include "controller/machine/forwarder.h"
 #include "controller/machine/metadata_log.h"
 #include "controller/machine/observers.h"
@@ -63,6 +64,7 @@ struct machine_options {
     size_t log_bytes_max;        /* batches kept in memory for nodes */
     uint32_t forward_timeout_ms; /* for an answer of the active controller */
     size_t forwarded_max;        /* requests that wait for the connection to it */
+    uint8_t secret[SASL_SECRET_SIZE]; /* random bytes of this process */
 };
 
 struct machine_handler {
@@ -118,6 +120,7 @@ struct machine {
     struct machine_upkeep {
         struct env_hook hook;
         struct env_timer timer;
+        struct env_timer token_timer; /* runs between removals of expired tokens, while there are tokens */
         struct machine_write write;
         bool writing; /* `write` is in flight */
     } upkeep;

@@ -1,11 +1,15 @@
 /* Changes that follow from the metadata itself and that no request asks for: the cluster's values of the settings that
- * nodes report, and the growth of internal topics. The active controller checks after every change, so what is left
- * to do is always read from the image, also by its successor. */
+ * nodes report, the growth of internal topics, the secret for SCRAM salts, and the removal of expired delegation
+ * tokens. The active controller checks after every change, so what is left to do is always read from the image, also
+ * by its successor. */
 #include "controller/machine/machine.h"
 
+#include "common/metadata/tokens.h"
 #include "common/trace/trace.h"
 #include "controller/state/internal_growth.h"
 #include "controller/state/node_settings.h"
+#include "controller/state/token_table.h"
+#include "controller/state/user_table.h"
 
 /* The retry interval after an entry could not be committed, and while the controller cannot make decisions. */
 #define RETRY_NS (100 * NS_PER_MS)
@@ -22,6 +26,17 @@ static void written(struct machine_write *write, enum status status)
         upkeep_schedule(machine);
     } else {
         env_timer_start(machine->env, &machine->upkeep.timer, RETRY_NS);
+    }
+}
+
+/* Scans the tokens once per interval, and not after every change. */
+static void remove_expired_tokens(struct machine *machine, const struct decision *decision)
+{
+    if (image_token_count(decision->image) > 0 && !env_timer_active(&machine->upkeep.token_timer)) {
+        const int64_t interval_ms = config_int64(decision->config, "delegation.token.expiry.check.interval.ms");
+
+        token_table_remove_expired(decision);
+        env_timer_start(machine->env, &machine->upkeep.token_timer, (uint64_t)interval_ms * NS_PER_MS);
     }
 }
 
@@ -49,6 +64,8 @@ static void run(void *context)
             trace_info("internal_topics_strengthened", T_UINT("changes", records.count));
         }
     }
+    user_table_make_salt_secret(&decision, machine->options.secret);
+    remove_expired_tokens(machine, &decision);
     if (records.count > 0) {
         machine->upkeep.writing = true;
         machine->upkeep.write = (struct machine_write){.done = written};
@@ -61,6 +78,7 @@ void upkeep_init(struct machine *machine)
 {
     env_hook_init(&machine->upkeep.hook, run, machine);
     env_timer_init(&machine->upkeep.timer, run, machine);
+    env_timer_init(&machine->upkeep.token_timer, run, machine);
 }
 
 void upkeep_schedule(struct machine *machine)
@@ -72,4 +90,5 @@ void upkeep_stop(struct machine *machine)
 {
     env_hook_cancel(&machine->upkeep.hook);
     env_timer_stop(machine->env, &machine->upkeep.timer);
+    env_timer_stop(machine->env, &machine->upkeep.token_timer);
 }

@@ -1,9 +1,11 @@
 /* See user_table.h. */
 #include "controller/state/user_table.h"
 
-#include "common/sasl/scram.h"
+#include "common/env/security.h"
+#include "common/metadata/logins.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/repeats.h"
+#include "controller/state/token_table.h"
 
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/describe_user_scram_credentials.h"
@@ -144,6 +146,35 @@ static void add_record(const struct decision *decision, const struct change *cha
     record->server_key = bytes_of(credential->server_key.data, change->wanted->salted_password.size);
 }
 
+/* Whether the user of an accepted change has a credential for this mechanism afterwards. */
+static bool keeps_credential(const struct alteration *alteration, const struct change *change, int8_t mechanism)
+{
+    for (size_t i = 0; i < alteration->count; i++) {
+        const struct change *other = &alteration->changes[i];
+
+        if (other->result == change->result && other->mechanism == mechanism) {
+            return other->wanted != NULL;
+        }
+    }
+    return image_credential(alteration->decision->image, change->name, mechanism) != NULL;
+}
+
+static void remove_tokens_of_deleted_users(const struct alteration *alteration)
+{
+    struct string *names = arena_need(alteration->decision->arena, alteration->count, sizeof(*names));
+    size_t count = 0;
+
+    for (size_t i = 0; i < alteration->count; i++) {
+        const struct change *change = &alteration->changes[i];
+
+        if (change->result->error_code == ERROR_NONE && !keeps_credential(alteration, change, SASL_SCRAM_SHA_256) &&
+            !keeps_credential(alteration, change, SASL_SCRAM_SHA_512)) {
+            names[count++] = change->name;
+        }
+    }
+    token_table_remove_users(alteration->decision, names, count);
+}
+
 /* Rejects an oversized request with a single result that stands for all users. */
 static void refuse_all(const struct decision *decision, struct alter_user_scram_credentials_response *response)
 {
@@ -178,6 +209,7 @@ void user_table_alter(const struct decision *decision, const struct alter_user_s
             add_record(decision, &alteration.changes[i]);
         }
     }
+    remove_tokens_of_deleted_users(&alteration);
 }
 
 static struct describe_user_scram_credentials_response_results *
@@ -276,4 +308,33 @@ void user_table_describe(const struct image *image, struct arena *arena,
             describe_one(image, arena, request->users[i].name, repeats[i] == REPEAT_FIRST, response);
         }
     }
+}
+
+static bool uses_sasl(const struct image *image)
+{
+    bool uses = image_credential_count(image) > 0;
+
+    for (size_t i = 0; i < image_broker_count(image) && !uses; i++) {
+        const struct broker_image *broker = image_broker_at(image, i);
+
+        for (int32_t j = 0; j < broker->endpoint_count; j++) {
+            uses = uses || security_needs_sasl((enum security_protocol)broker->endpoints[j].security_protocol);
+        }
+    }
+    return uses;
+}
+
+void user_table_make_salt_secret(const struct decision *decision, const uint8_t random[SASL_SECRET_SIZE])
+{
+    struct scram_key key;
+    struct string text;
+
+    if (image_salt_secret(decision->image) != NULL || !uses_sasl(decision->image)) {
+        return;
+    }
+    /* The decision's seed is no source: clients see topic ids that are made from the same sequence. */
+    scram_hmac(SASL_SCRAM_SHA_256, bytes_of(random, SASL_SECRET_SIZE), bytes_of_string(SALT_SECRET_KEY), &key);
+    text = scram_base64(bytes_of(key.data, SASL_SECRET_SIZE), decision->arena);
+    text.size = SASL_SECRET_SIZE;
+    decision_set_config(decision, SALT_SECRET_TYPE, SALT_SECRET_RESOURCE, SALT_SECRET_KEY, text);
 }

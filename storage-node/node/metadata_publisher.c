@@ -11,6 +11,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
+#include "common/rpc/server/login_session.h"
 #include "common/trace/trace.h"
 #include "storage-node/cluster/directory_assignments.h"
 #include "storage-node/cluster/reconcile.h"
@@ -174,6 +175,7 @@ static void shard_go_on(struct env_step *step)
         image_unref(shard->image);
         shard->image = image_ref(publication->image);
         shard_components_on_image(shard);
+        rpc_login_sessions_review(shard->server);
     }
     broadcast_done(shard, share->broadcast);
 }

@@ -14,6 +14,7 @@
 #include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/node_config.h"
+#include "common/config/token_keys.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "common/security/credentials.h"
 #include "common/security/keystore.h"
@@ -395,6 +396,7 @@ static struct rpc_server *node_create_server(struct node *node, struct shard *sh
         .image = shard_image,
         .acls = members_acl_settings(config),
         .audit = node->audit,
+        .token_key = config_token_key(config),
         .member_client_id = LAG_CLIENT_ID,
         .quotas = node->gate.quotas,
         .throttles_traffic = true,

@@ -5,6 +5,7 @@
 #include "common/rpc/server/envelope.h"
 #include "common/rpc/server/error_response.h"
 #include "common/rpc/server/server_authenticator.h"
+#include "common/rpc/server/token_requests.h"
 #include "storage-node/server/admin/admin_handlers.h"
 #include "storage-node/server/fetch/fetch_handlers.h"
 #include "storage-node/server/group/group_handlers.h"
@@ -53,10 +54,14 @@ static const struct rpc_route ROUTES[] = {
     {API_DESCRIBE_LOG_DIRS, 1, 5, handle_describe_log_dirs, rpc_cluster_describe, fail_describe_log_dirs},
     {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody, NULL},
     {API_CREATE_PARTITIONS, 0, 3, handle_forward, forwarded_access, rpc_fail_create_partitions},
-    {API_CREATE_DELEGATION_TOKEN, 1, 3, handle_create_delegation_token, rpc_for_clients, NULL},
-    {API_RENEW_DELEGATION_TOKEN, 1, 2, handle_renew_delegation_token, rpc_for_clients, NULL},
-    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, handle_expire_delegation_token, rpc_for_clients, NULL},
-    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, handle_describe_delegation_token, rpc_for_clients, NULL},
+    {API_CREATE_DELEGATION_TOKEN, 1, 3, handle_change_delegation_token, rpc_per_resource,
+     rpc_fail_create_delegation_token},
+    {API_RENEW_DELEGATION_TOKEN, 1, 2, handle_change_delegation_token, rpc_for_clients,
+     rpc_fail_renew_delegation_token},
+    {API_EXPIRE_DELEGATION_TOKEN, 1, 2, handle_change_delegation_token, rpc_for_clients,
+     rpc_fail_expire_delegation_token},
+    {API_DESCRIBE_DELEGATION_TOKEN, 1, 3, rpc_handle_describe_delegation_token, rpc_per_resource,
+     rpc_fail_describe_delegation_token},
     {API_DELETE_GROUPS, 0, 3, handle_delete_groups, rpc_per_resource, NULL},
     {API_ELECT_LEADERS, 0, 2, handle_forward, forwarded_access, rpc_fail_elect_leaders},
     {API_INCREMENTAL_ALTER_CONFIGS, 0, 1, handle_incremental_alter_configs, forwarded_access,

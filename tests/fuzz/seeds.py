@@ -247,6 +247,8 @@ TEXTS = {
     'sasl': [b'\0\0\x07\0al\0abc', b'\1\0\x0bn,,n=al,r=x\0\x0fc=biws,r=x,p=AA', b'\2\0\x12n,a=al,n=a=2C,r=x',
              b'\3org.apache.kafka.common.security.plain.PlainLoginModule required username="a" user_b="\\101";',
              b'\3org.apache.kafka.common.security.scram.ScramLoginModule optional password=c;',
+             b'\1\0\x1an,,n=al,r=x,tokenauth=true\0\x0fc=biws,r=x,p=AA',
+             b'\5\1\0\2al,a=b,tokenauth=true', b'\5\2\0\2id,tokenauth=TRUE', b'\5\0\0\2id,tokenauth=false',
              b'\4\0\x13xy,s=c2FsdA==,i=4096v=AAAA'],
     'properties': [b'\0# comment\nkey=value\nother : va\\\n  lue\nu=\\u0041\\t\\\\\n', b'\x81' + NODE,
                    b'\1' + CONTROLLER,

@@ -66,6 +66,12 @@ static inline uint32_t rpc_listener_place(uint32_t listener)
     return listener < RPC_LISTENERS ? listener : RPC_LISTENERS - 1;
 }
 
+/* A listener's member user with the cluster's salt; see login_session.c. */
+struct rpc_salted_member {
+    const struct sasl_member *source; /* NULL: not made yet */
+    struct sasl_member member;
+};
+
 struct rpc_server {
     struct env *env;
     struct rpc_server_options options;
@@ -96,6 +102,8 @@ struct rpc_server {
     uint64_t works_turn;          /* of the one that came last */
     struct rpc_request *working[RPC_WORKERS]; /* the one that has it; NULL: none */
     uint32_t large_count;         /* large requests that were begun and have not gone */
+    struct rpc_salted_member members[RPC_LISTENERS]; /* belongs to the worker RPC_WORKER_PROVES */
+    int64_t revocation_mark;      /* of the image that login sessions were last checked against */
     void (*stopped)(void *context);
     void *stopped_context;
     bool stopping;
@@ -120,6 +128,8 @@ struct rpc_connection {
     struct string principal;  /* who it is; null: nobody that is known. Stays what it is, in memory of its own */
     enum caller_role role;    /* of `principal` */
     bool by_token;            /* `principal` has authenticated with a delegation token */
+    bool by_credential;       /* ... with a SCRAM credential in the metadata */
+    struct rpc_login_session *login_session; /* NULL: nothing in the metadata ends the session */
     struct rpc_rights *rights; /* of `principal`, as of its last request; NULL: none yet, or unrestricted */
     char address[IP_ADDRESS_TEXT_MAX]; /* the peer's, without port; never changes, so any thread may read it */
     uint32_t in_flight;

@@ -18,6 +18,7 @@
 #define TAG_MEMBER 10000
 #define TAG_RESTRICTED 10001
 #define TAG_CLIENT_ID 10002
+#define TAG_CREDENTIAL 10003
 #define FRAME_SIZE_BYTES 4
 
 /* The values of TAG_MEMBER. */
@@ -29,6 +30,7 @@ struct sender {
     struct string client_id;
     uint8_t verdict;
     bool by_token;
+    bool by_credential;
     bool restricted;
 };
 
@@ -49,7 +51,7 @@ static void write_principal(struct writer *writer, const struct rpc_request *sen
     write_string(writer, PRINCIPAL_TYPE, true);
     write_string(writer, name, true);
     write_bool(writer, sender->by_token);
-    write_uvarint(writer, rpc_is_restricted(sender) ? 3 : 2);
+    write_uvarint(writer, (rpc_is_restricted(sender) ? 3U : 2U) + (sender->by_credential ? 1U : 0U));
     write_tag(writer, TAG_MEMBER, sender->role == CALLER_MEMBER ? (int8_t)VERDICT_MEMBER : unproved);
     if (rpc_is_restricted(sender)) {
         write_tag(writer, TAG_RESTRICTED, 1);
@@ -57,6 +59,9 @@ static void write_principal(struct writer *writer, const struct rpc_request *sen
     write_uvarint(writer, TAG_CLIENT_ID);
     write_uvarint(writer, (uint32_t)client_id.size);
     buffer_append(&writer->buffer, client_id.data, client_id.size);
+    if (sender->by_credential) {
+        write_tag(writer, TAG_CREDENTIAL, 1);
+    }
 }
 
 /* False if `data` is no principal of type User. */
@@ -83,6 +88,7 @@ static bool read_principal(struct bytes data, struct sender *sender)
             sender->client_id = value.size > 0 ? (struct string){(const char *)value.data, value.size} : STRING("");
         }
         sender->restricted = sender->restricted || tag == TAG_RESTRICTED;
+        sender->by_credential = sender->by_credential || tag == TAG_CREDENTIAL;
     }
     return known && reader_ok(&reader) && sender->name.size > 0;
 }
@@ -140,6 +146,7 @@ bool rpc_envelope_open(struct rpc_request *request, struct reader *reader)
     request->address = format_address(envelope.client_host_address, principal + request->principal.size);
     request->by_token = sender.by_token;
     request->envelope_client_id = sender.client_id;
+    request->by_credential = sender.by_credential;
     request->restricted_by_forwarder = sender.restricted;
     request->role = role_of_sender(request, &sender);
     reader_init(reader, envelope.request_data, reader->arena);

@@ -48,6 +48,7 @@ struct rpc_request *rpc_request_acquire(struct rpc_connection *connection)
     request->role = connection->role;
     request->address = string_of(connection->address);
     request->by_token = connection->by_token;
+    request->by_credential = connection->by_credential;
     request->received_ns = env_now_ns(server->env);
     return request;
 }

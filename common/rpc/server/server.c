@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/connection.h"
+#include "common/rpc/server/login_session.h"
 #include "common/trace/trace.h"
 
 /* How often idle connections are looked for, as a part of the allowed idle time. */
@@ -560,6 +561,7 @@ void rpc_connection_reap(struct rpc_connection *connection)
     rpc_place_leave(connection->place, server->env);
     memory_free((void *)(uintptr_t)connection->principal.data);
     memory_free((void *)(uintptr_t)connection->usage.client_id.data);
+    rpc_login_session_end(connection);
     rpc_authenticator_destroy(connection->login);
     rpc_rights_unref(connection->rights);
     server->stats.by_listener[rpc_listener_place(connection->listener)]--;

@@ -60,8 +60,9 @@ struct rpc_request {
     enum caller_role role;   /* of `principal` */
     struct string address;   /* the sender's, without port (common/acl/ip_address.h); empty if it is not known */
     bool by_token;           /* the sender has authenticated with a delegation token */
+    bool by_credential;      /* the sender has authenticated with a SCRAM credential in the metadata */
     struct rpc_rights *rights; /* of the sender, see authorizer.h; NULL: unrestricted */
-    bool enveloped;          /* a member forwarded it: the five fields above are its sender's, the rest the member's */
+    bool enveloped;          /* a member forwarded it: the six fields above are its sender's, the rest the member's */
     uint32_t named;          /* topics, partitions, settings... that the request names, together */
     /* Called once when nothing of the response is needed any more: the answer's last byte has been taken by the system,
      * or the connection is gone, or the answer is encoded and has no records. The place to release files that the
@@ -188,6 +189,7 @@ struct rpc_server_options {
     const struct sasl_rules *const *logins;
     const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */
     struct acl_settings acls;                    /* if they are enabled, `image` is needed */
+    struct string token_key;                     /* borrowed; empty: delegation tokens are disabled */
     /* Whether `image` has caught up since the start, so that its ACLs may be used. NULL: always. */
     bool (*has_caught_up)(void *service);
     struct audit_log *audit;                     /* borrowed; NULL: none */

@@ -6,6 +6,7 @@
 #include "common/metadata/image.h"
 #include "common/rpc/server/audit.h"
 #include "common/rpc/server/connection.h"
+#include "common/rpc/server/login_session.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 
@@ -245,6 +246,7 @@ static void succeed(struct rpc_request *request)
                                                   STRING_ARGS(request->principal), STRING_ARGS(principal)));
         return;
     }
+    rpc_login_session_begin(request, &login->exchange);
     rpc_audit_login(request, sasl_mechanism_name(login->mechanism));
     end_exchange(login);
     login->state = LOGIN_DONE;
@@ -260,7 +262,8 @@ static void stepped(struct rpc_request *request)
     struct rpc_authenticator *login = login_of(request);
     struct sasl_authenticate_response *response = request->response;
 
-    if (login->result == SASL_REFUSED) {
+    if (login->result == SASL_REFUSED ||
+        (login->result == SASL_DONE && !rpc_login_is_current(request, &login->exchange))) {
         const char *why = login->exchange.why;
         const char *phase = login->reauthenticating ? "re-authentication" : "authentication";
 
@@ -286,12 +289,13 @@ static void step(struct rpc_request *request)
 {
     struct rpc_authenticator *login = request->aside;
     const struct sasl_authenticate_request *body = request->body;
-    const struct sasl_users users = {.find = find_credential,
-                                     .context = login->image,
-                                     .plain = login->rules->plain,
-                                     .member = login->rules->member,
-                                     .secret = login->rules->secret};
+    struct sasl_users users = {.find = find_credential,
+                               .context = login->image,
+                               .plain = login->rules->plain,
+                               .member = login->rules->member,
+                               .secret = login->rules->secret};
 
+    rpc_login_complete_users(request, &users);
     login->result = sasl_server_step(&login->exchange, &users, body->auth_bytes, &login->message);
     rpc_request_run_on(request, request->env, stepped);
 }
@@ -314,6 +318,6 @@ void rpc_handle_sasl_authenticate(struct rpc_request *request)
     image_unref(login->image);
     login->image = image_ref(request->connection->server->options.image(request->service));
     request->aside = login;
-    request->login = login->mechanism == SASL_PLAIN ? RPC_LOGIN_HASHES : RPC_LOGIN_PROVES;
+    request->login = sasl_server_will_hash(&login->exchange) ? RPC_LOGIN_HASHES : RPC_LOGIN_PROVES;
     rpc_request_run_aside(request, step);
 }

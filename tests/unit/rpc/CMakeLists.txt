@@ -6,6 +6,7 @@ millrace_test(test_rpc_server SOURCES ${world} server_fixture.c test_server.c te
                                       test_server_share.c test_server_storm.c
               LINK rpc)
 millrace_test(test_rpc_login SOURCES ${world} test_authenticator.c LINK rpc)
+millrace_test(test_rpc_login_session SOURCES ${world} ../fixtures/images.c test_login_session.c LINK rpc)
 millrace_test(test_rpc_access SOURCES ${world} test_access.c LINK rpc)
 millrace_test(test_rpc_quotas SOURCES ${world} test_quotas.c LINK rpc)
 millrace_test(test_rpc_block SOURCES test_receive_block.c LINK rpc)

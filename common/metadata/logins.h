@@ -1,0 +1,23 @@
+/* What SASL authentication and its sessions need from an image, beside credentials and tokens themselves. */
+#ifndef METADATA_LOGINS_H
+#define METADATA_LOGINS_H
+
+#include "common/metadata/image.h"
+
+/* The cluster's secret for the salts that servers make up (common/sasl/server.h) is stored as a config of a broker
+ * logger. Every metadata.version can replay that, and no request reads or writes configs of this type. */
+#define SALT_SECRET_TYPE CONFIG_BROKER_LOGGER
+#define SALT_SECRET_RESOURCE STRING("")
+#define SALT_SECRET_KEY STRING("scram.salt.secret")
+
+/* SASL_SECRET_SIZE bytes, borrowed from the image; NULL if the cluster has none yet. */
+const uint8_t *image_salt_secret(const struct image *image);
+
+/* Differs between two images of one log if a credential or a token was removed, or a token's life shortened, between
+ * them. It also changes when a snapshot is loaded. */
+int64_t image_revocation_mark(const struct image *image);
+/* Whether the user has a credential for this mechanism that was not created after `offset`. A new password does not
+ * count as a creation, and neither does anything that the image knows from a snapshot only. */
+bool image_credential_exists_since(const struct image *image, struct string user, int8_t mechanism, int64_t offset);
+
+#endif
