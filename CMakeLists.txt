@@ -43,6 +43,7 @@ pkg_check_modules(CRYPTO REQUIRED libcrypto)
 pkg_check_modules(MICROHTTPD REQUIRED libmicrohttpd)
 pkg_check_modules(RE2 REQUIRED re2)
 find_path(RAPIDJSON_INCLUDE_DIR rapidjson/reader.h REQUIRED)
+find_path(CURL_INCLUDE_DIR curl/curl.h REQUIRED) # the library is loaded at run time: common/runtime/download.c
 find_library(ISAL_LIBRARY isal REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
 find_library(RAFT_LIBRARY libraft.a REQUIRED)
@@ -141,7 +142,7 @@ enable_testing()
 foreach(folder
         common/base common/acl common/balance common/batch common/env common/json common/metrics common/pattern
         common/sasl common/trace common/audit common/tls common/wire common/metadata common/config common/rpc
-        common/runtime common/security common/http
+        common/runtime common/oauth common/security common/http
         controller/quorum controller/state controller/machine controller/api controller
         storage-node/log storage-node/log_dirs storage-node/peer storage-node/replica storage-node/cluster
         storage-node/fetcher storage-node/coordinator/runtime storage-node/coordinator/group/base

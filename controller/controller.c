@@ -304,6 +304,9 @@ enum status controller_create(struct env *env, const struct controller_options *
     }
     controller->logins = credentials_create(options->config, options->secret);
     if (status == STATUS_OK) {
+        status = credentials_start(controller->logins, env, options->download, problem);
+    }
+    if (status == STATUS_OK) {
         status = identity_settle(env, options->directory, options->id, options->voter_count == 1, &cluster_id, problem);
     }
     if (status == STATUS_OK) {
@@ -430,6 +433,7 @@ void controller_stop(struct controller *controller, void (*done)(void *context),
     ASSERT(!controller->stopping);
     controller->stopping = true;
     keystore_stop(controller->security);
+    credentials_stop(controller->logins);
     controller->stopped = done;
     controller->stopped_context = context;
     if (controller->machine->active && controller->options.voter_count > 1) {
@@ -460,6 +464,7 @@ void controller_destroy(struct controller *controller)
 void controller_reload(struct controller *controller)
 {
     keystore_reload(controller->security);
+    credentials_reload(controller->logins);
 }
 
 /* Queries. */

@@ -13,6 +13,7 @@
 #define CONTROLLER_CONTROLLER_H
 
 #include "common/config/config.h"
+#include "common/env/download.h"
 #include "common/metadata/image.h"
 #include "common/sasl/scram.h"
 #include "controller/quorum/quorum.h"
@@ -57,6 +58,7 @@ struct controller_options {
     uint32_t connections_per_address_max; /* UINT32_MAX: any number */
     struct listener_options sockets;
     uint8_t secret[SASL_SECRET_SIZE]; /* random bytes that nobody else knows: what logins are proved with */
+    download_function download; /* for key sets at HTTP URLs; NULL: none may be configured */
     /* The controller cannot go on: its process must end at once, without answering anything more. `what` is a
      * sentence. */
     void (*fatal)(void *context, const char *what, enum status why);

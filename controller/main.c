@@ -2,6 +2,7 @@
 #include "common/base/buffer.h"
 #include "common/base/version.h"
 #include "common/config/controller_config.h"
+#include "common/runtime/download.h"
 #include "common/runtime/runtime.h"
 #include "common/runtime/service.h"
 #include "common/trace/trace.h"
@@ -103,6 +104,7 @@ static int serve(struct program *program, struct controller_options *options, st
     enum status status;
 
     runtime_fill_random(options->secret, sizeof(options->secret));
+    options->download = runtime_download;
     options->fatal = on_fatal;
     if (descriptors < DESCRIPTORS_MIN) {
         return complain("the open file limit is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);

@@ -1,6 +1,7 @@
 /* See identity.h. */
 #include "cli/client/identity.h"
 
+#include "cli/client/bearer_token.h"
 #include "cli/client/cli.h"
 #include "cli/client/credentials.h"
 #include "common/base/memory.h"
@@ -11,16 +12,17 @@
 
 #define ARENA_MAX ((size_t)1024 * 1024)
 
-static bool take_mechanism(const struct property_options *given, bool plain, enum sasl_mechanism *mechanism)
+static bool take_mechanism(const struct property_options *given, const struct jaas *jaas,
+                           enum sasl_mechanism *mechanism)
 {
     const char *name = property_options_get(given, "sasl.mechanism");
 
     name = name != NULL ? name : property_options_get(given, "sasl.mechanisms");
-    *mechanism = plain ? SASL_PLAIN : SASL_SCRAM_SHA_512;
+    *mechanism = jaas->bearer ? SASL_OAUTHBEARER : jaas->scram ? SASL_SCRAM_SHA_512 : SASL_PLAIN;
     if (name == NULL || sasl_mechanism_find(string_of(name), mechanism)) {
         return true;
     }
-    cli_error("sasl.mechanism: \"%s\" is not PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512", name);
+    cli_error("sasl.mechanism: \"%s\" is not PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER", name);
     return false;
 }
 
@@ -49,8 +51,11 @@ static bool take_user(const struct property_options *given, struct identity *ide
     struct jaas jaas;
 
     if (!take_jaas(given, &identity->arena, &jaas) ||
-        !take_mechanism(given, !jaas.scram, &identity->sasl.mechanism)) {
+        !take_mechanism(given, &jaas, &identity->sasl.mechanism)) {
         return false;
+    }
+    if (identity->sasl.mechanism == SASL_OAUTHBEARER) {
+        return bearer_token_take(given, &identity->sasl);
     }
     identity->sasl.name = name != NULL ? string_of(name) : jaas.username;
     identity->sasl.password = password != NULL ? string_of(password) : jaas.password;
@@ -97,7 +102,8 @@ void identity_destroy(struct identity *identity)
 
 void identity_check_file(const char *path, struct string text)
 {
-    static const char *const secrets[] = {"sasl.password", "sasl.jaas.config", "ssl.key.password"};
+    static const char *const secrets[] = {"sasl.password", "sasl.jaas.config", "ssl.key.password",
+                                          "sasl.oauthbearer.token="};
     struct stat about;
 
     for (size_t i = 0; i < ARRAY_COUNT(secrets); i++) {

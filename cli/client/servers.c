@@ -93,6 +93,7 @@ static void take_credentials(struct cli *cli, struct string lines)
         "security.protocol", "ssl.truststore.location", "ssl.ca.location", "ssl.keystore.location",
         "ssl.certificate.location", "ssl.key.location", "ssl.key.password", "ssl.endpoint.identification.algorithm",
         "sasl.mechanism", "sasl.username", "sasl.password", "sasl.jaas.config",
+        "sasl.oauthbearer.token", "sasl.oauthbearer.token.endpoint.url",
     };
 
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {

@@ -403,7 +403,9 @@ static void complain_unreachable(struct session *session, const char *kind, cons
         const enum status why = server_find(session, &list->items[i])->why;
 
         if (why == STATUS_LOGIN_REFUSED || why == STATUS_LOGIN_UNKNOWN) {
-            cli_hint("check sasl.username, sasl.password and sasl.mechanism");
+            cli_hint(session->identity != NULL && session->identity->sasl.mechanism == SASL_OAUTHBEARER
+                         ? "check the bearer token and sasl.mechanism; the server logs why it refuses a token"
+                         : "check sasl.username, sasl.password and sasl.mechanism");
             return;
         }
     }

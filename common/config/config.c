@@ -297,6 +297,17 @@ const struct config_entry *config_of_listener(const struct config *config, struc
     return entry;
 }
 
+/* Kafka lets the mechanism's name precede its keys: listener.name.NAME.oauthbearer.sasl.oauthbearer.expected.issuer. */
+static struct string without_mechanism(const struct config *config, struct string key)
+{
+    const struct string prefix = STRING("oauthbearer.sasl.");
+    const size_t size = strlen("oauthbearer.");
+
+    return key.size > prefix.size && memcmp(key.data, prefix.data, prefix.size) == 0 && config_find(config, key) == NULL
+               ? (struct string){key.data + size, key.size - size}
+               : key;
+}
+
 /* "listener.name.NAME.KEY"; a listener's name has no dot. */
 static enum status config_set_of_listener(struct config *config, struct string name, struct string text,
                                           const struct origin *origin, struct config_problem *problem)
@@ -304,7 +315,8 @@ static enum status config_set_of_listener(struct config *config, struct string n
     const struct string rest = {name.data + strlen(LISTENER_PREFIX), name.size - strlen(LISTENER_PREFIX)};
     const char *dot = memchr(rest.data, '.', rest.size);
     const struct string listener = {rest.data, dot != NULL ? (size_t)(dot - rest.data) : 0};
-    const struct string key = dot != NULL ? (struct string){dot + 1, rest.size - listener.size - 1} : STRING_NULL;
+    const struct string key =
+        dot != NULL ? without_mechanism(config, (struct string){dot + 1, rest.size - listener.size - 1}) : STRING_NULL;
     const struct config_entry *entry = listener.size > 0 ? config_find(config, key) : NULL;
     struct listener_setting *setting;
     struct config_value value;

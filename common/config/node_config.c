@@ -223,7 +223,8 @@ const struct config_schema *node_config_schema(void)
 {
     static const struct config_schema schema = {
         .tables = {&server_identity_keys, &server_network_keys, &server_security_keys, &server_topic_keys,
-                   &server_monitoring_keys, &node_keys, &group_keys, &transaction_keys, &server_token_keys},
+                   &server_monitoring_keys, &node_keys, &group_keys, &transaction_keys, &server_token_keys,
+                   &server_oauth_keys},
         .other_role = &controller_keys,
         .foreign = server_foreign_keys,
         .harmless = server_harmless_settings,

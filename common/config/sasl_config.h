@@ -18,8 +18,9 @@ struct sasl_listener {
  * STATUS_INVALID, with `problem` set, if a JAAS text is malformed. */
 MUST_USE enum status sasl_config_read(const struct config *config, struct string listener, struct arena *arena,
                                       struct sasl_listener *login, struct config_problem *problem);
-/* For a schema's check: whether the JAAS text of every SASL listener can be read, and whether there is an identity for
- * the controllers if they require one. */
+/* For a schema's check: whether the JAAS text of every SASL listener can be read, whether the settings for
+ * OAUTHBEARER are complete where it is offered, and whether there is an identity for the controllers if they require
+ * one. */
 MUST_USE enum status sasl_config_check(const struct config *config, struct arena *arena,
                                        struct config_problem *problem);
 

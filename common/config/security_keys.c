@@ -10,6 +10,7 @@ static const char *const protocols[] = {"TLSv1.2", "TLSv1.3", "TLSv1.1", "TLSv1"
 static const char *const identifications[] = {"https", "", NULL};
 
 static const char *const mechanisms[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", NULL};
+static const char *const offered[] = {"PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", "OAUTHBEARER", NULL};
 
 static const char *const authorizers[] = {"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "", NULL};
 
@@ -52,7 +53,7 @@ static const struct config_definition rows[] = {
                 "name verification."),
 
     /* Kafka's default is GSSAPI, which is not here. */
-    CONFIG_LIST("sasl.enabled.mechanisms", LISTENER | ANY_CASE, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN", mechanisms, NULL,
+    CONFIG_LIST("sasl.enabled.mechanisms", LISTENER | ANY_CASE, "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN", offered, NULL,
                 "SASL mechanisms offered to clients. Without TLS, PLAIN is offered only if this key is set and lists "
                 "it."),
     CONFIG_PASSWORD("sasl.jaas.config", LISTENER,

@@ -10,6 +10,7 @@
 extern const struct config_table server_identity_keys;
 extern const struct config_table server_network_keys;
 extern const struct config_table server_security_keys;
+extern const struct config_table server_oauth_keys;
 extern const struct config_table server_topic_keys;
 extern const struct config_foreign_key server_foreign_keys[];
 extern const struct config_pair server_harmless_settings[];

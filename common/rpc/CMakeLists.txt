@@ -7,4 +7,4 @@ millrace_library(rpc
         server/login_session.c server/offload.c server/order.c server/quota_ledger.c server/quota_limit.c
         server/receive_block.c server/request.c server/request_counters.c server/server.c server/server_authenticator.c
         server/throttling.c server/token_requests.c
-    LINK audit topic_config metadata wire env metrics sasl tls trace base)
+    LINK oauth audit topic_config metadata wire env metrics sasl tls trace base)

@@ -1,4 +1,4 @@
-/* PLAIN and SCRAM, the calling side. */
+/* See client.h. */
 #include "common/sasl/client.h"
 
 #include "common/base/base64.h"
@@ -81,6 +81,29 @@ static enum status check_signature(struct sasl_client *client, struct string ans
     return STATUS_OK;
 }
 
+/* RFC 7628: an empty answer accepts the token. Any other is an error, which the client must acknowledge. */
+static enum status step_bearer(struct sasl_client *client, struct string answer, struct bytes *message)
+{
+    static const struct string before = {"n,,\1auth=Bearer ", 16};
+    struct string token;
+    char *text;
+
+    if (client->sent++ > 0) {
+        *message = answer.size > 0 ? bytes_of("\1", 1) : BYTES_NULL;
+        return client->sent == 2 ? STATUS_OK : STATUS_INVALID;
+    }
+    token = client->identity->bearer_token(client->identity, &client->arena);
+    text = token.size > 0 ? arena_alloc(&client->arena, before.size + token.size + 2) : NULL;
+    if (text == NULL) {
+        return STATUS_NOT_FOUND;
+    }
+    memcpy(text, before.data, before.size);
+    memcpy(text + before.size, token.data, token.size);
+    memset(text + before.size + token.size, '\1', 2);
+    *message = bytes_of(text, before.size + token.size + 2);
+    return STATUS_OK;
+}
+
 enum status sasl_client_step(struct sasl_client *client, struct bytes answer, struct bytes *message)
 {
     struct string text;
@@ -91,6 +114,9 @@ enum status sasl_client_step(struct sasl_client *client, struct bytes answer, st
     text = arena_copy_string(&client->arena, (struct string){answer.size > 0 ? (const char *)answer.data : "",
                                                              answer.size});
     *message = BYTES_NULL;
+    if (client->mechanism == SASL_OAUTHBEARER) {
+        return step_bearer(client, text, message);
+    }
     switch (client->sent++) {
     case 0:
         *message = client->mechanism == SASL_PLAIN ? write_plain(client) : write_first(client);

@@ -1,5 +1,5 @@
-/* The client side of a PLAIN or SCRAM exchange: builds the client's messages and verifies the server's. Free of I/O,
- * but hashing the password is slow, so the steps belong on a worker. */
+/* The client side of a SASL exchange: builds the client's messages and verifies the server's. Hashing a password is
+ * slow and obtaining a bearer token may block, so the steps belong on a worker. */
 #ifndef SASL_CLIENT_H
 #define SASL_CLIENT_H
 
@@ -14,6 +14,9 @@ struct sasl_identity {
     struct string name;
     struct string password;
     const uint8_t *secret; /* SASL_SECRET_SIZE random bytes of this process, for nonces */
+    /* OAUTHBEARER only, instead of name and password: returns the current token, which may live in `arena`, or null if
+     * there is none. Called on a worker for each authentication, so that a renewed token is used. */
+    struct string (*bearer_token)(const struct sasl_identity *identity, struct arena *arena);
 };
 
 struct sasl_client {
@@ -31,7 +34,7 @@ void sasl_client_init(struct sasl_client *client, const struct sasl_identity *id
 void sasl_client_deinit(struct sasl_client *client);
 /* Takes the server's last message (empty in the first step) and sets `*message` to the next one to send, which lives as
  * long as `client`, or to null when the exchange is complete. STATUS_INVALID: the server's message is malformed, or the
- * server failed to prove that it has the user's credential. */
+ * server failed to prove that it has the user's credential. STATUS_NOT_FOUND: there is no bearer token. */
 MUST_USE enum status sasl_client_step(struct sasl_client *client, struct bytes answer, struct bytes *message);
 
 #endif

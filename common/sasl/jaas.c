@@ -198,7 +198,11 @@ static enum status read_option(struct jaas_reader *reader)
     if (status != STATUS_OK) {
         return status;
     }
-    if (string_is(name, "username")) {
+    if (reader->jaas->bearer) {
+        if (string_is(name, "ssl.truststore.location")) {
+            reader->jaas->truststore = value;
+        }
+    } else if (string_is(name, "username")) {
         reader->jaas->username = value;
     } else if (string_is(name, "password")) {
         reader->jaas->password = value;
@@ -215,9 +219,12 @@ static enum status read_module(struct jaas_reader *reader)
 
     if (string_is(name, "org.apache.kafka.common.security.scram.ScramLoginModule")) {
         reader->jaas->scram = true;
+    } else if (string_is(name, "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule")) {
+        reader->jaas->bearer = true;
     } else if (!string_is(name, "org.apache.kafka.common.security.plain.PlainLoginModule")) {
-        return fail(reader, "must begin with org.apache.kafka.common.security.plain.PlainLoginModule or "
-                            "org.apache.kafka.common.security.scram.ScramLoginModule");
+        return fail(reader, "must begin with org.apache.kafka.common.security.plain.PlainLoginModule, "
+                            "org.apache.kafka.common.security.scram.ScramLoginModule or "
+                            "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule");
     }
     skip_space(reader);
     flag = take_word(reader);

@@ -20,7 +20,9 @@ struct jaas_user {
 };
 
 struct jaas {
-    bool scram; /* ScramLoginModule; else PlainLoginModule */
+    bool scram;  /* ScramLoginModule */
+    bool bearer; /* OAuthBearerLoginModule, which names no users; if neither, PlainLoginModule */
+    struct string truststore; /* OAuthBearerLoginModule's ssl.truststore.location; null if not given */
     struct string username; /* null if not given */
     struct string password;
     struct jaas_user *users;

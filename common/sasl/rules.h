@@ -6,9 +6,12 @@
 #include "common/sasl/client.h"
 #include "common/sasl/server.h"
 
+struct bearer_rules;
+
 /* Built at start-up and immutable afterwards, so all loops may read it. */
 struct sasl_rules {
-    bool offered[SASL_MECHANISMS];
+    bool offered[SASL_ALL_MECHANISMS];
+    const struct bearer_rules *bearer; /* NULL unless OAUTHBEARER is offered */
     const struct jaas *plain;         /* the listener's configured PLAIN users; NULL: none */
     const struct sasl_member *member; /* the user that cluster members authenticate as; NULL: none */
     const uint8_t *secret;            /* SASL_SECRET_SIZE random bytes of this process */

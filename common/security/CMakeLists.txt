@@ -1,2 +1,2 @@
 # The keys, certificates and SASL credentials of a running server.
-millrace_library(security SOURCES credentials.c keystore.c LINK config tls env sasl trace base)
+millrace_library(security SOURCES credentials.c keystore.c LINK config tls oauth env sasl trace base)

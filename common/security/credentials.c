@@ -4,11 +4,18 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/config/members.h"
+#include "common/config/oauth_config.h"
 #include "common/config/sasl_config.h"
 #include "common/config/server_config.h"
 #include "common/config/tls_config.h"
 #include "common/env/env.h"
+#include "common/oauth/bearer.h"
 #include "common/trace/trace.h"
+
+struct issuer {
+    struct key_source_options options;
+    struct key_source *keys;
+};
 
 struct credentials {
     struct arena arena;
@@ -16,8 +23,11 @@ struct credentials {
     struct sasl_listener *credentials; /* of our listeners, and last of the controllers' */
     size_t count;
     const struct sasl_rules **rules;
-    struct membership *members; /* own their mappings */
+    /* Of our listeners, which own their mappings, and last the user that we present to the controllers. */
+    struct membership *members;
     size_t listener_count;
+    struct issuer *issuers; /* of the listeners that offer OAUTHBEARER */
+    size_t issuer_count;
     bool to_controllers; /* the controllers require SASL */
 };
 
@@ -53,7 +63,7 @@ static void make_rules(const struct credentials *credentials, const struct confi
 {
     struct sasl_rules *rules = &login->rules;
 
-    for (int i = 0; i < SASL_MECHANISMS; i++) {
+    for (int i = 0; i < SASL_ALL_MECHANISMS; i++) {
         rules->offered[i] = is_offered(config, listener, i);
     }
     rules->plain = &login->plain;
@@ -67,6 +77,41 @@ static void make_rules(const struct credentials *credentials, const struct confi
         sasl_member_prepare(&login->member, credentials->secret);
         rules->member = &login->member;
     }
+}
+
+/* Listeners with the same settings share their keys, so that the issuer is asked once. */
+static struct key_source *keys_for(struct credentials *credentials, const struct key_source_options *options)
+{
+    struct issuer *issuer;
+
+    for (size_t i = 0; i < credentials->issuer_count; i++) {
+        const struct key_source_options *other = &credentials->issuers[i].options;
+
+        if (strcmp(other->url, options->url) == 0 && string_is(string_of(other->authorities), options->authorities) &&
+            other->refresh_ns == options->refresh_ns && other->backoff_ns == options->backoff_ns &&
+            other->backoff_max_ns == options->backoff_max_ns) {
+            return credentials->issuers[i].keys;
+        }
+    }
+    issuer = &credentials->issuers[credentials->issuer_count++];
+    *issuer = (struct issuer){*options, key_source_create(options)};
+    return issuer->keys;
+}
+
+static const struct bearer_rules *make_bearer_rules(struct credentials *credentials, const struct config *config,
+                                                    struct string listener, size_t listener_count)
+{
+    struct bearer_rules *rules = arena_need(&credentials->arena, 1, sizeof(*rules));
+    struct oauth_settings settings;
+    struct config_problem problem;
+    const enum status status = oauth_config_read(config, listener, &credentials->arena, &settings, &problem);
+
+    ASSERT(status == STATUS_OK); /* sasl_config_check has seen it */
+    *rules = (struct bearer_rules){.jwt = settings.jwt,
+                                   .keys = keys_for(credentials, &settings.keys),
+                                   .members = credentials->members,
+                                   .member_count = listener_count + 1};
+    return rules;
 }
 
 /* Also logs, at each start, if the listener cannot tell members from clients. */
@@ -95,12 +140,18 @@ struct credentials *credentials_create(const struct config *config, const uint8_
     listeners = server_config_listeners(config, &credentials->arena, &count);
     credentials->credentials = arena_need(&credentials->arena, count + 1, sizeof(*credentials->credentials));
     credentials->rules = arena_need(&credentials->arena, count, sizeof(void *));
-    credentials->members = arena_need(&credentials->arena, count, sizeof(*credentials->members));
+    credentials->members = arena_need(&credentials->arena, count + 1, sizeof(*credentials->members));
+    credentials->issuers = arena_need(&credentials->arena, count, sizeof(*credentials->issuers));
     for (size_t i = 0; i < count; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
+            struct sasl_listener *login = &credentials->credentials[credentials->count];
+
             add_login(credentials, config, listeners[i].name);
-            make_rules(credentials, config, &listeners[i], &credentials->credentials[credentials->count - 1]);
-            credentials->rules[i] = &credentials->credentials[credentials->count - 1].rules;
+            make_rules(credentials, config, &listeners[i], login);
+            if (login->rules.offered[SASL_OAUTHBEARER]) {
+                login->rules.bearer = make_bearer_rules(credentials, config, listeners[i].name, count);
+            }
+            credentials->rules[i] = &login->rules;
         }
         credentials->members[i] = make_members(config, &listeners[i], credentials->rules[i]);
         credentials->members[i].mapping = tls_config_principal_rules(config, &listeners[i]);
@@ -109,8 +160,37 @@ struct credentials *credentials_create(const struct config *config, const uint8_
     credentials->to_controllers = security_needs_sasl(server_config_controller_protocol(config));
     if (credentials->to_controllers) {
         add_login(credentials, config, server_config_controller_listener(config));
+        credentials->members[count].user = credentials_to_controllers(credentials)->name;
     }
     return credentials;
+}
+
+enum status credentials_start(struct credentials *credentials, struct env *env, download_function download,
+                              struct config_problem *problem)
+{
+    char why[DOWNLOAD_PROBLEM_MAX];
+
+    for (size_t i = 0; i < credentials->issuer_count; i++) {
+        if (!key_source_start(credentials->issuers[i].keys, env, download, why)) {
+            return config_invalid(problem, "sasl.oauthbearer.jwks.endpoint.url (listener %.*s): %s",
+                                  STRING_ARGS(credentials->issuers[i].options.listener), why);
+        }
+    }
+    return STATUS_OK;
+}
+
+void credentials_reload(struct credentials *credentials)
+{
+    for (size_t i = 0; i < credentials->issuer_count; i++) {
+        key_source_reload(credentials->issuers[i].keys);
+    }
+}
+
+void credentials_stop(struct credentials *credentials)
+{
+    for (size_t i = 0; i < credentials->issuer_count; i++) {
+        key_source_stop(credentials->issuers[i].keys);
+    }
 }
 
 void credentials_destroy(struct credentials *credentials)
@@ -118,6 +198,9 @@ void credentials_destroy(struct credentials *credentials)
     if (credentials != NULL) {
         for (size_t i = 0; i < credentials->listener_count; i++) {
             principal_rules_destroy(credentials->members[i].mapping);
+        }
+        for (size_t i = 0; i < credentials->issuer_count; i++) {
+            key_source_destroy(credentials->issuers[i].keys);
         }
         arena_deinit(&credentials->arena);
         memory_free(credentials);

@@ -7,15 +7,29 @@
 #define SECURITY_CREDENTIALS_H
 
 #include "common/config/config.h"
+#include "common/env/download.h"
 #include "common/sasl/membership.h"
 #include "common/sasl/rules.h"
 
 struct credentials;
+struct env;
 
 /* Takes some milliseconds if a listener uses SASL. Borrows `config`; never returns NULL. `secret` must be random and
  * known to this process only. */
 struct credentials *credentials_create(const struct config *config, const uint8_t secret[SASL_SECRET_SIZE]);
-void credentials_destroy(struct credentials *credentials); /* NULL is allowed */
+/* Call after the loop of credentials_start has been drained. NULL is allowed. */
+void credentials_destroy(struct credentials *credentials);
+
+/* Begins to load the key sets of the listeners that offer OAUTHBEARER. Call it once, before any connection is accepted,
+ * on the loop of `env` or before that runs. Blocks while it reads a key set from a file, and returns STATUS_INVALID
+ * with `problem` set if that is unusable; a URL is tried in the background until it works. `download` may be NULL if no
+ * key set has an HTTP URL. */
+MUST_USE enum status credentials_start(struct credentials *credentials, struct env *env, download_function download,
+                                       struct config_problem *problem);
+/* Loads the key sets again soon. On the loop of credentials_start. */
+void credentials_reload(struct credentials *credentials);
+/* Stops loading; a load in flight is cancelled and still returns to the loop. On the loop of credentials_start. */
+void credentials_stop(struct credentials *credentials);
 
 /* The SASL rules of each listener in configuration order, NULL for one without SASL; for rpc_server_options. */
 const struct sasl_rules *const *credentials_rules(const struct credentials *credentials);

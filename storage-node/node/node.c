@@ -481,6 +481,9 @@ static enum status node_read_credentials(struct node *node, char problem[NODE_PR
     if (status == STATUS_OK) {
         status = monitoring_config_open_audit(node->options.config, "node", node->env, &node->audit, &reason);
     }
+    if (status == STATUS_OK) {
+        status = credentials_start(node->logins, node->env, node->options.download, &reason);
+    }
     if (status != STATUS_OK) {
         snprintf(problem, NODE_PROBLEM_MAX, "%s", reason.text);
     }
@@ -492,6 +495,7 @@ static enum status node_read_credentials(struct node *node, char problem[NODE_PR
 void node_reload(struct node *node)
 {
     keystore_reload(node->security);
+    credentials_reload(node->logins);
 }
 
 enum status node_create(const struct node_options *options, struct node **out, char problem[NODE_PROBLEM_MAX])
@@ -870,6 +874,7 @@ void node_stop(struct node *node, void (*done)(void *context), void *context)
     trace_info("node_stopping", T_INT("node", node->id));
     node->state = NODE_STOPPING;
     keystore_stop(node->security);
+    credentials_stop(node->logins);
     node->stopped = done;
     node->stopped_context = context;
     env_timer_stop(node->env, &node->registration_timer);

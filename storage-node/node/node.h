@@ -10,6 +10,7 @@
 
 #include "common/base/threshold.h"
 #include "common/config/config.h"
+#include "common/env/download.h"
 #include "common/env/env.h"
 #include "common/sasl/scram.h"
 
@@ -31,6 +32,7 @@ struct node_options {
      * nothing. */
     const char *host;
     uint8_t secret[SASL_SECRET_SIZE]; /* random bytes that nobody else knows: what logins are proved with */
+    download_function download;  /* for key sets at HTTP URLs; NULL: none may be configured */
     uint32_t partitions_at_once; /* 0: NODE_PARTITIONS_AT_ONCE */
     /* The node cannot go on (refused by the cluster, all log directories failed): `why` is a sentence; the process
      * ends. On the first loop. */

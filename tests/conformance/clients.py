@@ -66,7 +66,7 @@ def venv_python():
 
 # Our programs by the pom whose jars they are compiled against.
 SOURCES = {'client': ('RoundTrip', 'Load', 'Follow', 'Member', 'MessageCheck', 'Remade', 'SignIn', 'Transact'),
-           'tools': ('ToolRunner', 'MessageCheck', 'AssignmentCheck'), 'apps': ('WordCount', 'Translate')}
+           'tools': ('ToolRunner', 'MessageCheck', 'AssignmentCheck', 'SignIn'), 'apps': ('WordCount', 'Translate')}
 
 
 def java_class_path(which):

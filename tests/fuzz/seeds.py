@@ -250,6 +250,12 @@ TEXTS = {
              b'\1\0\x1an,,n=al,r=x,tokenauth=true\0\x0fc=biws,r=x,p=AA',
              b'\5\1\0\2al,a=b,tokenauth=true', b'\5\2\0\2id,tokenauth=TRUE', b'\5\0\0\2id,tokenauth=false',
              b'\4\0\x13xy,s=c2FsdA==,i=4096v=AAAA'],
+    'oauth': [b'\0n,a=al,\1auth=Bearer eyJhbGciOiJFUzI1NiIsImtpZCI6Im9uZSJ9.e30.' + b'A' * 86 + b'\1key=value\1\1',
+              b'\1{"keys":[{"kty":"RSA","kid":"one","use":"sig","alg":"PS384","e":"AQAB","n":"' + b'_' * 344 + b'"}]}',
+              b'\1{"keys":[{"kty":"EC","kid":"one","key_ops":["verify"],"crv":"P-256",'  # the curve's generator
+              b'"x":"axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY","y":"T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}]}',
+              b'\2{"alg":"ES256","kid":"one"}\n'
+              b'{"iss":"idp","aud":["cluster"],"sub":"nod\\u0066","iat":1,"nbf":2.5,"exp":2000}'],
     'properties': [b'\0# comment\nkey=value\nother : va\\\n  lue\nu=\\u0041\\t\\\\\n', b'\x81' + NODE,
                    b'\1' + CONTROLLER,
                    b'\x82' + NODE.replace(b',\\\n  ', b','), b'\2' + CONTROLLER,

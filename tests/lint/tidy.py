@@ -28,6 +28,7 @@ LAYERS = {
     "common/sasl": 1,
     "common/trace": 1,
     "common/audit": 2,
+    "common/oauth": 2,
     "common/tls": 2,
     "common/wire": 2,
     "common/metadata": 3,
@@ -91,6 +92,7 @@ SKIPPED = ("build", "__pycache__", "node_modules")
 # Who may include a header of a library.
 LIBRARY_HEADERS = {
     "uv.h": ("common/runtime",),
+    "curl/curl.h": ("common/runtime",),
     "microhttpd.h": ("common/http",),
     "raft.h": ("controller/quorum",),
 }
@@ -100,6 +102,7 @@ RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
 PURE = ("cli/text", "common/balance", "common/base", "common/batch", "common/config", "common/env", "common/json",
+        "common/oauth",
         "common/metadata", "common/metrics", "common/rpc", "common/sasl", "common/security", "common/wire",
         "controller/api", "controller/machine", "controller/quorum", "controller/state", "storage-node/cluster",
         "storage-node/coordinator", "storage-node/fetcher", "storage-node/log", "storage-node/log_dirs",

@@ -150,7 +150,9 @@ static void step_done(struct env_job *job)
     auth->frame = NULL;
     auth->got = 0;
     if (auth->status != STATUS_OK) {
-        fail(auth, STATUS_LOGIN_REFUSED, STRING("the server's SCRAM signature is invalid"));
+        fail(auth, STATUS_LOGIN_REFUSED,
+             auth->identity->mechanism == SASL_OAUTHBEARER ? STRING("the bearer token is missing or was refused")
+                                                           : STRING("the server's SCRAM signature is invalid"));
         return;
     }
     if (auth->message.data != NULL) {

@@ -4,6 +4,8 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/image.h"
+#include "common/oauth/bearer.h"
+#include "common/oauth/key_source.h"
 #include "common/rpc/server/audit.h"
 #include "common/rpc/server/connection.h"
 #include "common/rpc/server/login_session.h"
@@ -18,6 +20,16 @@
 
 enum login_state { LOGIN_HANDSHAKE, LOGIN_EXCHANGE, LOGIN_DONE, LOGIN_FAILED };
 
+struct bearer_exchange {
+    int64_t now_ms; /* the wall clock, for the worker */
+    struct jwt_verdict verdict;
+    bool had_keys;   /* the verdict was reached with a key set */
+    bool waited;     /* for a newer key set */
+    bool challenged; /* the token is refused, and the error has been sent as a challenge */
+    struct key_waiter waiter;
+    struct rpc_request *request; /* while it waits */
+};
+
 struct rpc_authenticator {
     const struct sasl_rules *rules;
     enum login_state state;
@@ -25,6 +37,7 @@ struct rpc_authenticator {
     bool reauthenticating;
     enum sasl_mechanism mechanism;
     struct sasl_server exchange; /* while EXCHANGE */
+    struct bearer_exchange bearer; /* used instead for OAUTHBEARER */
     struct image *image;         /* in which the worker finds the user's credential */
     enum sasl_result result;
     struct bytes message;
@@ -142,8 +155,8 @@ static void list_mechanisms(struct rpc_request *request, const struct sasl_rules
 {
     struct sasl_handshake_response *response = request->response;
 
-    response->mechanisms = arena_need(&request->arena, SASL_MECHANISMS, sizeof(*response->mechanisms));
-    for (int i = 0; i < SASL_MECHANISMS; i++) {
+    response->mechanisms = arena_need(&request->arena, SASL_ALL_MECHANISMS, sizeof(*response->mechanisms));
+    for (int i = 0; i < SASL_ALL_MECHANISMS; i++) {
         if (rules->offered[i]) {
             response->mechanisms[response->mechanisms_count++] =
                 string_of(sasl_mechanism_name((enum sasl_mechanism)i));
@@ -190,6 +203,7 @@ void rpc_handle_sasl_handshake(struct rpc_request *request)
     login->tokens = request->version == 0;
     login->begun_ns = now_ns;
     login->state = LOGIN_EXCHANGE;
+    login->bearer = (struct bearer_exchange){0};
     sasl_server_init(&login->exchange, mechanism, (uint64_t[2]){env_random(request->env), now_ns});
     rpc_request_complete(request);
 }
@@ -220,24 +234,29 @@ static bool find_credential(const void *context, enum sasl_mechanism mechanism, 
     return true;
 }
 
-static void fail_authentication(struct rpc_request *request, struct string why)
+/* Once for each failed exchange. The user name is not logged: it may be a password typed in the wrong field. */
+static void report_failure(struct rpc_request *request)
 {
-    /* The user name is not logged: it may be a password that was typed in the wrong field. */
     trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
                T_TEXT("mechanism", sasl_mechanism_name(login_of(request)->mechanism)));
     rpc_audit_login_failure(request, sasl_mechanism_name(login_of(request)->mechanism),
                             login_of(request)->exchange.known ? login_of(request)->exchange.first.name : STRING_NULL);
+}
+
+static void fail_authentication(struct rpc_request *request, struct string why)
+{
+    report_failure(request);
     refuse(request, ERROR_SASL_AUTHENTICATION_FAILED, why);
     fail(request);
 }
 
-/* The right password. */
-static void succeed(struct rpc_request *request)
+/* `valid_ns`: for how long the user's credential is valid; 0: without end. */
+static void succeed(struct rpc_request *request, struct string user, uint64_t valid_ns)
 {
     struct rpc_authenticator *login = login_of(request);
     struct sasl_authenticate_response *response = request->response;
-    const struct sasl_rules *rules = login->rules;
-    const struct string user = login->exchange.user;
+    const uint64_t limit_ns = login->rules->session_ns;
+    const uint64_t session_ns = valid_ns != 0 && (limit_ns == 0 || valid_ns < limit_ns) ? valid_ns : limit_ns;
     const struct string principal = arena_format(&request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(user));
 
     if (!rpc_request_sign_in(request, principal)) {
@@ -251,9 +270,8 @@ static void succeed(struct rpc_request *request)
     end_exchange(login);
     login->state = LOGIN_DONE;
     /* A member's password is in its configuration for good. */
-    login->expires_ns =
-        rules->session_ns == 0 || request->role == CALLER_MEMBER ? 0 : env_now_ns(request->env) + rules->session_ns;
-    response->session_lifetime_ms = login->expires_ns == 0 ? 0 : (int64_t)(rules->session_ns / NS_PER_MS);
+    login->expires_ns = session_ns == 0 || request->role == CALLER_MEMBER ? 0 : env_now_ns(request->env) + session_ns;
+    response->session_lifetime_ms = login->expires_ns == 0 ? 0 : (int64_t)(session_ns / NS_PER_MS);
     rpc_request_complete(request);
 }
 
@@ -278,7 +296,7 @@ static void stepped(struct rpc_request *request)
     response->auth_bytes = bytes_of_string(arena_copy_string(
         &request->arena, (struct string){(const char *)login->message.data, login->message.size}));
     if (login->result == SASL_DONE) {
-        succeed(request);
+        succeed(request, login->exchange.user, 0);
     } else {
         rpc_request_complete(request);
     }
@@ -300,6 +318,76 @@ static void step(struct rpc_request *request)
     rpc_request_run_on(request, request->env, stepped);
 }
 
+/* --- OAUTHBEARER --- */
+
+static void judge_token(struct rpc_request *request);
+
+static void keys_loaded(struct key_waiter *waiter)
+{
+    judge_token(CONTAINER_OF(waiter, struct bearer_exchange, waiter)->request);
+}
+
+static void token_judged(struct rpc_request *request)
+{
+    struct rpc_authenticator *login = login_of(request);
+    struct bearer_exchange *bearer = &login->bearer;
+    struct sasl_authenticate_response *response = request->response;
+    const struct jwt_verdict *verdict = &bearer->verdict;
+
+    if (verdict->why == NULL) {
+        response->auth_bytes = bytes_of("", 0);
+        succeed(request, verdict->subject, bearer_session_ns(verdict->expires_ms, env_wall_ms(request->env)));
+        return;
+    }
+    if (verdict->unknown_key && !bearer->waited) {
+        bearer->request = request;
+        bearer->waited = key_source_await(login->rules->bearer->keys, request->env, &bearer->waiter, keys_loaded);
+        if (bearer->waited) {
+            return;
+        }
+    }
+    if (verdict->unknown_key && !(bearer->waited && bearer->had_keys)) {
+        /* The token may well be valid. Clients give up after an authentication error, but retry after a disconnect. */
+        rpc_request_complete_by_closing(request);
+        return;
+    }
+    /* Reported now, because some clients disconnect instead of acknowledging the challenge. */
+    report_failure(request);
+    trace_info("bearer_token_refused", T_TEXT("peer", rpc_request_peer(request)), T_TEXT("why", verdict->why));
+    bearer->challenged = true;
+    response->auth_bytes = bytes_of_string(BEARER_ERROR);
+    rpc_request_complete(request);
+}
+
+/* On a worker. */
+static void verify_token(struct rpc_request *request)
+{
+    struct rpc_authenticator *login = request->aside;
+    const struct sasl_authenticate_request *body = request->body;
+    const struct bearer_rules *rules = login->rules->bearer;
+    struct jwks *keys = key_source_keys(rules->keys);
+
+    login->bearer.had_keys = keys != NULL;
+    login->bearer.verdict = bearer_judge(rules, keys, body->auth_bytes, login->bearer.now_ms, &request->arena);
+    jwks_unref(keys);
+    rpc_request_run_on(request, request->env, token_judged);
+}
+
+static void judge_token(struct rpc_request *request)
+{
+    struct rpc_authenticator *login = login_of(request);
+
+    if (login->bearer.challenged) {
+        refuse(request, ERROR_SASL_AUTHENTICATION_FAILED, BEARER_ERROR);
+        fail(request);
+        return;
+    }
+    login->bearer.now_ms = env_wall_ms(request->env);
+    request->aside = login;
+    request->login = RPC_LOGIN_PROVES;
+    rpc_request_run_aside(request, verify_token);
+}
+
 void rpc_handle_sasl_authenticate(struct rpc_request *request)
 {
     struct rpc_authenticator *login = login_of(request);
@@ -313,6 +401,10 @@ void rpc_handle_sasl_authenticate(struct rpc_request *request)
     rpc_request_hold_back(request);
     if (login->state != LOGIN_EXCHANGE) {
         rpc_request_complete_by_closing(request);
+        return;
+    }
+    if (login->mechanism == SASL_OAUTHBEARER) {
+        judge_token(request);
         return;
     }
     image_unref(login->image);

@@ -3,8 +3,8 @@
  *
  *     HANDSHAKE --enabled mechanism--> EXCHANGE --valid credentials--> DONE --new handshake--> EXCHANGE ...
  *
- * Before DONE only ApiVersions and the SASL requests are accepted. Passwords are hashed on a worker. After a failed
- * authentication the response is delayed, to slow down guessing, and then the connection is closed. */
+ * Before DONE only ApiVersions and the SASL requests are accepted. Passwords and bearer tokens are checked on a worker.
+ * After a failed authentication the response is delayed, to slow down guessing, and then the connection is closed. */
 #ifndef RPC_SERVER_AUTHENTICATOR_H
 #define RPC_SERVER_AUTHENTICATOR_H
 

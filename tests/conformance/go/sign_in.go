@@ -4,18 +4,38 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/url"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
+func requestToken(endpoint string) (oauth.Auth, error) {
+	response, err := http.PostForm(endpoint, url.Values{"grant_type": {"client_credentials"}})
+	if err != nil {
+		return oauth.Auth{}, err
+	}
+	defer response.Body.Close()
+	var answer struct {
+		Token string `json:"access_token"`
+	}
+	err = json.NewDecoder(response.Body).Decode(&answer)
+	return oauth.Auth{Token: answer.Token, Extensions: map[string]string{"trace": "1"}}, err
+}
+
 func mechanism(name, user, password string) sasl.Mechanism {
 	switch name {
+	case "OAUTHBEARER":
+		return oauth.Oauth(func(context.Context) (oauth.Auth, error) { return requestToken(password) })
 	case "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism()
 	case "SCRAM-SHA-256":
@@ -43,10 +63,15 @@ func signIn(words []string) error {
 		return err
 	}
 	defer client.Close()
-	limited, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	seconds, _ := strconv.Atoi(os.Getenv("WRITE_SECONDS"))
+	limited, cancel := context.WithTimeout(context.Background(), time.Duration(20+seconds)*time.Second)
 	defer cancel()
-	if err = client.Ping(limited); err == nil {
+	err = client.Ping(limited)
+	for end := time.Now().Add(time.Duration(seconds) * time.Second); err == nil; time.Sleep(100 * time.Millisecond) {
 		err = client.ProduceSync(limited, &kgo.Record{Topic: "signed-in", Value: []byte("x")}).FirstErr()
+		if time.Now().After(end) {
+			break
+		}
 	}
 	if err != nil {
 		fmt.Println("refused", err)

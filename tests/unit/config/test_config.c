@@ -339,8 +339,9 @@ static void broken_logins_are_refused(void **state)
 
     assert_node_refused(*state, sasl,
                         "sasl.jaas.config (listener A): the value must begin with "
-                        "org.apache.kafka.common.security.plain.PlainLoginModule or "
-                        "org.apache.kafka.common.security.scram.ScramLoginModule");
+                        "org.apache.kafka.common.security.plain.PlainLoginModule, "
+                        "org.apache.kafka.common.security.scram.ScramLoginModule or "
+                        "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule");
     assert_node_refused(*state, "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_SSL",
                         "listener.name.CONTROLLER.scram-sha-512.sasl.jaas.config: required, with the username and "
                         "password that cluster members use to authenticate to each other");

@@ -1,0 +1,143 @@
+/* See oauth_config.h. */
+#include "common/config/oauth_config.h"
+
+#include "common/config/server_config.h"
+#include "common/sasl/jaas.h"
+
+#define LISTENER CONFIG_FLAG_LISTENER
+#define KEY(name) "sasl.oauthbearer." name
+#define JAAS_KEY "oauthbearer.sasl.jaas.config"
+#define PACKAGE "org.apache.kafka.common.security.oauthbearer."
+#define YEAR_MS INT64_C(31536000000)
+
+static const char *const handlers[] = {PACKAGE "OAuthBearerValidatorCallbackHandler",
+                                       PACKAGE "secured.OAuthBearerValidatorCallbackHandler", "", NULL};
+static const char *const validators[] = {PACKAGE "DefaultJwtValidator", PACKAGE "BrokerJwtValidator", NULL};
+
+/* What follows `prefix` in `text`; NULL if it does not begin with that. */
+static const char *after(const char *text, const char *prefix)
+{
+    return strncmp(text, prefix, strlen(prefix)) == 0 ? text + strlen(prefix) : NULL;
+}
+
+/* The path of file:/PATH or file:///PATH, or NULL. */
+static const char *path_of(const char *url)
+{
+    const char *path = after(url, "file://") != NULL ? after(url, "file://") : after(url, "file:");
+
+    return path != NULL && path[0] == '/' ? path : NULL;
+}
+
+static enum status check_url(const struct config_value *value, struct arena *arena, struct config_problem *problem)
+{
+    const char *url = value->text.data;
+    const char *host = after(url, "https://") != NULL ? after(url, "https://") : after(url, "http://");
+    const size_t size = host != NULL ? strcspn(host, "/?#") : 0;
+
+    (void)arena;
+    /* DescribeConfigs shows the URL, so it must not hold a password. */
+    if (path_of(url) != NULL || (size > 0 && memchr(host, '@', size) == NULL)) {
+        return STATUS_OK;
+    }
+    return config_invalid(problem, "expected https://HOST/PATH, http://HOST/PATH or file:/PATH, without credentials");
+}
+
+static const struct config_definition rows[] = {
+    CONFIG_TEXT(KEY("jwks.endpoint.url"), LISTENER, NULL, check_url,
+                "Location of the token issuer's JSON Web Key Set, as an https, http or file URL. Required for "
+                "OAUTHBEARER."),
+    CONFIG_INT64(KEY("jwks.endpoint.refresh.ms"), CONFIG_UNIT_MS, LISTENER, "3600000", 100, YEAR_MS,
+                 "Interval at which the key set is loaded again. A token with an unknown key id causes an earlier "
+                 "load."),
+    CONFIG_INT64(KEY("jwks.endpoint.retry.backoff.ms"), CONFIG_UNIT_MS, LISTENER, "100", 1, YEAR_MS,
+                 "Delay after a failed load of the key set. It doubles with each further failure."),
+    CONFIG_INT64(KEY("jwks.endpoint.retry.backoff.max.ms"), CONFIG_UNIT_MS, LISTENER, "10000", 1, YEAR_MS,
+                 "Maximum delay after a failed load of the key set."),
+    CONFIG_TEXT(KEY("expected.issuer"), LISTENER, NULL, NULL, "Value that the iss claim of a token must have."),
+    CONFIG_LIST(KEY("expected.audience"), LISTENER, NULL, NULL, NULL,
+                "Audiences of which the aud claim of a token must name at least one."),
+    CONFIG_BOOLEAN(KEY("allow.unverified.issuer"), LISTENER, "false",
+                   "Accept tokens of any issuer if sasl.oauthbearer.expected.issuer is not set."),
+    CONFIG_BOOLEAN(KEY("allow.unverified.audience"), LISTENER, "false",
+                   "Accept tokens for any audience if sasl.oauthbearer.expected.audience is not set."),
+    CONFIG_INT32(KEY("clock.skew.seconds"), CONFIG_UNIT_NONE, LISTENER, "30", 0, INT32_MAX,
+                 "Tolerance in seconds for the exp and nbf claims of a token."),
+    CONFIG_TEXT(KEY("sub.claim.name"), LISTENER, "sub", NULL, "Claim of a token that holds the user name."),
+    CONFIG_WORD(KEY("jwt.validator.class"), LISTENER, PACKAGE "DefaultJwtValidator", validators,
+                "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
+    CONFIG_WORD("sasl.server.callback.handler.class", LISTENER, "", handlers,
+                "Accepted for compatibility with Kafka. Tokens are always validated against the key set."),
+    CONFIG_PASSWORD(JAAS_KEY, LISTENER,
+                    "Optional OAuthBearerLoginModule entry. Its option ssl.truststore.location names a PEM file with "
+                    "the CA certificates for an https key set URL, instead of the system's."),
+};
+
+const struct config_table server_oauth_keys = {rows, ARRAY_COUNT(rows)};
+
+static const struct config_value *value_of(const struct config *config, struct string listener, const char *name)
+{
+    return &config_of_listener(config, listener, name)->value;
+}
+
+static uint64_t nanoseconds(const struct config *config, struct string listener, const char *name)
+{
+    return (uint64_t)value_of(config, listener, name)->integer * NS_PER_MS;
+}
+
+bool oauth_config_is_enabled(const struct config *config, struct string listener)
+{
+    return config_value_has(value_of(config, listener, "sasl.enabled.mechanisms"), STRING("OAUTHBEARER"));
+}
+
+static enum status read_rules(const struct config *config, struct string listener, struct jwt_rules *rules,
+                              struct config_problem *problem)
+{
+    const struct string issuer = value_of(config, listener, KEY("expected.issuer"))->text;
+    const struct config_value *audience = value_of(config, listener, KEY("expected.audience"));
+    const struct string claim = value_of(config, listener, KEY("sub.claim.name"))->text;
+    const char *missing = NULL;
+
+    *rules = (struct jwt_rules){.issuer = issuer.size > 0 ? issuer : STRING_NULL,
+                                .audiences = audience->items,
+                                .audience_count = audience->item_count,
+                                .subject_claim = claim.size > 0 ? claim.data : "sub",
+                                .skew_ms = value_of(config, listener, KEY("clock.skew.seconds"))->integer * 1000};
+    /* Providers sign the tokens of many tenants and applications with the same keys. */
+    if (issuer.size == 0 && value_of(config, listener, KEY("allow.unverified.issuer"))->integer == 0) {
+        missing = "issuer";
+    } else if (audience->item_count == 0 &&
+               value_of(config, listener, KEY("allow.unverified.audience"))->integer == 0) {
+        missing = "audience";
+    }
+    return missing == NULL ? STATUS_OK
+                           : config_invalid(problem,
+                                            KEY("expected.%s (listener %.*s): required for OAUTHBEARER, unless ")
+                                                KEY("allow.unverified.%s is true"),
+                                            missing, STRING_ARGS(listener), missing);
+}
+
+enum status oauth_config_read(const struct config *config, struct string listener, struct arena *arena,
+                              struct oauth_settings *settings, struct config_problem *problem)
+{
+    const struct string url = value_of(config, listener, KEY("jwks.endpoint.url"))->text;
+    const struct config_value *module = value_of(config, listener, JAAS_KEY);
+    struct jaas jaas = {0};
+    const char *why;
+
+    if (url.size == 0) {
+        return config_invalid(problem, KEY("jwks.endpoint.url (listener %.*s): required for OAUTHBEARER"),
+                              STRING_ARGS(listener));
+    }
+    if (!module->null && jaas_read(module->text, arena, &jaas, &why) != STATUS_OK) {
+        return config_invalid(problem, JAAS_KEY " (listener %.*s): the value %s", STRING_ARGS(listener), why);
+    }
+    settings->keys = (struct key_source_options){
+        .listener = listener,
+        .path = path_of(url.data),
+        .url = url.data,
+        .authorities = arena_copy_string(arena, jaas.truststore).data,
+        .refresh_ns = nanoseconds(config, listener, KEY("jwks.endpoint.refresh.ms")),
+        .backoff_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.ms")),
+        .backoff_max_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.max.ms"))};
+    return read_rules(config, listener, &settings->jwt, problem);
+}

@@ -1,0 +1,21 @@
+/* The sasl.oauthbearer.* settings of a server, which may differ by listener. */
+#ifndef CONFIG_OAUTH_CONFIG_H
+#define CONFIG_OAUTH_CONFIG_H
+
+#include "common/config/config.h"
+#include "common/oauth/jwt.h"
+#include "common/oauth/key_source.h"
+
+struct oauth_settings {
+    struct jwt_rules jwt;
+    struct key_source_options keys;
+};
+
+/* Whether sasl.enabled.mechanisms of the listener has OAUTHBEARER. */
+bool oauth_config_is_enabled(const struct config *config, struct string listener);
+/* Reads the settings of a listener that offers OAUTHBEARER. The strings lie in `arena` or in `config`. STATUS_INVALID,
+ * with `problem` set, if a required setting is missing or the JAAS text is malformed. */
+MUST_USE enum status oauth_config_read(const struct config *config, struct string listener, struct arena *arena,
+                                       struct oauth_settings *settings, struct config_problem *problem);
+
+#endif

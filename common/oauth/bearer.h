@@ -1,0 +1,33 @@
+/* Judges the first message of an OAUTHBEARER client (RFC 7628), which carries its token:
+ *
+ *     n,a=NAME,^Aauth=Bearer TOKEN^AKEY=VALUE^A^A        the name and the extensions are optional
+ *
+ * A server accepts the token with an empty message. To refuse it, the server sends BEARER_ERROR as a challenge and
+ * fails the exchange at the client's next message. Free of I/O; verifying a signature belongs on a worker. */
+#ifndef OAUTH_BEARER_H
+#define OAUTH_BEARER_H
+
+#include "common/oauth/jwt.h"
+#include "common/sasl/membership.h"
+
+#define BEARER_MESSAGE_MAX 65536
+/* As in Kafka, the client does not learn what is wrong with its token. */
+#define BEARER_ERROR STRING("{\"status\":\"invalid_token\"}")
+
+/* Of one listener; immutable after start-up. */
+struct bearer_rules {
+    struct jwt_rules jwt;
+    struct key_source *keys;
+    /* The members that this server knows on any listener. No token may have the name of one as its subject. */
+    const struct membership *members;
+    size_t member_count;
+};
+
+/* Like jwt_validate, for the token in `message`. Extensions are checked for their syntax and otherwise ignored. */
+struct jwt_verdict bearer_judge(const struct bearer_rules *rules, const struct jwks *keys, struct bytes message,
+                                int64_t now_ms, struct arena *arena);
+/* How long a session that begins at `now_ms` may last with a token that expires at `expires_ms`: until then, but at
+ * least two seconds, because a client may not re-authenticate within one. */
+uint64_t bearer_session_ns(int64_t expires_ms, int64_t now_ms);
+
+#endif

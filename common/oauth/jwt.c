@@ -1,0 +1,157 @@
+/* See jwt.h. */
+#include "common/oauth/jwt.h"
+
+#include "common/base/encoding.h"
+#include "common/oauth/jose.h"
+
+/* For one token, decoded and parsed. A token that needs more counts as malformed. */
+#define SCRATCH_MAX ((size_t)1024 * 1024)
+/* Later times count as this one, the end of the year 9999, so that no arithmetic overflows. */
+#define SECONDS_MAX INT64_C(253402300799)
+
+/* Takes the text before the next dot off `rest`; null if there is no dot. */
+static struct string take_part(struct string *rest)
+{
+    const char *dot = rest->size > 0 ? memchr(rest->data, '.', rest->size) : NULL;
+    const struct string part = {rest->data, dot != NULL ? (size_t)(dot - rest->data) : 0};
+
+    if (dot == NULL) {
+        return STRING_NULL;
+    }
+    *rest = (struct string){dot + 1, rest->size - part.size - 1};
+    return part;
+}
+
+/* A claim in seconds since 1970, as milliseconds; a fraction is dropped. False if it is missing or no such number. */
+static bool read_time(const struct json_value *claim, int64_t *time_ms)
+{
+    bool fraction = false;
+    int64_t seconds = 0;
+
+    if (claim == NULL || claim->kind != JSON_NUMBER) {
+        return false;
+    }
+    for (size_t i = 0; i < claim->source.size; i++) {
+        const char c = claim->source.data[i];
+
+        if (c != '.' && (c < '0' || c > '9')) {
+            return false;
+        }
+        fraction = fraction || c == '.';
+        seconds = fraction ? seconds : seconds * 10 + (c - '0');
+        seconds = seconds < SECONDS_MAX ? seconds : SECONDS_MAX;
+    }
+    *time_ms = seconds * 1000;
+    return true;
+}
+
+static const char *check_times(const struct jwt_rules *rules, const struct json_value *claims, int64_t now_ms,
+                               int64_t *expires_ms)
+{
+    const struct json_value *not_before = json_find(claims, "nbf");
+    int64_t begins_ms = 0;
+    int64_t issued_ms;
+
+    if (!read_time(json_find(claims, "exp"), expires_ms) || !read_time(json_find(claims, "iat"), &issued_ms) ||
+        (not_before != NULL && !read_time(not_before, &begins_ms))) {
+        return "the token lacks exp or iat, or has a malformed time";
+    }
+    if (now_ms >= *expires_ms + rules->skew_ms) {
+        return "the token has expired";
+    }
+    return now_ms < begins_ms - rules->skew_ms ? "the token is not yet valid" : NULL;
+}
+
+static bool has_audience(const struct jwt_rules *rules, const struct json_value *claims)
+{
+    const struct json_value *audience = json_find(claims, "aud");
+
+    for (size_t i = 0; i < rules->audience_count; i++) {
+        if (jose_contains(audience, rules->audiences[i])) {
+            return true;
+        }
+    }
+    return rules->audience_count == 0;
+}
+
+static bool is_name(struct string subject)
+{
+    const struct bytes bytes = bytes_of_string(subject);
+
+    if (bytes.size == 0 || bytes.size > JWT_SUBJECT_MAX || !utf8_valid(bytes)) {
+        return false;
+    }
+    for (size_t i = 0; i < bytes.size; i++) {
+        if (bytes.data[i] < ' ' || bytes.data[i] == 0x7f) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static const char *check_claims(const struct jwt_rules *rules, const struct json_value *claims, int64_t now_ms,
+                                struct jwt_verdict *verdict)
+{
+    if (claims == NULL) {
+        return "the token's claims are not a JSON object";
+    }
+    if (rules->issuer.data != NULL && !string_equal(jose_string(claims, "iss"), rules->issuer)) {
+        return "the token's issuer is not sasl.oauthbearer.expected.issuer";
+    }
+    if (!has_audience(rules, claims)) {
+        return "the token's audience is not in sasl.oauthbearer.expected.audience";
+    }
+    verdict->subject = jose_string(claims, rules->subject_claim);
+    if (!is_name(verdict->subject)) {
+        return "the token's subject is missing, too long, or has control characters";
+    }
+    return check_times(rules, claims, now_ms, &verdict->expires_ms);
+}
+
+/* Sets `*payload` to the encoded claims. Keys that the header itself offers (jwk, jku, x5u, x5c) are never used. */
+static const char *check_signature(const struct jwks *keys, struct string token, struct arena *scratch,
+                                   struct string *payload, bool *unknown_key)
+{
+    struct string rest = token;
+    const struct json_value *header = jose_object(jose_decode(take_part(&rest), scratch), scratch);
+    struct bytes signature;
+
+    *payload = take_part(&rest);
+    signature = jose_decode(rest, scratch);
+    if (header == NULL || payload->data == NULL || signature.data == NULL) {
+        return "the token is not a signed JSON Web Token";
+    }
+    if (json_find(header, "crit") != NULL) {
+        return "the token's header has critical extensions";
+    }
+    switch (jwks_verify(keys, jose_string(header, "alg"), jose_string(header, "kid"),
+                        bytes_of(token.data, token.size - rest.size - 1), signature)) {
+    case JWKS_VERIFIED:
+        return NULL;
+    case JWKS_BAD_ALGORITHM:
+        return "the token's algorithm is not RS, PS or ES with 256, 384 or 512";
+    case JWKS_UNKNOWN_KEY:
+        *unknown_key = true;
+        return "the token's key is not in the key set";
+    case JWKS_BAD_SIGNATURE:
+        break;
+    }
+    return "the token's signature is wrong";
+}
+
+struct jwt_verdict jwt_validate(const struct jwt_rules *rules, const struct jwks *keys, struct string token,
+                                int64_t now_ms, struct arena *arena)
+{
+    struct jwt_verdict verdict = {0};
+    struct string payload;
+    struct arena scratch;
+
+    arena_init(&scratch, SCRATCH_MAX);
+    verdict.why = check_signature(keys, token, &scratch, &payload, &verdict.unknown_key);
+    if (verdict.why == NULL) {
+        verdict.why = check_claims(rules, jose_object(jose_decode(payload, &scratch), &scratch), now_ms, &verdict);
+    }
+    verdict.subject = verdict.why == NULL ? arena_copy_string(arena, verdict.subject) : STRING_NULL;
+    arena_deinit(&scratch);
+    return verdict;
+}

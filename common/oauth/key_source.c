@@ -1,0 +1,272 @@
+/* See key_source.h. */
+#include "common/oauth/key_source.h"
+
+#include "common/base/assert.h"
+#include "common/base/memory.h"
+#include "common/env/disk.h"
+#include "common/trace/trace.h"
+
+#include <stdatomic.h>
+#include <stdio.h>
+
+struct key_source {
+    struct key_source_options options;
+    struct env *env; /* NULL until started */
+    download_function download;
+
+    atomic_flag lock; /* held only to swap `keys` or to take a reference */
+    struct jwks *keys;
+    atomic_uint waiter_count;
+    bool stopped; /* written atomically, because a download watches it */
+
+    struct env_timer timer;
+    uint64_t began_ns; /* of the last load */
+    uint64_t due_ns;   /* of the next one, unless it is requested */
+    uint64_t backoff_ns;
+    bool requested;
+    bool loading;
+    /* The load in flight may have begun before the issuer published a waiter's key, so newcomers wait for the next. */
+    struct list waiters;      /* of struct key_waiter, for the load in flight */
+    struct list next_waiters; /* for the next one */
+
+    /* The worker's while `loading`. */
+    struct env_job job;
+    struct buffer text;  /* of `keys` */
+    struct jwks *loaded; /* NULL: the load failed, or the text is unchanged */
+    bool failed;
+    char problem[DOWNLOAD_PROBLEM_MAX];
+};
+
+static void lock(struct key_source *source)
+{
+    while (atomic_flag_test_and_set(&source->lock)) {
+    }
+}
+
+struct jwks *key_source_keys(struct key_source *source)
+{
+    struct jwks *keys;
+
+    lock(source);
+    keys = jwks_ref(source->keys);
+    atomic_flag_clear(&source->lock);
+    return keys;
+}
+
+/* --- loading --- */
+
+static bool fetch(struct key_source *source, struct buffer *text)
+{
+    const struct download download = {.url = source->options.url,
+                                      .authorities = source->options.authorities,
+                                      .size_max = JWKS_SIZE_MAX,
+                                      .timeout_ms = KEY_SOURCE_INTERVAL_NS / NS_PER_MS,
+                                      .cancelled = &source->stopped};
+    enum status status;
+    uint8_t *data;
+    size_t size;
+
+    if (source->options.path == NULL) {
+        return source->download(&download, text, source->problem);
+    }
+    status = disk_read_file(source->env->disk, source->options.path, JWKS_SIZE_MAX, &data, &size);
+    if (status != STATUS_OK) {
+        snprintf(source->problem, sizeof(source->problem), "%.200s: %s", source->options.path, status_text(status));
+        return false;
+    }
+    buffer_append(text, data, size);
+    memory_free(data);
+    return true;
+}
+
+static void load(struct env_job *job)
+{
+    struct key_source *source = CONTAINER_OF(job, struct key_source, job);
+    struct buffer text;
+    const char *why;
+
+    buffer_init(&text);
+    source->failed = !fetch(source, &text);
+    if (!source->failed && (text.size == 0 || !bytes_equal(buffer_bytes(&text), buffer_bytes(&source->text)))) {
+        source->loaded = jwks_read(buffer_bytes(&text), &why);
+        source->failed = source->loaded == NULL;
+        if (source->failed) {
+            snprintf(source->problem, sizeof(source->problem), "%s", why);
+        } else {
+            buffer_clear(&source->text);
+            buffer_append(&source->text, text.data, text.size);
+        }
+    }
+    buffer_deinit(&text);
+}
+
+static void publish(struct key_source *source)
+{
+    struct jwks *previous = source->keys;
+
+    trace_info("jwks_loaded", T_STRING("listener", source->options.listener),
+               T_UINT("keys", jwks_count(source->loaded)));
+    lock(source);
+    source->keys = source->loaded;
+    atomic_flag_clear(&source->lock);
+    source->loaded = NULL;
+    jwks_unref(previous);
+}
+
+static void schedule(struct key_source *source)
+{
+    const uint64_t allowed_ns = source->began_ns + KEY_SOURCE_INTERVAL_NS;
+    const uint64_t at_ns = source->requested && allowed_ns < source->due_ns ? allowed_ns : source->due_ns;
+
+    if (!source->loading && !source->stopped) {
+        const uint64_t now_ns = env_now_ns(source->env);
+
+        env_timer_start(source->env, &source->timer, at_ns > now_ns ? at_ns - now_ns : 0);
+    }
+}
+
+static void wake(struct env_message *message)
+{
+    struct key_waiter *waiter = CONTAINER_OF(message, struct key_waiter, message);
+
+    waiter->done(waiter);
+}
+
+static void release(struct key_source *source, struct list *waiters)
+{
+    struct list *link;
+
+    while ((link = list_take_first(waiters)) != NULL) {
+        struct key_waiter *waiter = LIST_ENTRY(link, struct key_waiter, message.link);
+
+        atomic_fetch_sub(&source->waiter_count, 1);
+        waiter->message.deliver = wake;
+        env_post(waiter->env, &waiter->message);
+    }
+}
+
+static void load_done(struct env_job *job)
+{
+    struct key_source *source = CONTAINER_OF(job, struct key_source, job);
+    const struct key_source_options *options = &source->options;
+    const bool had_keys = source->keys != NULL;
+    const uint64_t backoff_ns =
+        source->backoff_ns < options->backoff_max_ns ? source->backoff_ns : options->backoff_max_ns;
+
+    source->loading = false;
+    if (source->loaded != NULL) {
+        publish(source);
+    } else if (source->failed && !source->stopped) {
+        trace_error("jwks_load_failed", T_STRING("listener", options->listener), T_TEXT("why", source->problem),
+                    T_TEXT("instead", had_keys ? "the previous keys stay in use" : "no token is accepted"));
+    }
+    source->due_ns = env_now_ns(source->env) + (source->failed ? backoff_ns : options->refresh_ns);
+    source->backoff_ns = source->failed ? 2 * backoff_ns : options->backoff_ns;
+    release(source, &source->waiters);
+    if (!had_keys && source->keys != NULL) {
+        /* Clients that came during start-up lacked any key, not a new one. */
+        release(source, &source->next_waiters);
+        source->requested = false;
+    }
+    schedule(source);
+}
+
+static void begin_load(void *context)
+{
+    struct key_source *source = context;
+
+    source->loading = true;
+    source->requested = false;
+    source->began_ns = env_now_ns(source->env);
+    list_move_all(&source->waiters, &source->next_waiters);
+    source->job.work = load;
+    source->job.done = load_done;
+    /* Logins wait for this, so it must not queue behind log recovery in the background lane. */
+    env_submit(source->env, ENV_LANE_LOOKUP, &source->job);
+}
+
+void key_source_reload(struct key_source *source)
+{
+    source->requested = true;
+    schedule(source);
+}
+
+static void enlist(struct env_message *message)
+{
+    struct key_source *source = CONTAINER_OF(message, struct key_waiter, message)->source;
+
+    list_init(&message->link);
+    list_append(&source->next_waiters, &message->link);
+    if (source->stopped) {
+        release(source, &source->next_waiters);
+    }
+    key_source_reload(source);
+}
+
+bool key_source_await(struct key_source *source, struct env *env, struct key_waiter *waiter,
+                      void (*done)(struct key_waiter *waiter))
+{
+    if (atomic_fetch_add(&source->waiter_count, 1) >= KEY_SOURCE_WAITERS_MAX) {
+        atomic_fetch_sub(&source->waiter_count, 1);
+        return false;
+    }
+    *waiter = (struct key_waiter){.message = {.deliver = enlist}, .source = source, .env = env, .done = done};
+    list_init(&waiter->message.link);
+    env_post(source->env, &waiter->message);
+    return true;
+}
+
+/* --- beginning and end --- */
+
+struct key_source *key_source_create(const struct key_source_options *options)
+{
+    struct key_source *source = memory_alloc_zero(1, sizeof(*source));
+
+    source->options = *options;
+    source->backoff_ns = options->backoff_ns;
+    atomic_flag_clear(&source->lock);
+    env_timer_init(&source->timer, begin_load, source);
+    list_init(&source->waiters);
+    list_init(&source->next_waiters);
+    buffer_init(&source->text);
+    return source;
+}
+
+bool key_source_start(struct key_source *source, struct env *env, download_function download,
+                      char problem[DOWNLOAD_PROBLEM_MAX])
+{
+    source->env = env;
+    source->download = download;
+    if (source->options.path == NULL) {
+        ASSERT(download != NULL);
+        schedule(source);
+        return true;
+    }
+    source->began_ns = env_now_ns(env);
+    load(&source->job);
+    if (source->failed) {
+        memcpy(problem, source->problem, DOWNLOAD_PROBLEM_MAX);
+        return false;
+    }
+    load_done(&source->job);
+    return true;
+}
+
+void key_source_stop(struct key_source *source)
+{
+    __atomic_store_n(&source->stopped, true, __ATOMIC_RELAXED);
+    if (source->env != NULL) {
+        env_timer_stop(source->env, &source->timer);
+    }
+    release(source, &source->waiters);
+    release(source, &source->next_waiters);
+}
+
+void key_source_destroy(struct key_source *source)
+{
+    ASSERT(!source->loading);
+    key_source_stop(source);
+    jwks_unref(source->keys);
+    buffer_deinit(&source->text);
+    memory_free(source);
+}

@@ -1,0 +1,57 @@
+/* Keeps the key set of a token issuer up to date, from a file or an HTTP URL. The set is loaded on a worker:
+ * periodically, with back-off after a failure, and on request. A failed load leaves the last good keys in use.
+ *
+ * A source belongs to the loop that starts it. Only key_source_keys and key_source_await may be called elsewhere. */
+#ifndef OAUTH_KEY_SOURCE_H
+#define OAUTH_KEY_SOURCE_H
+
+#include "common/env/download.h"
+#include "common/env/env.h"
+#include "common/oauth/jwks.h"
+
+/* A requested load begins no sooner than this after the previous load began, because anybody can send a token with an
+ * unknown key id. It is also the time limit of a download. */
+#define KEY_SOURCE_INTERVAL_NS (5 * NS_PER_SECOND)
+#define KEY_SOURCE_WAITERS_MAX 256
+
+/* The strings are borrowed for the life of the source. */
+struct key_source_options {
+    struct string listener;  /* for the log */
+    const char *path;        /* of the file; NULL: `url` applies */
+    const char *url;
+    const char *authorities; /* as in struct download */
+    uint64_t refresh_ns;
+    uint64_t backoff_ns;     /* after a failure; doubles with each further one */
+    uint64_t backoff_max_ns;
+};
+
+struct key_source;
+
+/* Embedded in its owner, which must live until `done` has been called. */
+struct key_waiter {
+    struct env_message message;
+    struct key_source *source;
+    struct env *env;
+    void (*done)(struct key_waiter *waiter);
+};
+
+struct key_source *key_source_create(const struct key_source_options *options);
+/* Reads a file at once, which blocks, and returns false with `problem` set if it is unusable. Begins to download a URL
+ * in the background. `download` may be NULL for a file. */
+MUST_USE bool key_source_start(struct key_source *source, struct env *env, download_function download,
+                               char problem[DOWNLOAD_PROBLEM_MAX]);
+/* Requests a load. */
+void key_source_reload(struct key_source *source);
+/* Cancels a download, releases the waiters and loads no more. */
+void key_source_stop(struct key_source *source);
+/* Call after the loop has been drained. */
+void key_source_destroy(struct key_source *source);
+
+/* A new reference to the current keys; NULL before the first successful load. On any thread. */
+MUST_USE struct jwks *key_source_keys(struct key_source *source);
+/* Requests a load from any loop, `env`, and calls `done` on that loop when the load has succeeded or failed: within
+ * about twice KEY_SOURCE_INTERVAL_NS. False, and no call, if KEY_SOURCE_WAITERS_MAX are waiting already. */
+MUST_USE bool key_source_await(struct key_source *source, struct env *env, struct key_waiter *waiter,
+                               void (*done)(struct key_waiter *waiter));
+
+#endif
