@@ -1,6 +1,7 @@
 /* The command table: every command with its options, help and examples. */
 #include "cli/commands.h"
 
+#include "cli/access/access_commands.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/consume/consume_commands.h"
 #include "cli/dev/dev_commands.h"
@@ -171,6 +172,84 @@ static const struct example user_create_examples[] = {
 };
 static const struct option user_delete_options[] = {YES_OPTION, NO_OPTION};
 
+#define FROM_OPTION {"from", 0, "TOPIC", "with streams: a topic that the application reads; may be repeated"}
+#define TO_OPTION {"to", 0, "TOPIC", "with streams: a topic that the application writes; may be repeated"}
+
+static const struct option acl_ls_options[] = {
+    {"user", 'u', "USER", "only the ACLs of this user and those of everybody (User:*)"},
+    NO_OPTION,
+};
+static const struct example acl_ls_examples[] = {
+    {"acl ls --user alice", "show what applies to alice"},
+    {"acl ls topic:orders", "show the literal, prefixed and wildcard ACLs that cover a topic"},
+    NO_EXAMPLE,
+};
+static const struct option acl_add_options[] = {
+    {"deny", 0, NULL, "deny the operations; a denial wins over every ACL that allows"},
+    {"host", 0, "ADDRESS", "only for clients at this IP address; may be repeated"},
+    FROM_OPTION,
+    TO_OPTION,
+    {"dry-run", 0, NULL, "show the ACLs without adding them"},
+    NO_OPTION,
+};
+static const struct example acl_add_examples[] = {
+    {"acl add alice producer topic:orders", "let alice write to one topic"},
+    {"acl add bob consumer 'topic:orders-*' group:billing", "let bob read all topics with a prefix, in one group"},
+    {"acl add counter streams group:word-count --from lines --to counts", "let a Streams application run"},
+    {"acl add carol Create,Delete,AlterConfigs 'topic:team-a.*'", "let carol manage her team's topics"},
+    {"acl add '*' Write topic:audit --deny --host 10.0.0.7", "deny everybody at one address"},
+    NO_EXAMPLE,
+};
+static const struct option acl_rm_options[] = {
+    {"deny", 0, NULL, "remove ACLs that deny, instead of those that allow"},
+    {"host", 0, "ADDRESS", "only ACLs with this host (default: any); may be repeated"},
+    FROM_OPTION,
+    TO_OPTION,
+    {"dry-run", 0, NULL, "show the ACLs without removing them"},
+    YES_OPTION,
+    NO_OPTION,
+};
+static const struct example acl_rm_examples[] = {
+    {"acl rm alice producer topic:orders", "undo the acl add with the same arguments"},
+    {"acl rm alice --yes", "remove all ACLs of alice, without confirmation"},
+    {"acl rm any any topic:orders", "remove all ACLs that name exactly this topic"},
+    NO_EXAMPLE,
+};
+static const struct option acl_test_options[] = {
+    {"host", 0, "ADDRESS", "the client's IP address (default: one that no ACL names)"},
+    NO_OPTION,
+};
+static const struct example acl_test_examples[] = {
+    {"acl test alice Write topic:orders", "show whether alice may write to the topic, and why"},
+    NO_EXAMPLE,
+};
+static const struct example quota_set_examples[] = {
+    {"quota set user:alice produce=10MiB/s fetch=50MB/s", "limit the throughput of alice on each node"},
+    {"quota set 'user:*' request=50%", "give each user without its own quota half of one thread's time"},
+    {"quota set user:alice client-id:backfill produce=1MiB/s", "limit one application of a user"},
+    {"quota set ip:10.0.0.7 connections=20/s", "limit new connections from one address"},
+    NO_EXAMPLE,
+};
+static const struct example quota_rm_examples[] = {
+    {"quota rm user:alice produce", "remove one quota"},
+    {"quota rm user:alice", "remove all quotas of exactly this entity"},
+    NO_EXAMPLE,
+};
+static const struct option profile_add_options[] = {
+    {"user", 'u', "USER", "authenticate by SASL as this user; the password is prompted for"},
+    {"password-file", 0, "PATH", "read the password from the first line of this file (- for standard input)"},
+    {"force", 0, NULL, "replace a profile of the same name"},
+    NO_OPTION,
+};
+static const struct example profile_add_examples[] = {
+    {"profile add prod --bootstrap kafka.example.com:9092 --user alice", "save a cluster that uses TLS and SCRAM"},
+    {"profile add staging -X @client.properties", "save the servers and properties of a client's file"},
+    {"profile add bob --user bob", "save the cluster that commands use here, with another user"},
+    NO_EXAMPLE,
+};
+static const struct option profile_use_options[] = {{"none", 0, NULL, "select no profile"}, NO_OPTION};
+static const struct option profile_rm_options[] = {YES_OPTION, NO_OPTION};
+
 static const struct option upgrade_options[] = {
     {"dry-run", 0, NULL, "show the available feature levels without changing anything"},
     NO_OPTION,
@@ -264,7 +343,7 @@ static const struct option dev_up_options[] = {
     {"controllers", 0, "N", "number of controllers (default 3)"},
     {"nodes", 0, "N", "number of storage nodes (default 3)"},
     {"port", 0, "PORT", "port of the first node (default 9092); further nodes add 1000 each, controllers add 1"},
-    {"secure", 0, NULL, "enable TLS and SASL, with a generated certificate authority and users"},
+    {"secure", 0, NULL, "enable TLS, SASL and ACLs, with a generated certificate authority and administrator"},
     {"set", 0, "KEY=VALUE", "a setting for the nodes; may be repeated"},
     {"set-controller", 0, "KEY=VALUE", "a setting for the controllers; may be repeated"},
     DIR_OPTION,
@@ -272,7 +351,7 @@ static const struct option dev_up_options[] = {
 };
 static const struct example dev_up_examples[] = {
     {"dev up", "start three controllers and three nodes in ./.local, or those that have stopped"},
-    {"dev up --secure", "start with TLS and SASL; the client settings are in .local/client.properties"},
+    {"dev up --secure", "start with TLS, SASL and ACLs; the administrator's settings are in .local/client.properties"},
     {"dev up --controllers 1 --nodes 1 --dir /srv/try --port 19092",
      "start a small cluster with its own directory and ports"},
     NO_EXAMPLE,
@@ -280,7 +359,7 @@ static const struct example dev_up_examples[] = {
 static const struct option dev_run_options[] = {
     {"controllers", 0, "N", "number of controllers (default 1)"},
     {"nodes", 0, "N", "number of storage nodes (default 1)"},
-    {"secure", 0, NULL, "enable TLS and SASL, with a generated certificate authority and users"},
+    {"secure", 0, NULL, "enable TLS, SASL and ACLs, with a generated certificate authority and administrator"},
     {"set", 0, "KEY=VALUE", "a setting for the nodes; may be repeated"},
     {"set-controller", 0, "KEY=VALUE", "a setting for the controllers; may be repeated"},
     {"dir", 0, "PATH", "directory of the cluster (default: a temporary one, in memory if space allows)"},
@@ -396,6 +475,42 @@ const struct command command_table[] = {
      "Rates are averages over the last 5 to 10 seconds. THROTTLED is the total time for which quotas have\n"
      "muted a connection. The command needs Describe on the cluster.",
      NULL, NULL, client_ls_command},
+    {"acl ls", "[RESOURCE]", 0, 1, "List ACLs", NULL, acl_ls_options, acl_ls_examples, acl_ls_command},
+    {"acl add", "USER OPERATION RESOURCE...", 3, ARGUMENTS_ANY, "Allow or deny operations to a user",
+     "USER is a name, or * for everybody. RESOURCE is cluster, topic:NAME, group:NAME, transactional-id:NAME,\n"
+     "delegation-token:ID or user:NAME. A name that ends in * is a prefix, and * alone is every name.\n"
+     "OPERATION is one or more of Kafka's operations, separated by commas: All, Read, Write, Create, Delete,\n"
+     "Alter, Describe, DescribeConfigs, AlterConfigs, ClusterAction, IdempotentWrite, CreateTokens,\n"
+     "DescribeTokens, TwoPhaseCommit. It may also be a preset: producer (takes topics), consumer (topics and\n"
+     "groups), transactional (transactional ids, topics to write, groups whose offsets it commits), or\n"
+     "streams (the application.id as a group, with --from and --to).",
+     acl_add_options, acl_add_examples, acl_add_command},
+    {"acl rm", "USER [OPERATION] [RESOURCE...]", 1, ARGUMENTS_ANY, "Remove ACLs",
+     "Takes the arguments of acl add and shows the ACLs before it removes them. USER and OPERATION may be\n"
+     "\"any\", and omitted arguments select all. Denials are removed only with --deny or with any operation.\n"
+     "The exit code is 1 if no ACL matches.",
+     acl_rm_options, acl_rm_examples, acl_rm_command},
+    {"acl test", "USER OPERATION RESOURCE", 3, 3, "Show whether a user may perform an operation, and why",
+     "The exit code is 0 if the operation is allowed, 3 if it is denied, and 1 if the test failed.",
+     acl_test_options, acl_test_examples, acl_test_command},
+    {"quota ls", "[ENTITY...]", 0, 2, "List client quotas", NULL, NULL, NULL, quota_ls_command},
+    {"quota set", "ENTITY... KEY=VALUE...", 2, ARGUMENTS_ANY, "Set client quotas",
+     "ENTITY is user:NAME, client-id:NAME, both, or ip:ADDRESS; the name * sets the default. The keys are\n"
+     "produce and fetch (bytes per second), request (percent of one thread's time), mutations (partitions\n"
+     "created or deleted per second) and, for addresses only, connections (per second). Kafka's names, such\n"
+     "as producer_byte_rate, work too. A quota applies to each server separately.",
+     change_options, quota_set_examples, quota_set_command},
+    {"quota rm", "ENTITY... [KEY...]", 1, ARGUMENTS_ANY, "Remove client quotas", NULL, change_options,
+     quota_rm_examples, quota_rm_command},
+    {"profile add", "NAME", 1, 1, "Save servers and client properties under a name",
+     "Saves the servers and properties that another command would use with the same options, in a file\n"
+     "under ~/.config/millrace/profiles that only you can read.",
+     profile_add_options, profile_add_examples, profile_add_command},
+    {"profile ls", "", 0, 0, "List named profiles", NULL, NULL, NULL, profile_ls_command},
+    {"profile use", "[PROFILE]", 0, 1, "Select the profile that commands use by default",
+     "Options, the environment and a local cluster in the current directory take precedence.", profile_use_options,
+     NULL, profile_use_command},
+    {"profile rm", "PROFILE", 1, 1, "Remove a named profile", NULL, profile_rm_options, NULL, profile_rm_command},
     {"upgrade", "", 0, 0, "Raise feature levels to the highest that all servers support",
      "Run this after upgrading all controllers and nodes. Afterwards, servers of the previous release can\n"
      "no longer join the cluster.",

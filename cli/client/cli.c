@@ -124,7 +124,8 @@ void cli_rows_end(struct cli *cli, struct table *table, bool whole)
 /* Commands that ask no server of the cluster, and so work whatever a profile says. */
 static bool works_alone(const struct command *command)
 {
-    static const char *const beginnings[] = {"dev ", "log ", "explain", "version"};
+    static const char *const beginnings[] = {"dev ",       "log ",        "explain",   "version",
+                                             "profile ls", "profile use", "profile rm"};
 
     for (size_t i = 0; i < ARRAY_COUNT(beginnings); i++) {
         if (strncmp(command->name, beginnings[i], strlen(beginnings[i])) == 0) {

@@ -9,6 +9,7 @@
 #include "cli/client/address.h"
 #include "cli/client/property_options.h"
 #include "cli/text/command.h"
+#include "cli/text/denial.h"
 #include "cli/text/table.h"
 #include "common/json/json.h"
 
@@ -18,6 +19,8 @@ enum exit_code { EXIT_DONE = 0, EXIT_FAILED = 1, EXIT_USAGE = 2, EXIT_INTERRUPTE
 
 /* Where the profile of a local cluster is looked for first. */
 #define CLI_LOCAL_PROFILE "./.local/profile"
+/* `servers_from` if nothing names a server. */
+#define CLI_DEFAULT_SERVERS "the defaults"
 
 struct cli {
     const struct command *table;
@@ -52,10 +55,17 @@ void cli_error(const char *format, ...) PRINTF_LIKE(1, 2);
 void cli_hint(const char *format, ...) PRINTF_LIKE(1, 2);
 /* A line of progress to standard error. */
 void cli_note(const char *format, ...) PRINTF_LIKE(1, 2);
+/* A line to standard error that holds other people's text, in which no command is rewritten. */
+void cli_line(const char *before, struct string text);
 /* A question, whose answer is typed behind it. */
 void cli_question(const char *format, ...) PRINTF_LIKE(1, 2);
 /* What a server refused: `what` failed at `where` with Kafka's `code`; `message` is the server's text, may be null. */
 void cli_server_error(const char *what, const char *where, int16_t code, struct string message);
+/* cli_server_error about one resource, which the advice for an authorization error then names. */
+void cli_resource_error(const char *what, struct named_resource resource, const char *where, int16_t code,
+                        struct string message);
+/* cli_server_error about one topic: "cannot ACTION topic TOPIC: ...". */
+void cli_topic_error(const char *action, struct string topic, const char *where, int16_t code, struct string message);
 /* cli_server_error about one partition: "cannot ACTION TOPIC-PARTITION: ...". */
 void cli_partition_error(const char *action, struct string topic, int32_t partition, const char *where, int16_t code,
                          struct string message);

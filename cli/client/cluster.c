@@ -117,10 +117,10 @@ const struct metadata_response *cluster_argument_topics(const struct cli *cli, s
     }
     for (int32_t i = 0; count > 0 && i < topics->topics_count; i++) {
         if (topics->topics[i].partitions_count == 0) {
-            char text[400];
+            char action[100];
 
-            snprintf(text, sizeof(text), "cannot %s of topic %.*s", what, STRING_ARGS(topics->topics[i].name));
-            cli_server_error(text, server->name, topics->topics[i].error_code, STRING_NULL);
+            snprintf(action, sizeof(action), "%s of", what);
+            cli_topic_error(action, topics->topics[i].name, server->name, topics->topics[i].error_code, STRING_NULL);
             exist = false;
         }
     }
@@ -131,6 +131,9 @@ static bool topic_settled(const struct metadata_response_topics *topic, bool pre
 {
     struct partition_totals totals = {0};
 
+    if (topic->error_code == ERROR_TOPIC_AUTHORIZATION_FAILED) {
+        return true; /* Create does not imply Describe, and waiting would not tell more */
+    }
     partition_totals_add(&totals, topic);
     if (present) {
         return topic->error_code == ERROR_NONE && totals.leaderless == 0;
@@ -138,40 +141,70 @@ static bool topic_settled(const struct metadata_response_topics *topic, bool pre
     return topic->error_code == ERROR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
-/* What one node knows. One that does not answer keeps nobody waiting. */
-static bool server_settled(struct server *server, const char *const *names, int count, bool present)
+struct awaited_topics {
+    const char *const *names;
+    int count;
+    bool present;
+};
+
+static bool topics_settled(const void *context, struct server *server)
 {
+    const struct awaited_topics *awaited = context;
     struct reply reply;
     bool settled = true;
-
-    if (!server_wait(server, SETTLE_CONNECT_MS)) {
-        return true;
-    }
-    const struct metadata_response *body = cluster_topics(server, names, count, &reply);
+    const struct metadata_response *body = cluster_topics(server, awaited->names, awaited->count, &reply);
 
     for (int32_t i = 0; body != NULL && i < body->topics_count; i++) {
-        settled = settled && topic_settled(&body->topics[i], present);
+        settled = settled && topic_settled(&body->topics[i], awaited->present);
     }
     reply_deinit(&reply);
     return settled;
 }
 
+/* A node that does not answer keeps nobody waiting. */
+static void await_node(struct server *node, uint64_t deadline, cluster_agrees agrees, const void *context)
+{
+    while (server_wait(node, SETTLE_CONNECT_MS) && !agrees(context, node) &&
+           env_now_ns(node->session->env) <= deadline) {
+        session_sleep(node->session, SETTLE_POLL_MS);
+    }
+}
+
 void cluster_settle(struct session *session, const char *const *names, int count, bool present)
 {
+    const struct awaited_topics awaited = {names, count, present};
     const uint64_t deadline = env_now_ns(session->env) + SETTLE_MS * NS_PER_MS;
     const struct address_list *nodes = &session->cli->nodes;
 
     for (size_t i = 0; i < nodes->count; i++) {
         (void)server_at(session, &nodes->items[i]);
     }
-    for (size_t i = 0; i < nodes->count;) {
-        if (server_settled(server_at(session, &nodes->items[i]), names, count, present) ||
-            env_now_ns(session->env) > deadline) {
-            i++;
-        } else {
-            session_sleep(session, SETTLE_POLL_MS);
+    for (size_t i = 0; i < nodes->count; i++) {
+        await_node(server_at(session, &nodes->items[i]), deadline, topics_settled, &awaited);
+    }
+}
+
+void cluster_settle_all(struct session *session, cluster_agrees agrees, const void *context)
+{
+    struct server *server = session_find_node(session);
+    struct reply reply;
+
+    if (server == NULL) {
+        return;
+    }
+    const struct describe_cluster_response *body = cluster_describe(server, CLUSTER_NODES, &reply);
+    const uint64_t deadline = env_now_ns(session->env) + SETTLE_MS * NS_PER_MS;
+
+    for (int32_t i = 0; body != NULL && i < body->brokers_count; i++) {
+        (void)server_at_host(session, body->brokers[i].host, body->brokers[i].port);
+    }
+    for (int32_t i = 0; body != NULL && i < body->brokers_count; i++) {
+        if (!body->brokers[i].is_fenced) {
+            await_node(server_at_host(session, body->brokers[i].host, body->brokers[i].port), deadline, agrees,
+                       context);
         }
     }
+    reply_deinit(&reply);
 }
 
 void partition_totals_add(struct partition_totals *totals, const struct metadata_response_topics *topic)

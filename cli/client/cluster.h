@@ -39,6 +39,10 @@ const struct metadata_response *cluster_argument_topics(const struct cli *cli, s
  * with leaders, or none of them. Two seconds at most: the change stands in any case, this only spares the next command
  * a surprise. */
 void cluster_settle(struct session *session, const char *const *names, int count, bool present);
+/* Whether an open node has seen a change. True also if it cannot tell. */
+typedef bool (*cluster_agrees)(const void *context, struct server *node);
+/* Like cluster_settle, for any change and for all nodes of the cluster. */
+void cluster_settle_all(struct session *session, cluster_agrees agrees, const void *context);
 
 /* Totals over topics. */
 struct partition_totals {

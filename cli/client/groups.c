@@ -7,6 +7,7 @@
 #include "wire/find_coordinator.h"
 #include "wire/offset_commit.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define POLL_MS 100
@@ -46,6 +47,19 @@ static bool try_call(struct server *server, int16_t key, int16_t version_max, co
 #define KEY_GROUP 0
 #define KEY_TRANSACTION 1
 
+/* server_check for a request about the group or transactional id `key`. */
+static bool check_key(const struct server *server, const char *what, int8_t key_type, struct string key, int16_t code)
+{
+    char text[320];
+
+    if (code != ERROR_NONE) {
+        snprintf(text, sizeof(text), "cannot %s", what);
+        cli_resource_error(text, (struct named_resource){key_type == KEY_GROUP ? ACL_GROUP : ACL_TRANSACTIONAL_ID, key},
+                           server->name, code, STRING_NULL);
+    }
+    return code == ERROR_NONE;
+}
+
 static struct server *coordinator_server(struct session *session, int8_t key_type, struct string key, const char *what)
 {
     const uint64_t deadline = env_now_ns(session->env) + session->cli->timeout_ms * NS_PER_MS;
@@ -66,7 +80,7 @@ static struct server *coordinator_server(struct session *session, int8_t key_typ
         reply_deinit(&reply);
         session_sleep(session, POLL_MS);
     }
-    if (server_check(node, what, code, STRING_NULL)) {
+    if (check_key(node, what, key_type, key, code)) {
         const struct find_coordinator_response *body = reply_body(&reply);
 
         found = server_at_host(session, body->host, body->port);
@@ -107,7 +121,7 @@ static bool coordinator_call(struct session *session, int8_t key_type, struct st
         memset(reply, 0, sizeof(*reply));
         session_sleep(session, POLL_MS);
     }
-    return server_check(server, what, code, STRING_NULL);
+    return check_key(server, what, key_type, name, code);
 }
 
 bool group_call(struct session *session, struct string group, const char *what, int16_t key, int16_t version_max,

@@ -1,6 +1,8 @@
 /* What people read on standard error: see cli.h. Commands that a message names are written so that they can be typed as
  * they stand: with the program as it was called now, and with the servers that the command line named. */
 #include "cli/client/cli.h"
+#include "cli/client/identity.h"
+#include "cli/client/session.h"
 #include "cli/text/advice.h"
 #include "cli/text/text.h"
 #include "common/base/assert.h"
@@ -10,6 +12,7 @@
 #include <stdio.h>
 
 #define PROGRAM "millrace "
+#define HINT "  what to do: "
 
 /* How this command was called, for the whole process. */
 static const struct cli *called;
@@ -63,7 +66,7 @@ static bool begins(struct string text, const char *with)
     return text.size >= strlen(with) && memcmp(text.data, with, strlen(with)) == 0;
 }
 
-/* What stands for "millrace " before `rest` of a command. Commands of `dev` have no servers. */
+/* What stands for "millrace " before `rest` of a command. Commands of `dev` and `profile` need no servers. */
 static void append_program(struct buffer *out, struct string rest)
 {
     if (called == NULL) {
@@ -72,7 +75,8 @@ static void append_program(struct buffer *out, struct string rest)
     }
     text_append_word(out, string_of(called->program));
     buffer_append(out, " ", 1);
-    if (!begins(rest, "dev ") && !begins(rest, "--")) {
+    if (!begins(rest, "dev ") && !begins(rest, "profile ") && !begins(rest, "--")) {
+        append_option(out, "profile");
         append_option(out, "bootstrap");
         append_option(out, "controllers");
     }
@@ -101,6 +105,11 @@ void cli_error(const char *format, ...)
     va_end(list);
     print_shown("millrace: ", string_of(text), "\n");
     memory_free(text);
+}
+
+void cli_line(const char *before, struct string text)
+{
+    print_shown(before, text, "\n");
 }
 
 void cli_question(const char *format, ...)
@@ -132,7 +141,7 @@ void cli_hint(const char *format, ...)
     va_list list;
 
     va_start(list, format);
-    print_advice("  what to do: ", format, list);
+    print_advice(HINT, format, list);
     va_end(list);
 }
 
@@ -145,7 +154,45 @@ void cli_note(const char *format, ...)
     va_end(list);
 }
 
-void cli_server_error(const char *what, const char *where, int16_t code, struct string message)
+/* The name of the command's principal; null if it comes from a certificate, whose subject the server may map. */
+static struct string own_user(void)
+{
+    const struct session *session = called->session;
+
+    if (session != NULL && session->identity != NULL) {
+        return session->identity->sasl.name;
+    }
+    return session != NULL && session->tls == NULL ? STRING("ANONYMOUS") : STRING_NULL;
+}
+
+static bool mentions(struct string text, const char *part)
+{
+    return memmem(text.data, text.size, part, strlen(part)) != NULL;
+}
+
+/* The command in this hint is for an administrator, so it does not repeat this user's profile. */
+static bool hint_denial(struct named_resource resource, int16_t code, struct string message)
+{
+    /* Requests that are reserved for cluster members fail with the same code and another message. No ACL helps. */
+    const bool reserved = code == ERROR_CLUSTER_AUTHORIZATION_FAILED && message.size > 0 &&
+                          !mentions(message, "uthoriz") && !mentions(message, " needs ");
+    struct buffer text;
+
+    if (called == NULL || called->arguments.command == NULL || reserved) {
+        return false;
+    }
+    buffer_init(&text);
+    const bool denied = denial_advice(&called->arguments, code, own_user(), resource, &text);
+
+    if (denied) {
+        cli_line(HINT, (struct string){(const char *)text.data, text.size});
+    }
+    buffer_deinit(&text);
+    return denied;
+}
+
+void cli_resource_error(const char *what, struct named_resource resource, const char *where, int16_t code,
+                        struct string message)
 {
     const struct advice *advice = advice_find(code);
 
@@ -154,7 +201,22 @@ void cli_server_error(const char *what, const char *where, int16_t code, struct 
     }
     cli_error("%s: %s (%d) from %s%s%.*s", what, kafka_error_name(code), code, where, message.size > 0 ? ": " : "",
               STRING_ARGS(message));
-    cli_hint("%s", advice != NULL ? advice->advice : "upgrade this program, which does not know this error code");
+    if (!hint_denial(resource, code, message)) {
+        cli_hint("%s", advice != NULL ? advice->advice : "upgrade this program, which does not know this error code");
+    }
+}
+
+void cli_server_error(const char *what, const char *where, int16_t code, struct string message)
+{
+    cli_resource_error(what, (struct named_resource){0}, where, code, message);
+}
+
+void cli_topic_error(const char *action, struct string topic, const char *where, int16_t code, struct string message)
+{
+    char what[400];
+
+    snprintf(what, sizeof(what), "cannot %s topic %.*s", action, STRING_ARGS(topic));
+    cli_resource_error(what, (struct named_resource){ACL_TOPIC, topic}, where, code, message);
 }
 
 void cli_partition_error(const char *action, struct string topic, int32_t partition, const char *where, int16_t code,
@@ -163,5 +225,5 @@ void cli_partition_error(const char *action, struct string topic, int32_t partit
     char what[320];
 
     snprintf(what, sizeof(what), "cannot %s %.*s-%d", action, STRING_ARGS(topic), partition);
-    cli_server_error(what, where, code, message);
+    cli_resource_error(what, (struct named_resource){ACL_TOPIC, topic}, where, code, message);
 }

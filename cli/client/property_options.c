@@ -40,7 +40,7 @@ static int read_file(const char *path, struct buffer *text)
     return failed;
 }
 
-static bool add_file(struct property_options *given, const char *path)
+bool property_options_add_file(struct property_options *given, const char *label, const char *path)
 {
     struct config_problem problem;
     struct properties properties;
@@ -51,9 +51,9 @@ static bool add_file(struct property_options *given, const char *path)
     const int failed = read_file(path, &text);
 
     if (failed != 0) {
-        cli_error("-X @%s: cannot read the file: %s", path, strerror(failed));
+        cli_error("%s%s: cannot read the file: %s", label, path, strerror(failed));
     } else if (properties_parse(buffer_bytes(&text), &given->arena, &properties, &problem) != STATUS_OK) {
-        cli_error("-X @%s: %s", path, problem.text);
+        cli_error("%s%s: %s", label, path, problem.text);
     } else {
         for (size_t i = 0; i < properties.count; i++) {
             char place[512];
@@ -69,17 +69,22 @@ static bool add_file(struct property_options *given, const char *path)
     return ok;
 }
 
+void property_options_init(struct property_options *given)
+{
+    *given = (struct property_options){0};
+    arena_init(&given->arena, SIZE_MAX / 2); /* files are bounded one by one */
+}
+
 bool property_options_read(const struct arguments *arguments, struct property_options *given)
 {
     size_t at = 0;
 
-    *given = (struct property_options){0};
-    arena_init(&given->arena, SIZE_MAX / 2); /* files are bounded one by one */
+    property_options_init(given);
     for (const char *text; (text = arguments_next(arguments, "property", &at)) != NULL;) {
         const char *equals = strchr(text, '=');
 
         if (text[0] == '@') {
-            if (!add_file(given, text + 1)) {
+            if (!property_options_add_file(given, "-X @", text + 1)) {
                 return false;
             }
             continue;

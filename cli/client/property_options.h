@@ -18,6 +18,9 @@ struct property_options {
     size_t count;
 };
 
+void property_options_init(struct property_options *given);
+/* Adds the properties of a file. False after an error line, in which `label` precedes the path. */
+MUST_USE bool property_options_add_file(struct property_options *given, const char *label, const char *path);
 /* False after an error line: no KEY=VALUE, or a file that cannot be read. For property_options_deinit in any case. */
 MUST_USE bool property_options_read(const struct arguments *arguments, struct property_options *given);
 /* Adds a property that is weaker than those of the command line; both texts are copied. */

@@ -163,7 +163,7 @@ bool routes_learn(struct session *session, struct routes *routes, uint32_t patie
                 cli_error("%s: %s: %s", what, server->name, status_text(status));
                 cli_hint("check the cluster: millrace status");
             } else {
-                cli_server_error(what, server->name, code, STRING_NULL);
+                cli_topic_error("use", routes->topic, server->name, code, STRING_NULL);
             }
             if (code == ERROR_UNKNOWN_TOPIC_OR_PARTITION) {
                 cli_hint("or create it: millrace topic create %.*s", STRING_ARGS(routes->topic));

@@ -1,8 +1,10 @@
-/* Finds a command's servers in, by precedence: options, environment, profile, localhost. The first source that names
- * any server is the only one used: nodes and controllers must belong to one cluster, and falling back after an error
- * could make the command change another cluster. */
+/* Finds a command's servers in, by precedence: options, --profile, environment, the local cluster's profile, the
+ * selected profile, the unnamed profile, localhost. The first source that names any server is the only one used: nodes
+ * and controllers must belong to one cluster, and falling back after an error could make the command change another
+ * cluster. Only --profile adds its properties to servers that the options name. */
 #include "cli/client/cli.h"
 #include "cli/client/identity.h"
+#include "cli/client/profiles.h"
 #include "common/base/encoding.h"
 
 #include <errno.h>
@@ -105,14 +107,75 @@ static void take_credentials(struct cli *cli, struct string lines)
     }
 }
 
+static bool names_any(const struct server_names *names)
+{
+    return names->nodes.data != NULL || names->controllers.data != NULL;
+}
+
+/* Takes the client properties of a named profile, unless -X sets them. */
+static void take_properties(struct cli *cli, const struct property_options *profile, const char *from)
+{
+    /* sasl.username and sasl.password would otherwise win over the user that -X names. */
+    const bool other_user = property_options_get(&cli->given, "sasl.jaas.config") != NULL;
+
+    for (size_t i = profile->count; i-- > 0;) {
+        const char *key = profile->items[i].name;
+
+        if (!profile_key_names_cluster(key) &&
+            !(other_user && (strcmp(key, "sasl.username") == 0 || strcmp(key, "sasl.password") == 0))) {
+            property_options_add_weak(&cli->given, string_of(key), string_of(profile->items[i].value), from);
+        }
+    }
+}
+
+/* Also takes the profile's servers, unless `names` has some. INVALID after an error line. */
+static enum status take_named_profile(struct cli *cli, const char *name, struct server_names *names)
+{
+    struct arena *arena = &cli->given.arena;
+    const char *from = arena_format(arena, "the profile %s", name).data;
+    struct property_options profile;
+    bool ok = profile_read(name, &profile);
+
+    if (ok && !names_any(names)) {
+        names->nodes = arena_copy_string(arena, unquote(string_of(property_options_get(&profile, "bootstrap"))));
+        names->controllers =
+            arena_copy_string(arena, unquote(string_of(property_options_get(&profile, "controllers"))));
+        cli->servers_from = from;
+    }
+    if (ok && !names_any(names)) {
+        cli_error("%s names no servers", from);
+        cli_hint("save it again: millrace profile add %s --force --bootstrap HOST:PORT", name);
+        ok = false;
+    }
+    if (ok) {
+        const char *id = property_options_get(&profile, "cluster.id");
+
+        take_properties(cli, &profile, from);
+        snprintf(cli->cluster_id, sizeof(cli->cluster_id), "%s", id != NULL ? id : "");
+    }
+    property_options_deinit(&profile);
+    return ok ? STATUS_OK : STATUS_INVALID;
+}
+
 static enum status find_profile(struct cli *cli, struct buffer *text, struct server_names *names)
 {
     const char *home = getenv("HOME");
+    const char *named = getenv("MILLRACE_PROFILE");
+    char selected[PROFILE_NAME_MAX + 1] = "";
     char path[4096];
     enum status status;
 
+    if (named != NULL) {
+        return take_named_profile(cli, named, names);
+    }
     cli->servers_from = CLI_LOCAL_PROFILE;
     status = names_of_profile(CLI_LOCAL_PROFILE, cli->servers_from, text, names);
+    if (status == STATUS_NOT_FOUND && !profile_selected(selected)) {
+        return STATUS_INVALID;
+    }
+    if (selected[0] != '\0') {
+        return take_named_profile(cli, selected, names);
+    }
     if (status == STATUS_NOT_FOUND && home != NULL) {
         cli->servers_from = "~/.config/millrace/profile";
         snprintf(path, sizeof(path), "%s/.config/millrace/profile", home);
@@ -145,26 +208,29 @@ bool cli_find_servers(struct cli *cli)
     struct server_names names = {string_of(arguments_global(&cli->arguments, "bootstrap")),
                                  string_of(arguments_global(&cli->arguments, "controllers"))};
     const char *property = property_options_get(&cli->given, "bootstrap.servers");
+    const char *named = arguments_global(&cli->arguments, "profile");
     struct buffer profile;
     enum status status = STATUS_OK;
 
     buffer_init(&profile);
     cli->servers_from = "the options";
-    if (names.nodes.data == NULL && names.controllers.data == NULL) {
+    if (!names_any(&names)) {
         names.nodes =
             string_of(property != NULL ? property : property_options_get(&cli->given, "metadata.broker.list"));
     }
-    if (names.nodes.data == NULL && names.controllers.data == NULL) {
+    if (named != NULL) {
+        status = take_named_profile(cli, named, &names);
+    } else if (!names_any(&names)) {
         names = (struct server_names){string_of(getenv("MILLRACE_BOOTSTRAP")),
                                       string_of(getenv("MILLRACE_CONTROLLERS"))};
         cli->servers_from = "the environment";
     }
-    if (names.nodes.data == NULL && names.controllers.data == NULL) {
+    if (named == NULL && !names_any(&names)) {
         status = find_profile(cli, &profile, &names);
     }
     if (status == STATUS_NOT_FOUND) {
         names = (struct server_names){STRING("localhost"), STRING("localhost")};
-        cli->servers_from = "the defaults";
+        cli->servers_from = CLI_DEFAULT_SERVERS;
         status = STATUS_OK;
     }
     const bool ok = status == STATUS_OK && take_list(names.nodes, PORT_NODE, cli->servers_from, &cli->nodes) &&

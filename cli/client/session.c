@@ -551,8 +551,9 @@ struct server *session_node(struct session *session)
     struct server *server = session_find_node(session);
 
     if (server == NULL && cli->nodes.count == 0 && session->controllers_deny) {
-        cli_error("the controllers require a client certificate (addresses from %s)", cli->servers_from);
-        cli_hint("present one: -X ssl.keystore.location=FILE; or connect to a node: --bootstrap HOST:PORT");
+        cli_error("the controllers require a client certificate or an administrator's rights (addresses from %s)",
+                  cli->servers_from);
+        cli_hint("connect to a node: --bootstrap HOST:PORT; or present a certificate: -X ssl.keystore.location=FILE");
     } else if (server == NULL && cli->nodes.count == 0) {
         complain_unreachable(session, "controller that knows a node", &cli->controllers);
     } else if (server == NULL) {

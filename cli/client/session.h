@@ -28,7 +28,7 @@ struct server {
 
 struct session {
     struct cli *cli;
-    bool controllers_deny; /* they serve only callers with a certificate, and we have presented none */
+    bool controllers_deny; /* they want a certificate that we have not presented, or a right that we lack */
     struct runtime_workers *workers;
     struct runtime_loop *loop;
     struct env *env;

@@ -6,6 +6,7 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/reassignment/apply.h"
 #include "common/base/ids.h"
+#include "common/wire/error.h"
 #include "wire/unregister_broker.h"
 
 #include <inttypes.h>
@@ -66,6 +67,24 @@ static int64_t count_replicas(struct server *server, int32_t id)
 
     reply_deinit(&reply);
     return count;
+}
+
+/* Metadata omits the topics that the user may not describe, so a node could look empty although it is not. Only an ACL
+ * for all topics covers the name "*". False after an error line. */
+static bool sees_all_topics(struct server *server)
+{
+    const char *const name = "*";
+    struct reply reply;
+    const struct metadata_response *body = cluster_topics(server, &name, 1, &reply);
+    const bool denied =
+        body != NULL && body->topics_count == 1 && body->topics[0].error_code == ERROR_TOPIC_AUTHORIZATION_FAILED;
+
+    if (denied) {
+        cli_resource_error("cannot count the node's replicas", (struct named_resource){ACL_TOPIC, ACL_WILDCARD},
+                           server->name, ERROR_TOPIC_AUTHORIZATION_FAILED, STRING_NULL);
+    }
+    reply_deinit(&reply);
+    return !denied;
 }
 
 /* Plans and applies the moves that empty the node; false after an error line. */
@@ -141,7 +160,7 @@ int node_drain_command(struct cli *cli)
     if (id < 0) {
         return EXIT_USAGE;
     }
-    if (metadata == NULL || !cordon(server, id, true)) {
+    if (metadata == NULL || !sees_all_topics(metadata) || !cordon(server, id, true)) {
         return EXIT_FAILED;
     }
     if (!empty_node(cli, server, metadata, id)) {
@@ -197,7 +216,7 @@ static bool may_be_removed(struct server *metadata, int32_t id, bool forced)
     struct reply reply = {.done = false};
     const struct describe_cluster_response *cluster = cluster_nodes_or_complain(metadata, "remove the node", &reply);
     const int64_t replicas = count_replicas(metadata, id);
-    bool may = cluster != NULL;
+    bool may = cluster != NULL && (forced || sees_all_topics(metadata));
 
     for (int32_t i = 0; may && i < cluster->brokers_count; i++) {
         if (cluster->brokers[i].broker_id == id && !cluster->brokers[i].is_fenced) {

@@ -6,6 +6,7 @@
 #include "cli/cluster/status_problems.h"
 #include "cli/text/text.h"
 #include "common/wire/error.h"
+#include "wire/describe_acls.h"
 #include "wire/describe_log_dirs.h"
 
 #include <inttypes.h>
@@ -27,6 +28,8 @@ struct health {
     int64_t nodes;
     int64_t nodes_up;
     bool topics_known; /* a node has returned the metadata behind `totals` */
+    bool acls;         /* the cluster has an authorizer */
+    bool partial;      /* the user may not describe the cluster */
     struct partition_totals totals;
     struct problem_list problems;
     char cluster_id[64];
@@ -180,6 +183,22 @@ static void look_at_topics(struct server *server, struct health *health)
     reply_deinit(&reply);
 }
 
+/* A server without an authorizer responds with SECURITY_DISABLED. The filter selects no ACL. */
+static void look_at_access(struct server *server, struct health *health)
+{
+    const struct describe_acls_request request = {.resource_type_filter = ACL_CLUSTER,
+                                                  .resource_name_filter = STRING("none"),
+                                                  .pattern_type_filter = ACL_LITERAL,
+                                                  .operation = ACL_OPERATION_ANY,
+                                                  .permission_type = ACL_PERMISSION_ANY};
+    struct reply reply;
+    const struct describe_acls_response *body = server_query(server, API_DESCRIBE_ACLS, &request, &reply);
+
+    health->partial = body != NULL && body->error_code == ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    health->acls = health->partial || (body != NULL && body->error_code == ERROR_NONE);
+    reply_deinit(&reply);
+}
+
 /* The voters as the active controller sees them, asked through a node: the command line may name only some
  * controllers, or none. */
 static void look_at_quorum(struct server *server, struct health *health)
@@ -233,10 +252,25 @@ static void look_at_nodes(struct session *session, struct health *health)
     }
     reply_deinit(&reply);
     look_at_topics(server, health);
+    if (health->topics_known) {
+        look_at_access(server, health);
+    }
     /* Not if the verdict stands already: without an active controller the request would wait for its timeout. */
     if (health->reasons.size == 0 && !problem_list_unhealthy(&health->problems)) {
         look_at_quorum(server, health);
     }
+}
+
+static const char *access_text(const struct cli *cli, const struct health *health)
+{
+    if (health->partial) {
+        return "controlled by ACLs; without Describe on the cluster, disks and the quorum are not checked";
+    }
+    if (health->acls) {
+        return "controlled by ACLs";
+    }
+    return cli->session->identity != NULL ? "every authenticated client has full access"
+                                          : "every client that connects has full access";
 }
 
 static void print_health(struct cli *cli, const struct health *health)
@@ -259,6 +293,8 @@ static void print_health(struct cli *cli, const struct health *health)
         json_member_number(json, "partitions_without_leader", health->totals.leaderless);
         json_member_number(json, "partitions_under_replicated", health->totals.under_replicated);
         json_member_text(json, "access", cli->session->identity != NULL ? "signed_in" : "anybody");
+        json_member_bool(json, "acls", health->acls);
+        json_member_bool(json, "partial", health->partial);
         problem_list_json(&health->problems, json);
         cli_json_end(cli);
         return;
@@ -279,12 +315,10 @@ static void print_health(struct cli *cli, const struct health *health)
     if (health->topics_known) {
         buffer_append_format(&cli->text,
                              "Topics        %" PRId64 " with %" PRId64 " partition%s, %" PRId64
-                             " without leader, %" PRId64 " under-replicated\nAccess        %s has full access\n",
+                             " without leader, %" PRId64 " under-replicated\nAccess        %s\n",
                              health->totals.topics, health->totals.partitions,
                              health->totals.partitions == 1 ? "" : "s", health->totals.leaderless,
-                             health->totals.under_replicated,
-                             cli->session->identity != NULL ? "every authenticated client"
-                                                            : "every client that connects");
+                             health->totals.under_replicated, access_text(cli, health));
     } else {
         buffer_append_format(&cli->text, "Topics        unknown\nAccess        unknown\n");
     }

@@ -32,6 +32,7 @@ struct consume_group {
     int64_t *committed;
     uint64_t heartbeat_ns;
     uint64_t commit_ns;
+    bool unreachable; /* finding the coordinator has failed and was reported; the command is ending */
 };
 
 /* Errors after which the member must rejoin the group. */
@@ -50,10 +51,13 @@ static void set_member_id(struct consume_group *group, struct string id)
 /* A call to the group's coordinator. Returns the response, or NULL if there is none. */
 static const void *call(struct consume *consume, int16_t key, int16_t version, const void *request, struct reply *reply)
 {
-    struct server *server = group_server(consume->session, consume->group->name, "consume as a member of the group");
+    struct consume_group *group = consume->group;
+    struct server *server =
+        group->unreachable ? NULL : group_server(consume->session, group->name, "consume as a member of the group");
 
     memset(reply, 0, sizeof(*reply));
     if (server == NULL) {
+        group->unreachable = true;
         consume->failed = true;
         return NULL;
     }
@@ -194,7 +198,8 @@ static bool join_once(struct consume *consume)
         reply_deinit(&synced);
     }
     if (code != ERROR_NONE && !must_rejoin(code) && !kafka_error_retriable(code) && !consume->failed) {
-        cli_server_error("cannot join the group", "the group coordinator", code, STRING_NULL);
+        cli_resource_error("cannot join the group", (struct named_resource){ACL_GROUP, group->name},
+                           "the group coordinator", code, STRING_NULL);
         consume->failed = true;
     }
     reply_deinit(&joined);
@@ -312,7 +317,9 @@ bool consume_group_tend(struct consume *consume)
     request.generation_id = group->generation;
     request.member_id = string_of(group->member_id);
     const struct heartbeat_response *body = call(consume, API_HEARTBEAT, HEARTBEAT_VERSION, &request, &reply);
-    const bool rejoin = body != NULL && must_rejoin(body->error_code);
+    /* After a revocation, the attempt to rejoin reports the denial and ends the command. */
+    const bool rejoin =
+        body != NULL && (must_rejoin(body->error_code) || body->error_code == ERROR_GROUP_AUTHORIZATION_FAILED);
 
     reply_deinit(&reply);
     if (!rejoin) {

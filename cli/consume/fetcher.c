@@ -137,7 +137,7 @@ static void partition_failed(struct fetch_call *fetch, struct consume_partition 
     } else if (kafka_error_retriable(code)) {
         partition->retry_ns = env_now_ns(consume->session->env) + RETRY_NS;
         consume->stale = true;
-    } else {
+    } else if (!consume->failed || code != ERROR_TOPIC_AUTHORIZATION_FAILED) { /* one denial stands for the topic */
         cli_partition_error("read", consume->routes.topic, partition->index, fetch->server->name, code, STRING_NULL);
         consume->failed = true;
     }

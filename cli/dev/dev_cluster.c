@@ -249,7 +249,11 @@ void dev_member_properties(const struct dev_cluster *cluster, const struct dev_m
     }
     append_replication(cluster, extra, out);
     append_default(extra, "http.port", http_port(member), out);
-    buffer_append(out, extra.data != NULL ? extra.data : "", extra.size);
+    if (cluster->secure) {
+        dev_secure_access_lines(extra, out);
+    } else {
+        buffer_append(out, extra.data != NULL ? extra.data : "", extra.size);
+    }
 }
 
 bool dev_member_process(const struct dev_cluster *cluster, const struct dev_member *member, struct process_id *id)

@@ -98,6 +98,7 @@ void dev_secure_remove(const struct dev_cluster *cluster)
 }
 
 #define LOGIN "org.apache.kafka.common.security."
+#define ADMINISTRATOR "User:client"
 
 void dev_secure_member_lines(const struct dev_cluster *cluster, struct buffer *out)
 {
@@ -111,6 +112,29 @@ void dev_secure_member_lines(const struct dev_cluster *cluster, struct buffer *o
                          "password=\"%s\" user_client=\"%s\";\n",
                          cluster->directory, cluster->directory, cluster->member_password, cluster->member_password,
                          cluster->client_password);
+}
+
+void dev_secure_access_lines(struct string extra, struct buffer *out)
+{
+    const struct string authorizer = properties_find(extra, "authorizer.class.name");
+    const struct string others = properties_find(extra, "super.users");
+    const bool enabled = authorizer.data == NULL || authorizer.size > 0;
+    /* Where the administrator goes: behind the last of the others. */
+    const size_t split = enabled && others.data != NULL ? (size_t)(others.data - extra.data) + others.size : extra.size;
+
+    if (authorizer.data == NULL) {
+        buffer_append_format(out, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n");
+    }
+    if (enabled && others.data == NULL) {
+        buffer_append_format(out, "super.users=" ADMINISTRATOR "\n");
+    }
+    if (extra.size > 0) {
+        buffer_append(out, extra.data, split);
+        if (enabled && others.data != NULL) {
+            buffer_append_format(out, "%s" ADMINISTRATOR, others.size > 0 ? ";" : "");
+        }
+        buffer_append(out, extra.data + split, extra.size - split);
+    }
 }
 
 void dev_secure_client_lines(const struct dev_cluster *cluster, struct buffer *out)

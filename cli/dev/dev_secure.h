@@ -1,5 +1,6 @@
 /* The files of a local cluster created with --secure. Connections use TLS and SASL: members authenticate as
- * "member", clients as "client". The files are in the cluster's directory, readable by the owner only:
+ * "member", clients as "client". ACLs are on, and "client" is a super user. The files are in the cluster's directory,
+ * readable by the owner only:
  *
  *     tls/authority.pem      the trusted CA certificate; tls/authority.key signs further certificates
  *     tls/server.pem         key and certificate of all members, for this machine's loopback
@@ -16,6 +17,9 @@ bool dev_secure_make(const struct dev_cluster *cluster);
 void dev_secure_remove(const struct dev_cluster *cluster);
 /* Lines of a member's properties. */
 void dev_secure_member_lines(const struct dev_cluster *cluster, struct buffer *out);
+/* Appends the `extra` lines of --set, and those that turn ACLs on, unless `extra` turns them off. The administrator is
+ * added to a super.users of `extra`, since a file may have each key only once. */
+void dev_secure_access_lines(struct string extra, struct buffer *out);
 /* The properties with which a client connects and authenticates. */
 void dev_secure_client_lines(const struct dev_cluster *cluster, struct buffer *out);
 /* Makes this command connect with the client's properties. */

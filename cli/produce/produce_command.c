@@ -171,7 +171,7 @@ static bool produce_run(struct run *run)
     struct produce_source *source = &run->source;
 
     for (;;) {
-        if (producer_wants_identity(&produce->producer) && !produce_identify(produce)) {
+        if (produce->hopeless || (producer_wants_identity(&produce->producer) && !produce_identify(produce))) {
             return false;
         }
         refresh_routes(produce);

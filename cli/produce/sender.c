@@ -62,7 +62,11 @@ static void settle(struct produce *produce, const char *where, struct producer_b
             cli_hint("check the cluster: millrace status");
         }
     } else if (produce->producer.failed > failed) {
-        produce_complain(produce, partition, where, code, answer->error_message);
+        if (!produce->hopeless) {
+            produce_complain(produce, partition, where, code, answer->error_message);
+        }
+        /* A denial holds for the whole topic, and the input may never end. */
+        produce->hopeless = produce->hopeless || code == ERROR_TOPIC_AUTHORIZATION_FAILED;
     }
 }
 

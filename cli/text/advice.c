@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 #define WAIT "retry shortly; if the error persists, check the cluster: millrace status"
-#define ASK_RIGHTS "ask an administrator for the permission, or authenticate as another user"
+#define ASK_RIGHTS "ask an administrator for the right (see: millrace acl add --help), or authenticate as another user"
 #define CLIENT_BUG "this indicates a bug in the client: upgrade it, or report it with the output of --trace"
 #define REJOIN "the client rejoins automatically; if this repeats, reduce the processing time between polls"
 #define NODE_LOG "check the log of the server that responded"
@@ -56,7 +56,8 @@ static const struct advice advices[] = {
     {ERROR_INVALID_COMMIT_OFFSET_SIZE, "the offset commit is too large to store", "shorten the offset metadata"},
     {ERROR_TOPIC_AUTHORIZATION_FAILED, "the user is not authorized for this operation on the topic", ASK_RIGHTS},
     {ERROR_GROUP_AUTHORIZATION_FAILED, "the user is not authorized for this operation on the group", ASK_RIGHTS},
-    {ERROR_CLUSTER_AUTHORIZATION_FAILED, "the user is not authorized for this operation on the cluster", ASK_RIGHTS},
+    {ERROR_CLUSTER_AUTHORIZATION_FAILED, "the user is not authorized for this operation on the cluster",
+     "ask an administrator for the right, or authenticate as another user; some requests are for members only"},
     {ERROR_INVALID_TIMESTAMP, "a record's timestamp is outside the range that the topic accepts",
      "check the clock, or message.timestamp.before.max.ms and message.timestamp.after.max.ms"},
     {ERROR_UNSUPPORTED_SASL_MECHANISM, "the server does not support this SASL mechanism",
@@ -94,7 +95,8 @@ static const struct advice advices[] = {
     {ERROR_CONCURRENT_TRANSACTIONS, "the previous transaction of this id is still completing", WAIT},
     {ERROR_TRANSACTION_COORDINATOR_FENCED, "a newer transaction coordinator has taken over", WAIT},
     {ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED, "the user is not authorized to use the transactional id", ASK_RIGHTS},
-    {ERROR_SECURITY_DISABLED, "the cluster has no authorizer", "Millrace does not support ACLs yet"},
+    {ERROR_SECURITY_DISABLED, "the cluster has no authorizer",
+     "set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on all servers"},
     {ERROR_OPERATION_NOT_ATTEMPTED, "another part of the request failed first", "see the other errors"},
     {ERROR_KAFKA_STORAGE_ERROR, "the node's log directory is full or has failed",
      "check the node's log and its disks: millrace disk"},
@@ -139,7 +141,7 @@ static const struct advice advices[] = {
     {ERROR_INVALID_RECORD, "the node rejected a record",
      "read the server's message; records of compacted topics need a key"},
     {ERROR_UNSTABLE_OFFSET_COMMIT, "a transactional offset commit is still pending", WAIT},
-    {ERROR_THROTTLING_QUOTA_EXCEEDED, "a quota was exceeded", "wait, or raise the quota"},
+    {ERROR_THROTTLING_QUOTA_EXCEEDED, "a quota was exceeded", "wait, or raise the quota: millrace quota ls"},
     {ERROR_PRODUCER_FENCED, "a newer producer uses the same transactional id",
      "run only one producer per transactional id"},
     {ERROR_RESOURCE_NOT_FOUND, "there is no such resource", "check the name"},

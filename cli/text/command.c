@@ -13,6 +13,7 @@
 const struct option global_options[] = {
     {"bootstrap", 'b', "HOST:PORT,...", "storage nodes to connect to first (MILLRACE_BOOTSTRAP)"},
     {"controllers", 'C', "HOST:PORT,...", "controllers to connect to first (MILLRACE_CONTROLLERS)"},
+    {"profile", 0, "PROFILE", "take servers and client properties from this named profile (MILLRACE_PROFILE)"},
     {"output", 'o', "table|json", "output format; with json, standard output contains only JSON"},
     {"timeout", 0, "SECONDS", "how long to wait for a response (default 30); also accepts durations such as 5m"},
     {"property", 'X', "KEY=VALUE|@FILE", "a client property by its Kafka name, or a file of them; may be repeated"},
@@ -293,17 +294,17 @@ static void suggest_command(const struct command *table, const char *group, cons
 }
 
 /* What people call verbs who come from other programs. */
-static const char *verb_named(const char *word)
+static const struct command *command_by_synonym(const struct command *table, const char *group, const char *word)
 {
-    static const char *const others[][2] = {
-        {"list", "ls"}, {"rm", "delete"}, {"remove", "delete"}, {"show", "describe"}, {"add", "create"}};
+    static const char *const others[][2] = {{"list", "ls"},    {"rm", "delete"}, {"remove", "delete"},
+                                            {"remove", "rm"},  {"delete", "rm"}, {"show", "describe"},
+                                            {"add", "create"}, {"create", "add"}};
+    const struct command *command = NULL;
 
-    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
-        if (strcmp(word, others[i][0]) == 0) {
-            return others[i][1];
-        }
+    for (size_t i = 0; i < ARRAY_COUNT(others) && command == NULL; i++) {
+        command = strcmp(word, others[i][0]) == 0 ? command_find(table, group, others[i][1]) : NULL;
     }
-    return word;
+    return command;
 }
 
 /* Takes a word before the command is known. */
@@ -327,7 +328,7 @@ static enum status parse_command_word(const struct command *table, struct argume
     }
     arguments->command = command_find(table, arguments->group, word);
     if (arguments->command == NULL) {
-        arguments->command = command_find(table, arguments->group, verb_named(word));
+        arguments->command = command_by_synonym(table, arguments->group, word);
     }
     if (arguments->command == NULL) {
         buffer_append_format(error, "unknown command \"%s %s\"", arguments->group, word);

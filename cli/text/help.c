@@ -122,8 +122,8 @@ void help_text(const struct command *table, const struct arguments *arguments, s
              "      check the health of the cluster\n"
              "  millrace dev down --purge\n"
              "      stop the cluster and remove its data\n"
-             "\nServers are looked up in this order: options, environment, the profile of a local cluster (%s\n"
-             "or ~/.config/millrace/profile), localhost:9092 and localhost:9093.\n"
+             "\nServers are looked up in this order: options, environment, the profile of a local cluster (%s),\n"
+             "the profile selected by profile use, ~/.config/millrace/profile, localhost:9092 and localhost:9093.\n"
              "Exit code: 0 success, 1 the command or any item failed, 2 usage error, 130 interrupted.\n"
              "More: millrace COMMAND --help\n",
         "./.local/profile");

@@ -49,11 +49,9 @@ static int print_created(struct cli *cli, const struct server *server, const str
         const struct create_topics_response_topics *topic = &body->topics[i];
         const bool exists = topic->error_code == ERROR_TOPIC_ALREADY_EXISTS && keep;
         char id[UUID_TEXT_SIZE + 1];
-        char what[300];
 
         if (topic->error_code != ERROR_NONE && !exists) {
-            snprintf(what, sizeof(what), "cannot create topic %.*s", STRING_ARGS(topic->name));
-            cli_server_error(what, server->name, topic->error_code, topic->error_message);
+            cli_topic_error("create", topic->name, server->name, topic->error_code, topic->error_message);
             code = EXIT_FAILED;
         }
         if (cli->json) {
@@ -141,10 +139,7 @@ static int print_results(struct cli *cli, const struct server *server, const cha
 
     for (int32_t i = 0; i < count; i++) {
         if (results[i].code != ERROR_NONE) {
-            char what[300];
-
-            snprintf(what, sizeof(what), "cannot %s topic %.*s", verb, STRING_ARGS(results[i].name));
-            cli_server_error(what, server->name, results[i].code, results[i].message);
+            cli_topic_error(verb, results[i].name, server->name, results[i].code, results[i].message);
             code = EXIT_FAILED;
         }
     }

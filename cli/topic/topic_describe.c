@@ -276,11 +276,9 @@ int topic_describe_command(struct cli *cli)
     cli_list_begin(cli, "topics");
     for (int32_t i = 0; i < body->topics_count; i++) {
         const struct metadata_response_topics *topic = &body->topics[i];
-        char what[300];
 
         if (topic->error_code != ERROR_NONE && topic->partitions_count == 0) {
-            snprintf(what, sizeof(what), "cannot describe topic %.*s", STRING_ARGS(topic->name));
-            cli_server_error(what, server->name, topic->error_code, STRING_NULL);
+            cli_topic_error("describe", topic->name, server->name, topic->error_code, STRING_NULL);
             code = EXIT_FAILED;
             continue;
         }

@@ -30,6 +30,8 @@ void json_text(struct json_writer *json, const char *text);
 /* A string if the bytes are UTF-8, {"base64": "..."} if not, null for null. Loses nothing. */
 void json_bytes(struct json_writer *json, struct bytes bytes);
 void json_number(struct json_writer *json, int64_t number);
+/* `number` must be finite. */
+void json_real(struct json_writer *json, double number);
 void json_bool(struct json_writer *json, bool value);
 void json_null(struct json_writer *json);
 

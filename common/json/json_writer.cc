@@ -155,6 +155,11 @@ void json_number(json_writer *json, int64_t number)
     state_of(json).writer.Int64(number);
 }
 
+void json_real(json_writer *json, double number)
+{
+    state_of(json).writer.Double(number);
+}
+
 void json_bool(json_writer *json, bool value)
 {
     state_of(json).writer.Bool(value);

@@ -21,6 +21,8 @@ VALUES = {
     "FILE": "@files",
     "TOPIC": "@topics",
     "NODE": "@nodes",
+    "PROFILE": "@profiles",
+    "OPERATION": "All Read Write Create Delete Alter Describe DescribeConfigs AlterConfigs",
     "ROLE": "controller node",
     "CODEC": "none gzip snappy lz4 zstd",
     "POSITION": "beginning end",
@@ -29,7 +31,7 @@ VALUES = {
 # The same for NAME and ID, which mean what the command is about.
 NOUNS = {"topic": "@topics", "group": "@groups", "node": "@nodes"}
 # How the cluster is asked; the first column has the names.
-QUESTIONS = {"topics": "topic ls", "groups": "group ls", "nodes": "node ls"}
+QUESTIONS = {"topics": "topic ls", "groups": "group ls", "nodes": "node ls", "profiles": "profile ls"}
 
 
 @dataclasses.dataclass(frozen=True)

@@ -25,6 +25,6 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
--h | --help) sed -n '2,24s/^# \{0,1\}//p' tests/conformance/run.sh; exit 0 ;;
+-h | --help) sed -n '2,/^set -u/s/^# \{0,1\}//p' tests/conformance/run.sh; exit 0 ;;
 esac
 exec python3 -B tests/conformance/suite.py "$@"

@@ -261,6 +261,8 @@ TEXTS = {
                    b'\x82' + NODE.replace(b',\\\n  ', b','), b'\2' + CONTROLLER,
                    b'\3MILLRACE_NODE_ID=1\nMILLRACE_LISTENERS=CONTROLLER://:9093\nPATH=/bin\n'
                    b'MILLRACE_CONTROLLER_QUORUM_VOTERS=1@localhost:9093\nMILLRACE_METADATA_LOG_DIR=/d\n'],
+    'cli_access': [b'topic:orders-*', b'group:a\\*\\\\', b'cluster', b'txn:*', b'describe-configs', b'user:*',
+                   b'client-id:\\*', b'ip:::ffff:10.0.0.1', b'10MiB/s', b'12.5%', b' a\\b\n#= '],
     'cli_args': [b'\0millrace\0topic\0create\0hello\0--partitions\x003\0-c\0retention.ms=1\0--if-not-exists\0',
                  b'\0millrace\0consume\0hello\0-o\0beginning\0-e\0--format=%k:%s\0',
                  b'\0millrace\0-b\0localhost:9092\0produce\0-P\0-K:\0-X\0acks=all\0--\0-t\0',

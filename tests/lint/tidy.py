@@ -77,6 +77,7 @@ LAYERS = {
     "cli/text": 8,
     "cli/client": 9,
     "cli/reassignment": 10,
+    "cli/access": 11,
     "cli/cluster": 11,
     "cli/consume": 11,
     "cli/dev": 11,

@@ -1,3 +1,7 @@
+import java.io.IOException;
+import java.io.Reader;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
@@ -14,14 +18,20 @@ import org.apache.kafka.streams.kstream.Produced;
 
 /**
  * Counts the words of a topic's records with Kafka Streams until standard input ends. Arguments: bootstrap servers,
- * application id, topic to read, topic to write, processing guarantee, state directory, group protocol.
+ * application id, topic to read, topic to write, processing guarantee, state directory, group protocol, and optionally
+ * a file of client properties.
  */
 public final class WordCount {
     private WordCount() {
     }
 
-    private static Properties settings(String[] args) {
+    private static Properties settings(String[] args) throws IOException {
         Properties settings = new Properties();
+        if (args.length > 7) {
+            try (Reader file = Files.newBufferedReader(Path.of(args[7]))) {
+                settings.load(file);
+            }
+        }
         settings.put(StreamsConfig.BOOTSTRAP_SERVERS_CONFIG, args[0]);
         settings.put(StreamsConfig.APPLICATION_ID_CONFIG, args[1]);
         settings.put(StreamsConfig.PROCESSING_GUARANTEE_CONFIG, args[4]);
@@ -62,7 +72,7 @@ public final class WordCount {
                     while (System.in.read() != -1) {
                         continue;
                     }
-                } catch (java.io.IOException problem) {
+                } catch (IOException problem) {
                     problem.printStackTrace();
                 }
                 ended.countDown();

@@ -4,6 +4,8 @@ millrace_test(test_cli
         test_properties.c test_run.c test_segment_file.c test_servers.c test_strange_server.c test_table.c
     LINK cli)
 target_link_options(test_cli PRIVATE LINKER:--wrap=clock_gettime)
+millrace_test(test_cli_access SOURCES test_access.c LINK cli)
+millrace_test(test_cli_profiles SOURCES test_profiles.c LINK cli)
 millrace_test(test_status_problems SOURCES test_status_problems.c LINK cli)
 millrace_test(test_cli_credentials SOURCES test_credentials.c LINK cli)
 target_compile_definitions(test_cli_credentials PRIVATE MILLRACE_SOURCE="${CMAKE_SOURCE_DIR}")

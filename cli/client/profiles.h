@@ -1,0 +1,36 @@
+/* Named profiles: the servers and client properties of a cluster, kept under ~/.config/millrace.
+ *
+ *     profiles/NAME      a Java properties file: bootstrap, controllers, cluster.id and any client property
+ *     current-profile    the name that `profile use` selected
+ *
+ * Only the owner can read these files. A function that returns false has printed an error line. */
+#ifndef CLI_PROFILES_H
+#define CLI_PROFILES_H
+
+#include "cli/client/property_options.h"
+
+#define PROFILE_NAME_MAX 64
+#define PROFILE_PATH_MAX 4096
+
+/* Letters, digits, '.', '_' and '-', beginning with a letter or digit: no name leads out of the directory. Silent. */
+bool profile_name_is_valid(const char *name);
+/* The path of the profile, or of the directory of all profiles if `name` is NULL. False if the name is invalid or HOME
+ * is not set. */
+MUST_USE bool profile_path(const char *name, char path[PROFILE_PATH_MAX]);
+/* Like profile_path, for a profile that must exist. */
+MUST_USE bool profile_find(const char *name, char path[PROFILE_PATH_MAX]);
+/* `properties` is for property_options_deinit in any case. */
+MUST_USE bool profile_read(const char *name, struct property_options *properties);
+/* Whether a key of a profile names its cluster, as opposed to being a client property. */
+bool profile_key_names_cluster(const char *key);
+/* Appends a line from which profile_read gets exactly this key and value. */
+void profile_append_property(struct buffer *out, const char *key, const char *value);
+/* Creates or replaces the profile atomically. */
+MUST_USE bool profile_write(const char *name, const struct buffer *text);
+
+/* The selected profile's name, or "" if none is selected. */
+MUST_USE bool profile_selected(char name[PROFILE_NAME_MAX + 1]);
+/* NULL selects none. */
+MUST_USE bool profile_select(const char *name);
+
+#endif

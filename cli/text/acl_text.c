@@ -1,0 +1,128 @@
+/* See acl_text.h. */
+#include "cli/text/acl_text.h"
+
+#include "common/sasl/membership.h"
+
+#include <ctype.h>
+#include <strings.h>
+
+static const char *const type_words[ACL_RESOURCE_TYPES] = {
+    [ACL_TOPIC] = "topic",
+    [ACL_GROUP] = "group",
+    [ACL_CLUSTER] = "cluster",
+    [ACL_TRANSACTIONAL_ID] = "transactional-id",
+    [ACL_DELEGATION_TOKEN] = "delegation-token",
+    [ACL_USER] = "user",
+};
+
+/* Whether `text` is Kafka's `name`, apart from case, dashes and underscores. */
+static bool spells(struct string text, const char *name)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '-' || text.data[i] == '_') {
+            continue;
+        }
+        if (*name == '\0' || tolower((unsigned char)text.data[i]) != tolower((unsigned char)*name)) {
+            return false;
+        }
+        name++;
+    }
+    return *name == '\0';
+}
+
+struct string acl_parse_principal(const char *text, struct arena *arena)
+{
+    const size_t prefix = strlen(PRINCIPAL_PREFIX);
+
+    return arena_format(arena, PRINCIPAL_PREFIX "%s",
+                        strncasecmp(text, PRINCIPAL_PREFIX, prefix) == 0 ? text + prefix : text);
+}
+
+int8_t acl_parse_operation(struct string text)
+{
+    for (int operation = ACL_OPERATION_ANY; operation < ACL_OPERATIONS; operation++) {
+        if (spells(text, acl_operation_name(operation))) {
+            return (int8_t)operation;
+        }
+    }
+    return 0;
+}
+
+static int8_t parse_type(struct string text)
+{
+    for (int type = ACL_TOPIC; type < ACL_RESOURCE_TYPES; type++) {
+        if (spells(text, acl_resource_type_name(type)) || (type == ACL_TRANSACTIONAL_ID && spells(text, "txn"))) {
+            return (int8_t)type;
+        }
+    }
+    return 0;
+}
+
+static const char *parse_name(const char *text, struct arena *arena, struct acl *acl)
+{
+    char *name = arena_need(arena, strlen(text) + 1, 1);
+    size_t size = 0;
+
+    for (const char *at = text; *at != '\0'; at++) {
+        if (*at == '*' && at[1] != '\0') {
+            return "* may only end a name; write an asterisk that is part of the name as \\*";
+        }
+        if (*at == '*' && size > 0) {
+            acl->pattern_type = ACL_PREFIXED;
+            break;
+        }
+        at += *at == '\\' && (at[1] == '*' || at[1] == '\\');
+        name[size++] = *at;
+    }
+    acl->name = (struct string){name, size};
+    return size > 0 ? NULL : "the name is missing";
+}
+
+const char *acl_parse_resource(const char *text, struct arena *arena, struct acl *acl)
+{
+    const size_t size = strcspn(text, ":");
+    const char *name = text[size] == ':' ? text + size + 1 : "";
+
+    acl->resource_type = parse_type((struct string){text, size});
+    acl->pattern_type = ACL_LITERAL;
+    if (acl->resource_type == 0) {
+        return "expected cluster, or topic:, group:, transactional-id:, delegation-token: or user: before a name";
+    }
+    if (acl->resource_type == ACL_CLUSTER) {
+        acl->name = ACL_CLUSTER_NAME;
+        return name[0] == '\0' || string_is(acl->name, name) ? NULL : "the cluster has no name";
+    }
+    return parse_name(name, arena, acl);
+}
+
+void acl_append_resource(struct buffer *out, const struct acl *acl)
+{
+    const bool known = acl->resource_type >= ACL_TOPIC && acl->resource_type < ACL_RESOURCE_TYPES;
+    const bool prefixed = acl->pattern_type == ACL_PREFIXED;
+    const bool wildcard = !prefixed && string_equal(acl->name, ACL_WILDCARD);
+
+    buffer_append_format(out, "%s", known ? type_words[acl->resource_type] : "unknown");
+    if (acl->resource_type == ACL_CLUSTER) {
+        return;
+    }
+    buffer_append(out, ":", 1);
+    for (size_t i = 0; i < acl->name.size && !wildcard; i++) {
+        if (acl->name.data[i] == '*' || acl->name.data[i] == '\\') {
+            buffer_append(out, "\\", 1);
+        }
+        buffer_append(out, &acl->name.data[i], 1);
+    }
+    if (prefixed || wildcard) {
+        buffer_append(out, "*", 1);
+    }
+}
+
+void acl_append(struct buffer *out, const struct acl *acl)
+{
+    buffer_append_format(out, "%s %.*s %s on ", acl_permission_name(acl->permission), STRING_ARGS(acl->principal),
+                         acl_operation_name(acl->operation));
+    acl_append_resource(out, acl);
+    if (!string_equal(acl->host, ACL_WILDCARD)) {
+        buffer_append_format(out, " from %.*s", STRING_ARGS(acl->host));
+    }
+}

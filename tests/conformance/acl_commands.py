@@ -1,0 +1,338 @@
+"""`millrace acl`, `quota` and `profile` on a cluster of `dev up --secure`, and the other commands as users with few
+rights. Kafka Streams runs on its preset alone, and Kafka's AclCommand sees the same ACLs."""
+import collections
+import json
+import os
+import random
+import shlex
+import shutil
+import stat
+import subprocess
+import tempfile
+
+import clients
+from apps import Application, properties
+from cluster import MILLRACE, NODE_SETTINGS, PORTS, UP_SECONDS, wait_until
+from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
+
+PASSWORD = ' p\\a#s=s '  # needs escapes in a properties file
+DENIED = 3
+
+
+class Teams:
+    """Two nodes, so that the node that serves a user is not always the one that was asked to change an ACL."""
+
+    def __init__(self):
+        self.home = tempfile.mkdtemp(prefix='acl-commands-', dir=BUILD)
+        self.local = os.path.join(self.home, 'work', '.local')
+        os.mkdir(os.path.dirname(self.local))
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith('MILLRACE_')}
+        self.environment['HOME'] = self.home
+        self.bootstrap = ''
+
+    def start(self):
+        settings = [*NODE_SETTINGS, 'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=2',
+                    'super.users=User:root']
+        words = ' '.join(f'--set {setting}' for setting in settings)
+        self.bootstrap = self.json(f'dev up --secure --nodes 2 --controllers 1 --port {random.randrange(*PORTS)} '
+                                   f'{words}')['bootstrap']
+
+    def stop(self):
+        command([MILLRACE, 'dev', 'down', '--dir', self.local], UP_SECONDS)
+        shutil.rmtree(self.home, ignore_errors=True)
+
+    def options(self, cwd=None):
+        return {'env': self.environment, 'cwd': cwd or os.path.dirname(self.local), 'text': True}
+
+    def run(self, line, code=0, text='', cwd=None):
+        """As the administrator, unless the line has --profile."""
+        done = subprocess.run([MILLRACE, *shlex.split(line)], input=text, capture_output=True, check=False,
+                              timeout=HANG_SECONDS, **self.options(cwd))
+        if done.returncode != code:
+            raise Failure(f'millrace {line}: exit code {done.returncode}, not {code}\n{done.stdout}{done.stderr}')
+        return done
+
+    def spawn(self, line):
+        return subprocess.Popen([MILLRACE, *shlex.split(line)], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                                stderr=subprocess.PIPE, **self.options())
+
+    def json(self, line, code=0):
+        return json.loads(self.run(f'{line} --output json', code).stdout)
+
+    def acls(self, words=''):
+        return [' '.join(acl.values()) for acl in self.json(f'acl ls {words}')['acls']]
+
+    def user(self, name, password=PASSWORD):
+        """Creates the user and a profile of the same name."""
+        self.run(f'user create {name}', text=password + '\n')
+        self.run(f'profile add {name} --user {name}', text=password + '\n')
+        for node in self.bootstrap.split(','):
+            words = [MILLRACE, '--profile', name, '--bootstrap', node, 'topic', 'ls']
+            wait_until(f'{node} to know {name}', HANG_SECONDS, lambda words=words: subprocess.run(
+                words, capture_output=True, check=False, **self.options()).returncode == 0)
+
+
+def one_topic(teams):
+    teams.run('topic create orders payroll --partitions 2')
+    teams.user('alice')
+    teams.run('acl add alice producer topic:orders')
+    teams.run('--profile alice produce orders', text='one\n')
+    refused = teams.run('--profile alice produce payroll', 1, 'two\n').stderr
+    expect_in('the error', 'TOPIC_AUTHORIZATION_FAILED (29)', refused)
+    expect_in('the advice', 'millrace acl add alice Write topic:payroll\n', refused)
+    expect('the records', 'one\n', teams.run('consume orders --exit').stdout)
+    expect('her topics', ['orders'], [topic['name'] for topic in teams.json('--profile alice topic ls')['topics']])
+    teams.run('--profile alice topic describe orders --offsets')
+    status = teams.json('--profile alice status')
+    expect('her status', (True, True, True, 1), tuple(status[key] for key in ('healthy', 'acls', 'partial', 'topics')))
+    expect_in("the administrator's status", 'controlled by ACLs\n', teams.run('status').stdout)
+
+
+def advice_suffices(teams):
+    """Each command fails for a user without rights, and works after the `acl add` lines that its errors name."""
+    teams.user('bob')
+    teams.run('topic create shared doomed --partitions 2')
+    teams.run('produce shared', text='one\n')
+    teams.run('consume shared --group old --exit')
+    for line in ('produce shared', 'consume shared --exit', "consume shared --exit --group 'my group*'",
+                 'topic create fresh', 'topic describe shared', 'topic set shared retention.ms=-1',
+                 'topic grow shared --partitions 3', 'topic trim doomed --before end --yes',
+                 'topic delete doomed --yes', 'config get topic shared', 'config get node 1',
+                 'config set cluster message.max.bytes=2000000', 'config get group old', 'group describe old',
+                 'group lag old', 'group seek old shared --to beginning --yes', 'group delete old --yes', 'quorum',
+                 'disk', 'leader prefer', 'move status', 'user ls', 'user create carl', 'acl ls',
+                 'acl add carl Read topic:x', 'acl test bob Describe cluster'):
+        words = [MILLRACE, '--profile', 'bob', *shlex.split(line)]
+        granted = []
+        while (done := subprocess.run(words, input='text\n', capture_output=True, check=False, timeout=HANG_SECONDS,
+                                      **teams.options())).returncode != 0:
+            expect_in(line, 'can grant it: millrace acl add bob ', done.stderr)
+            grant = done.stderr.split('can grant it: millrace ')[1].splitlines()[0]
+            if grant in granted:
+                raise Failure(f'{line} still fails after {granted}:\n{done.stderr}')
+            granted.append(grant)
+            teams.run(grant)
+        if not granted:
+            raise Failure(f'{line} works without a right')
+        teams.run('acl rm bob --yes')
+
+
+def hidden_replicas(teams):
+    """A node must not look empty to an operator who cannot see its topics."""
+    teams.user('otto')
+    teams.run('acl add otto Alter,AlterConfigs cluster')
+    for line in ('node drain 2', 'node remove 2 --yes'):
+        expect_in(line, "acl add otto Describe 'topic:*'", teams.run(f'--profile otto {line}', 1).stderr)
+    teams.run("acl add otto Describe 'topic:*'")
+    expect_in('with the right', 'node 2 is running', teams.run('--profile otto node remove 2 --yes', 1).stderr)
+    teams.run('acl rm otto --yes')
+
+
+def ends_with_denial(process, advice):
+    try:
+        process.wait(HANG_SECONDS)
+        expect('exit code', 1, process.returncode)
+        errors = process.stderr.read()
+        expect(f'how often the advice is in {errors!r}', 1, errors.count(advice))
+    finally:
+        process.kill()
+        process.communicate()
+
+
+def revocation_ends_commands(teams):
+    teams.user('dora')
+    teams.run('topic create live --partitions 4')
+    teams.run("acl add dora consumer topic:live 'group:dora-*'")
+    teams.run('acl add dora producer topic:live')
+    producer = teams.spawn('--profile dora produce live')
+    consumer = teams.spawn('--profile dora consume live')
+    member = teams.spawn('--profile dora consume live --group dora-1')
+    try:
+        producer.stdin.write('one\n')
+        producer.stdin.flush()
+        expect('the record', ['one\n'] * 2, [consumer.stdout.readline(), member.stdout.readline()])
+        teams.run('acl add dora Read group:dora-1 --deny')
+        ends_with_denial(member, 'acl add dora Read group:dora-1')
+        teams.run('acl rm dora Read,Write topic:live --yes')
+        producer.stdin.write('two\n')
+        producer.stdin.flush()
+        ends_with_denial(producer, 'acl add dora Write topic:live')
+        ends_with_denial(consumer, 'acl add dora Read topic:live')
+    finally:
+        for process in (producer, consumer, member):
+            process.kill()
+            process.wait()
+
+
+def verdicts(teams):
+    """`acl test` agrees with what the nodes do."""
+    teams.user('erin')
+    teams.run('topic create logs-a logs-b logs-c near far other')
+    teams.run("acl add erin Write 'topic:logs-*'")
+    teams.run('acl add erin Write topic:logs-b --deny')
+    teams.run("acl add '*' All topic:logs-c --deny --host 127.0.0.1")
+    teams.run('acl add erin Write topic:near --host 127.0.0.1')
+    teams.run('acl add erin Write topic:far --host 192.0.2.1')
+    for topic, code, line in (('logs-a', 0, 'Allowed by the ACL: Allow User:erin Write on topic:logs-*'),
+                              ('logs-b', DENIED, 'Denied by the ACL: Deny User:erin Write on topic:logs-b'),
+                              ('logs-c', DENIED, 'Denied by the ACL: Deny User:* All on topic:logs-c from 127.0.0.1'),
+                              ('near', 0, 'Allowed by the ACL: Allow User:erin Write on topic:near from 127.0.0.1'),
+                              ('far', DENIED, 'Denied by default: no ACL allows it'),
+                              ('other', DENIED, 'Denied by default: no ACL allows it')):
+        expect(topic, line + '\n', teams.run(f'acl test erin write topic:{topic} --host 127.0.0.1', code).stdout)
+        teams.run(f'--profile erin produce {topic}', 1 if code else 0, 'one\n')
+    notes = teams.run('acl test erin Write topic:far', DENIED).stderr
+    expect_in('without --host', 'from 192.0.2.1 it is allowed', notes)
+    for name in ('client', 'root'):
+        expect(name, 'super_users', teams.json(f'acl test {name} Alter cluster')['reason'])
+    expect('what covers a topic', ['User:erin Deny Write Topic Literal logs-b *',
+                                   'User:erin Allow Write Topic Prefixed logs- *'], teams.acls('topic:logs-b'))
+
+
+def removal(teams):
+    teams.run("acl add fred Read,Write topic:a 'topic:a*' 'topic:*'")
+    teams.run('acl add fred Write topic:a --deny')
+    expect('added again', 0, teams.json('acl add fred Read topic:a')['added'])
+    expect('a dry run', 1, teams.json('acl add fred Read topic:b --dry-run')['added'])
+    before = teams.acls('--user fred')
+    unconfirmed = teams.run('acl rm fred Write topic:a', 1).stderr
+    expect_in('no terminal', '  Allow User:fred Write on topic:a\nmillrace: this would remove 1 ACL', unconfirmed)
+    expect('a dry run', 7, teams.json('acl rm fred --dry-run')['removed'])
+    expect('nothing is removed yet', before, teams.acls('--user fred'))
+    teams.run('acl rm fred Write topic:a --yes')
+    expect('what is gone', {'User:fred Allow Write Topic Literal a *'}, set(before) - set(teams.acls('--user fred')))
+    teams.run('acl rm fred Write topic:a --yes', 1)
+    expect('the rest', 6, teams.json('acl rm fred --yes')['removed'])
+    many = ' '.join(f'topic:many-{i}' for i in range(1200))
+    expect('several requests', 1200, teams.json(f'acl add fred Read {many}')['added'])
+    expect('several requests', 1200, teams.json('acl rm fred --yes')['removed'])
+    expect('afterwards', [], [acl for acl in teams.acls() if 'fred' in acl])
+
+
+def profiles(teams):
+    teams.user('gina')
+    path = os.path.join(teams.home, '.config', 'millrace', 'profiles', 'gina')
+    expect('mode of the file', 0o600, stat.S_IMODE(os.stat(path).st_mode))
+    expect_in('in the local cluster', './.local/profile takes precedence', teams.run('profile use gina').stderr)
+    teams.run('acl ls')
+    expect_in('elsewhere', 'acl add gina Describe cluster', teams.run('acl ls', 1, cwd=teams.home).stderr)
+    listed = teams.json('profile ls')['profiles']
+    expect('selected', [('gina', 'gina')], [(each['name'], each['user']) for each in listed if each['selected']])
+    teams.run('profile add gina --user gina', 1, 'other\n')
+    teams.run('profile rm gina')
+    expect_in('removed', 'cannot find the profile gina', teams.run('--profile gina topic ls', 2).stderr)
+
+
+def quotas(teams):
+    teams.run('quota set user:hugo produce=10MiB/s consumer_byte_rate=500KB request=12.5%')
+    teams.run("quota set 'user:*' client-id:batch mutations=2/s")
+    teams.run('quota set ip:192.0.2.1 connections=20')
+    teams.run('quota set user:nobody produce=1 --dry-run')
+    expect('the table', ['ip:192.0.2.1 - - - - 20/s', 'user:* client-id:batch - - - 2/s -',
+                         'user:hugo 10MiB/s 500KB/s 12.5% - -'],
+           [' '.join(line.split()) for line in teams.run('quota ls').stdout.splitlines()[1:]])
+    teams.run('quota rm user:hugo fetch')
+    expect('as JSON', [{'entity': {'user': 'hugo'}, 'producer_byte_rate': 10 << 20, 'request_percentage': 12.5}],
+           teams.json('quota ls user:hugo')['quotas'])
+    expect_in('a key of another entity', 'INVALID_REQUEST', teams.run('quota set user:hugo connections=1', 1).stderr)
+    teams.run('quota rm client-id:batch', 1)
+    for entity in ('user:hugo', "client-id:batch 'user:*'", 'ip:192.0.2.1'):
+        teams.run(f'quota rm {entity}')
+    expect('afterwards', [], teams.json('quota ls')['quotas'])
+
+
+def transactional(teams):
+    teams.user('ivan', 'secret')
+    teams.run('topic create ledger')
+    teams.run('acl add ivan transactional txn:ivan-1 topic:ledger group:ivan')
+    settings = {'bootstrap.servers': teams.bootstrap, 'security.protocol': 'SASL_SSL', 'sasl.username': 'ivan',
+                'sasl.password': 'secret', 'sasl.mechanism': 'SCRAM-SHA-512',
+                'ssl.ca.location': os.path.join(teams.local, 'tls', 'authority.pem')}
+    program = f'''
+from confluent_kafka import Consumer, Producer, TopicPartition
+consumer = Consumer({settings | {'group.id': 'ivan'}})
+producer = Producer({settings | {'transactional.id': 'ivan-1'}})
+producer.init_transactions()
+producer.begin_transaction()
+producer.produce('ledger', 'entry')
+producer.send_offsets_to_transaction([TopicPartition('ledger', 0, 1)], consumer.consumer_group_metadata())
+producer.commit_transaction()
+'''
+    teams.run('acl add ivan consumer topic:ledger group:ivan')
+    command([clients.venv_python(), '-c', program], HANG_SECONDS)
+    expect('the record', 'entry\n', teams.run('--profile ivan consume ledger --count 1').stdout)
+
+
+def streams(teams, protocol):
+    name = f'count-{protocol}'
+    lines, counts = f'lines-{protocol}', f'totals-{protocol}'
+    teams.user(name, 'secret')
+    teams.run(f'topic create {lines} {counts} --partitions 2')
+    teams.run(f'acl add {name} streams group:{name} --from {lines} --to {counts}')
+    words = random.Random(7).choices(('mill', 'race', 'water', 'wheel'), k=500)
+    teams.run(f'produce {lines}', text='\n'.join(words))
+    settings = properties(
+        os.path.join(teams.home, name), security_protocol='SASL_SSL', ssl_truststore_type='PEM',
+        ssl_truststore_location=os.path.join(teams.local, 'tls', 'authority.pem'), sasl_mechanism='SCRAM-SHA-512',
+        sasl_jaas_config=f'org.apache.kafka.common.security.scram.ScramLoginModule required username="{name}" '
+        'password="secret";', repartition_purge_interval_ms=500)
+    application = Application([*clients.java('apps'), 'WordCount', teams.bootstrap, name, lines, counts,
+                               'exactly_once_v2', os.path.join(teams.home, 'state'), protocol, settings],
+                              os.path.join(teams.home, name + '.log'))
+
+    def counted():
+        application.check()
+        pairs = (line.split() for line in teams.run(f"consume {counts} --exit -f '%k %s\\n'").stdout.splitlines())
+        return {word: int(count) for word, count in pairs} == collections.Counter(words)
+
+    def purged():
+        names = [topic['name'] for topic in teams.json('topic ls')['topics']]
+        topic = next(topic for topic in names if topic.startswith(name) and topic.endswith('-repartition'))
+        partitions = teams.json(f'topic describe {topic} --offsets')['topics'][0]['partitions']
+        return any(partition['start_offset'] > 0 for partition in partitions)
+
+    try:
+        wait_until('all words to be counted', HANG_SECONDS, counted)
+        wait_until('the repartition topic to be purged', HANG_SECONDS, purged)
+        application.end()
+    finally:
+        application.kill()
+
+
+def kafka_tool(teams):
+    tool = [*clients.java('tools'), 'org.apache.kafka.tools.AclCommand', '--bootstrap-server', teams.bootstrap,
+            '--command-config', os.path.join(teams.local, 'client.properties')]
+    rule = ['--allow-principal', 'User:judy', '--consumer', '--topic', 'judy-', '--group', 'judy-',
+            '--resource-pattern-type', 'prefixed']
+    command([*tool, '--add', *rule], HANG_SECONDS)
+    expect('what AclCommand added', ['User:judy Allow Read Topic Prefixed judy- *',
+                                     'User:judy Allow Describe Topic Prefixed judy- *',
+                                     'User:judy Allow Read Group Prefixed judy- *'],
+           [acl for acl in teams.acls() if 'judy' in acl])
+    teams.run('acl add judy Write txn:judy --deny --host 192.0.2.1')
+    listed = command([*tool, '--list', '--principal', 'User:judy'], HANG_SECONDS)
+    expect_in('the list', 'resourceType=TRANSACTIONAL_ID, name=judy, patternType=LITERAL', listed)
+    expect_in('the list', '(principal=User:judy, host=192.0.2.1, operation=WRITE, permissionType=DENY)', listed)
+    command([*tool, '--remove', '--force', *rule], HANG_SECONDS)
+    expect('what AclCommand left', ['User:judy Deny Write TransactionalId Literal judy 192.0.2.1'],
+           [acl for acl in teams.acls() if 'judy' in acl])
+
+
+def run(suite):
+    teams = Teams()
+    try:
+        teams.start()
+        suite.test('a user may write one topic and not another', one_topic, teams)
+        suite.test('the advice for a denial grants what the command needs', advice_suffices, teams)
+        suite.test('node drain and node remove need to see all topics', hidden_replicas, teams)
+        suite.test('a revocation ends produce and consume', revocation_ends_commands, teams)
+        suite.test('acl test names the deciding rule', verdicts, teams)
+        suite.test('acl rm removes what it shows', removal, teams)
+        suite.test('named profiles', profiles, teams)
+        suite.test('quota set, ls and rm', quotas, teams)
+        suite.test('a transaction on the transactional preset', transactional, teams)
+        for protocol in ('classic', 'streams'):
+            suite.test(f'Kafka Streams on its preset, exactly once, {protocol} protocol', streams, teams, protocol)
+        suite.test("Kafka's AclCommand adds, lists and removes", kafka_tool, teams)
+    finally:
+        teams.stop()
