@@ -1,0 +1,133 @@
+"""A rolling upgrade from release 2 under load: no record is lost, and the records of ACLs and quotas
+wait for `millrace upgrade`. The release is built from the repository's history, unless MILLRACE_PREVIOUS names its
+`millrace`."""
+import glob
+import os
+import random
+import shutil
+import subprocess
+import tempfile
+import threading
+
+from cluster import MILLRACE, PORTS, UP_SECONDS
+from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
+
+RELEASE = '5edbf29'
+BUILD_SECONDS = 3000
+AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n'
+              'super.users=User:client\n')
+QUOTA = ('quota', 'set', 'user:alice', 'produce=10MiB')
+ACL = ('acl', 'add', 'alice', 'producer', 'topic:orders')
+
+
+def previous_program():
+    if os.environ.get('MILLRACE_PREVIOUS'):
+        return os.environ['MILLRACE_PREVIOUS']
+    source = os.path.join(BUILD, 'release-' + RELEASE)
+    build = os.path.join(source, 'build')
+    if not os.path.exists(os.path.join(build, 'build.ninja')):
+        archive = subprocess.run(['git', '-C', ROOT, 'archive', RELEASE], capture_output=True, check=False)
+        if archive.returncode != 0:
+            raise Skip(f'this checkout does not have the commit {RELEASE}')
+        os.makedirs(source, exist_ok=True)
+        subprocess.run(['tar', '-x', '-C', source], input=archive.stdout, check=True)
+        command(['cmake', '-G', 'Ninja', '-S', source, '-B', build, '-DCMAKE_BUILD_TYPE=None'], BUILD_SECONDS)
+    command(['nice', 'ninja', '-C', build, '-j2', 'millrace', 'millrace-controller', 'millrace-node'], BUILD_SECONDS)
+    return os.path.join(build, 'bin', 'millrace')
+
+
+class Upgrade:
+    def __init__(self):
+        self.home = tempfile.mkdtemp(prefix='upgrade-', dir=BUILD)
+        self.environment = {name: value for name, value in os.environ.items() if not name.startswith('MILLRACE_')}
+        self.previous = self.producer = None
+        self.written = 0
+        self.stopping = threading.Event()
+        self.feeder = threading.Thread(target=self.feed, daemon=True)
+
+    def run(self, *words, program=MILLRACE, **options):
+        return command([program, *words], HANG_SECONDS, cwd=self.home, env=self.environment, **options)
+
+    def refusal(self, *words):
+        done = subprocess.run([MILLRACE, *words], capture_output=True, text=True, check=False, timeout=HANG_SECONDS,
+                              cwd=self.home, env=self.environment)
+        expect(f'the exit code of {words}, which printed {done.stdout}', 1, done.returncode)
+        return done.stderr
+
+    def restart(self, role, number, program=MILLRACE):
+        self.run('dev', 'restart', role, str(number), program=program)
+        self.run('status', '--wait', '--timeout', str(UP_SECONDS))
+
+    def feed(self):
+        while not self.stopping.wait(0.002):
+            print(self.written, file=self.producer.stdin, flush=True)
+            self.written += 1
+
+    def start(self):
+        self.previous = previous_program()
+        self.run('dev', 'up', '--secure', '--port', str(random.randrange(*PORTS)), program=self.previous)
+        self.run('topic', 'create', 'orders', '--partitions', '3', program=self.previous)
+        self.run('user', 'create', 'alice', program=self.previous, input='secret\n')
+        self.producer = subprocess.Popen([MILLRACE, 'produce', 'orders'], stdin=subprocess.PIPE, text=True,
+                                         cwd=self.home, env=self.environment)
+        self.feeder.start()
+
+    def mixed_releases(self):
+        for number in (101, 102):
+            self.restart('controller', number)
+        for number in (1, 2, 3):
+            self.restart('node', number)
+            self.refusal(*QUOTA, '--timeout', '5')
+        # This also leaves the leadership with an upgraded controller.
+        self.run('dev', 'kill', 'controller', '103')
+        self.run('topic', 'create', 'meanwhile')
+        self.restart('controller', 103, self.previous)
+        expect_in('millrace upgrade beside a controller of release 2', '103', self.refusal('upgrade'))
+        # Release 2 must be able to replay all that the upgraded controllers have written so far.
+        self.restart('node', 1, self.previous)
+        self.restart('controller', 103)
+        expect_in('millrace upgrade beside a node of release 2', 'node 1', self.refusal('upgrade').lower())
+        self.restart('node', 1)
+
+    def new_records_wait(self):
+        for path in glob.glob(os.path.join(self.home, '.local', '*-[0-9]*.properties')):
+            with open(path, 'a', encoding='utf-8') as file:
+                file.write(AUTHORIZER)
+        self.run('dev', 'restart')
+        for words in (QUOTA, ACL):
+            expect_in(words[0], 'millrace upgrade', self.refusal(*words))
+        self.run('upgrade')
+        for words in (QUOTA, ACL):
+            self.run(*words)
+        self.run('produce', 'orders', '-X', 'sasl.username=alice', '-X', 'sasl.password=secret', input='-1\n')
+
+    def nothing_is_lost(self):
+        self.stopping.set()
+        self.feeder.join()
+        self.producer.stdin.close()
+        expect('the exit code of the producer', 0, self.producer.wait(HANG_SECONDS))
+        read = sorted(int(line) for line in self.run('consume', 'orders', '--exit').split())
+        if read != list(range(-1, self.written)):
+            raise Failure(f'{self.written + 1} records were acknowledged; {len(read)} were read, '
+                          f'{len(set(read))} of them distinct')
+
+    def stop(self):
+        self.stopping.set()
+        if self.producer is not None:
+            self.producer.kill()
+            self.producer.wait()
+        if self.previous is not None:
+            self.run('dev', 'down')
+        shutil.rmtree(self.home, ignore_errors=True)
+
+
+def run(suite):
+    upgrade = Upgrade()
+    try:
+        for name, step in (('release 2 starts', upgrade.start), ('releases side by side', upgrade.mixed_releases),
+                           ('new records wait for millrace upgrade', upgrade.new_records_wait),
+                           ('every record is there once', upgrade.nothing_is_lost)):
+            if not suite.test(name, step):
+                break
+    finally:
+        upgrade.stop()
