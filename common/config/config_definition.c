@@ -221,7 +221,8 @@ static enum status check_word(const struct config_definition *definition, struct
         if (string_is(word, definition->words[i])) {
             return STATUS_OK;
         }
-        snprintf(allowed + used, sizeof(allowed) - used, "%s%s", i == 0 ? "" : ", ", definition->words[i]);
+        snprintf(allowed + used, sizeof(allowed) - used, "%s%s", i == 0 ? "" : ", ",
+                 definition->words[i][0] != '\0' ? definition->words[i] : "\"\"");
     }
     return config_invalid(problem, "%s: \"%.*s\" is not one of: %s", definition->name, STRING_ARGS(word), allowed);
 }

@@ -3,25 +3,13 @@
 
 #include "common/audit/audit_log.h"
 #include "common/metadata/acls.h"
+#include "common/metadata/logins.h"
 #include "common/trace/trace.h"
 
 #include <stdio.h>
 
 #define MECHANISM "HTTP Basic"
 #define API "HTTP metrics"
-
-static bool find_credential(const void *context, enum sasl_mechanism mechanism, struct string name,
-                            struct scram_credential *credential)
-{
-    const struct credential_image *stored = context != NULL ? image_credential(context, name, (int8_t)mechanism) : NULL;
-
-    if (stored != NULL) {
-        credential->salt = stored->salt;
-        credential->iterations = stored->iterations;
-        memcpy(credential->stored_key.data, stored->stored_key.data, stored->stored_key.size);
-    }
-    return stored != NULL;
-}
 
 static bool is_members_user(const struct basic_auth *auth, const char *user)
 {
@@ -31,7 +19,7 @@ static bool is_members_user(const struct basic_auth *auth, const char *user)
 /* `plain` is the message of SASL/PLAIN, whose check takes the same time for unknown users. */
 static bool password_is_right(const struct basic_auth *auth, const struct image *image, struct string plain)
 {
-    const struct sasl_users users = {.find = find_credential,
+    const struct sasl_users users = {.find = image_find_scram_credential,
                                      .context = image,
                                      .member = auth->member.name.data != NULL ? &auth->member : NULL,
                                      .secret = auth->secret};
@@ -60,7 +48,8 @@ static bool make_digest(const struct basic_auth *auth, const struct basic_auth_r
     for (int mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
         struct scram_credential credential = {0};
 
-        if (find_credential(request->image, (enum sasl_mechanism)mechanism, string_of(request->user), &credential)) {
+        if (image_find_scram_credential(request->image, (enum sasl_mechanism)mechanism, string_of(request->user),
+                                        &credential)) {
             input.parts[mechanism] = credential.stored_key;
             exists = true;
         }

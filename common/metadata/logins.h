@@ -3,12 +3,17 @@
 #define METADATA_LOGINS_H
 
 #include "common/metadata/image.h"
+#include "common/sasl/scram.h"
 
 /* The cluster's secret for the salts that servers make up (common/sasl/server.h) is stored as a config of a broker
  * logger. Every metadata.version can replay that, and no request reads or writes configs of this type. */
 #define SALT_SECRET_TYPE CONFIG_BROKER_LOGGER
 #define SALT_SECRET_RESOURCE STRING("")
 #define SALT_SECRET_KEY STRING("scram.salt.secret")
+
+/* The `find` of struct sasl_users, whose context is an image or NULL. The salt is borrowed from the image. */
+bool image_find_scram_credential(const void *image, enum sasl_mechanism mechanism, struct string user,
+                                 struct scram_credential *credential);
 
 /* SASL_SECRET_SIZE bytes, borrowed from the image; NULL if the cluster has none yet. */
 const uint8_t *image_salt_secret(const struct image *image);

@@ -77,6 +77,21 @@ const struct credential_image *image_credential(const struct image *image, struc
     return item != NULL ? &item->image : NULL;
 }
 
+bool image_find_scram_credential(const void *image, enum sasl_mechanism mechanism, struct string user,
+                                 struct scram_credential *credential)
+{
+    const struct credential_image *stored = image != NULL ? image_credential(image, user, (int8_t)mechanism) : NULL;
+
+    if (stored == NULL) {
+        return false;
+    }
+    credential->salt = stored->salt;
+    credential->iterations = stored->iterations;
+    memcpy(credential->stored_key.data, stored->stored_key.data, stored->stored_key.size);
+    memcpy(credential->server_key.data, stored->server_key.data, stored->server_key.size);
+    return true;
+}
+
 bool image_credential_exists_since(const struct image *image, struct string user, int8_t mechanism, int64_t offset)
 {
     const struct credential_item *item =

@@ -4,6 +4,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/metadata/image.h"
+#include "common/metadata/logins.h"
 #include "common/oauth/bearer.h"
 #include "common/oauth/key_source.h"
 #include "common/rpc/server/audit.h"
@@ -219,28 +220,15 @@ static void refuse(struct rpc_request *request, int16_t error, struct string tex
     response->auth_bytes = bytes_of("", 0);
 }
 
-static bool find_credential(const void *context, enum sasl_mechanism mechanism, struct string name,
-                            struct scram_credential *credential)
-{
-    const struct credential_image *stored = image_credential(context, name, (int8_t)mechanism);
-
-    if (stored == NULL) {
-        return false;
-    }
-    credential->salt = stored->salt;
-    credential->iterations = stored->iterations;
-    memcpy(credential->stored_key.data, stored->stored_key.data, stored->stored_key.size);
-    memcpy(credential->server_key.data, stored->server_key.data, stored->server_key.size);
-    return true;
-}
-
 /* Once for each failed exchange. The user name is not logged: it may be a password typed in the wrong field. */
 static void report_failure(struct rpc_request *request)
 {
-    trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)),
-               T_TEXT("mechanism", sasl_mechanism_name(login_of(request)->mechanism)));
-    rpc_audit_login_failure(request, sasl_mechanism_name(login_of(request)->mechanism),
-                            login_of(request)->exchange.known ? login_of(request)->exchange.first.name : STRING_NULL);
+    const struct rpc_authenticator *login = login_of(request);
+    const char *mechanism = sasl_mechanism_name(login->mechanism);
+    const bool names_user = login->exchange.known && !login->exchange.first.token;
+
+    trace_info("login_failed", T_TEXT("peer", rpc_request_peer(request)), T_TEXT("mechanism", mechanism));
+    rpc_audit_login_failure(request, mechanism, names_user ? login->exchange.first.name : STRING_NULL);
 }
 
 static void fail_authentication(struct rpc_request *request, struct string why)
@@ -307,7 +295,7 @@ static void step(struct rpc_request *request)
 {
     struct rpc_authenticator *login = request->aside;
     const struct sasl_authenticate_request *body = request->body;
-    struct sasl_users users = {.find = find_credential,
+    struct sasl_users users = {.find = image_find_scram_credential,
                                .context = login->image,
                                .plain = login->rules->plain,
                                .member = login->rules->member,

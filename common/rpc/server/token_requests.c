@@ -46,11 +46,19 @@ bool rpc_token_request_admit(struct rpc_request *request)
 {
     const int16_t error = refusal_of(request);
 
-    if (error != ERROR_NONE) {
-        rpc_answer_failure(request, error, NULL);
-        rpc_request_complete(request);
+    if (error == ERROR_NONE) {
+        return true;
     }
-    return error == ERROR_NONE;
+    rpc_answer_failure(request, error, NULL);
+    if (error == ERROR_DELEGATION_TOKEN_AUTHORIZATION_FAILED) {
+        const struct create_delegation_token_request *body = request->body;
+        struct create_delegation_token_response *response = request->response;
+
+        response->principal_type = TOKEN_PRINCIPAL_TYPE;
+        response->principal_name = body->owner_principal_name;
+    }
+    rpc_request_complete(request);
+    return false;
 }
 
 static bool involves(const struct delegation_token_record *token, struct string principal)
