@@ -317,14 +317,14 @@ case('AlterClientQuotas', 'user', 'AlterConfigs Cluster', lambda w: {'entries': 
 case('DescribeDelegationToken', 'other', 'DescribeTokens User',
      {'owners': [{'principal_type': 'User', 'principal_name': 'm-owner'}]}, before=token)
 case('CreateDelegationToken', 'own', '',
-     {'max_lifetime_ms': -1, 'owner_principal_type': None, 'owner_principal_name': None}, only='node')
+     {'max_lifetime_ms': -1, 'owner_principal_type': None, 'owner_principal_name': None})
 case('CreateDelegationToken', 'other', 'CreateTokens User', OWNER | {'max_lifetime_ms': -1}, versions=(3, 99),
-     writes=True, only='node')
+     writes=True)
 for title, find in (('other', lambda w: w.token), ('missing', lambda _: bytes(64))):
     case('RenewDelegationToken', title, '', lambda w, find=find: {'hmac': find(w), 'renew_period_ms': LONG_MS},
-         before=token, only='node')
+         before=token)
     case('ExpireDelegationToken', title, '', lambda w, find=find: {'hmac': find(w), 'expiry_time_period_ms': LONG_MS},
-         before=token, only='node')
+         before=token)
 case('ApiVersions', 'any', '', {'client_software_name': 'test', 'client_software_version': '1'})
 case('SaslHandshake', 'again', '', {'mechanism': 'PLAIN'}, versions=(1, 99))
 case('SaslAuthenticate', 'again', '', {})

@@ -1,4 +1,5 @@
 /* Seeds of the metadata log and of snapshots, as fuzz_metadata_image reads them. */
+#include "common/acl/acl.h"
 #include "common/base/assert.h"
 #include "common/batch/record_batch.h"
 #include "common/metadata/image.h"
@@ -119,6 +120,43 @@ static void add_broker_changes(struct record_list *list, const struct image *ima
     gone->broker_epoch = image_broker(image, 2)->epoch;
 }
 
+static void add_access_control(struct record_list *list)
+{
+    static struct client_quota_record_entity entity[] = {{{"user", 4}, {"alice", 5}}, {{"client-id", 9}, {NULL, 0}}};
+    static struct string renewer = {"User:bob", 8};
+
+    for (uint8_t i = 0; i < 2; i++) {
+        *(struct access_control_entry_record *)record_list_add(list, METADATA_ACCESS_CONTROL_ENTRY_RECORD) =
+            (struct access_control_entry_record){.id = uuid_of(20 + i),
+                                                 .resource_type = ACL_TOPIC,
+                                                 .resource_name = STRING("events"),
+                                                 .pattern_type = i == 0 ? ACL_LITERAL : ACL_PREFIXED,
+                                                 .principal = STRING("User:alice"),
+                                                 .host = ACL_WILDCARD,
+                                                 .operation = ACL_WRITE,
+                                                 .permission_type = ACL_ALLOW};
+        *(struct client_quota_record *)record_list_add(list, METADATA_CLIENT_QUOTA_RECORD) =
+            (struct client_quota_record){
+                .entity = entity, .entity_count = 1 + i, .key = STRING("producer_byte_rate"), .value = 1000};
+        *(struct delegation_token_record *)record_list_add(list, METADATA_DELEGATION_TOKEN_RECORD) =
+            (struct delegation_token_record){.owner = STRING("User:alice"),
+                                             .requester = STRING("User:alice"),
+                                             .renewers = &renewer,
+                                             .renewers_count = 1,
+                                             .token_id = i == 0 ? STRING("one") : STRING("two")};
+    }
+}
+
+static void add_revocations(struct record_list *list)
+{
+    struct remove_access_control_entry_record *acl = record_list_add(list, METADATA_REMOVE_ACCESS_CONTROL_ENTRY_RECORD);
+    struct remove_delegation_token_record *token;
+
+    acl->id = uuid_of(20);
+    token = record_list_add(list, METADATA_REMOVE_DELEGATION_TOKEN_RECORD);
+    token->token_id = STRING("one");
+}
+
 /* What is in the list becomes a batch, is applied, and is added to both seeds. */
 static void flush(struct record_list *list, struct image **image, struct buffer *log, struct buffer *values)
 {
@@ -175,6 +213,10 @@ void seeds_of_metadata(void)
     add_changes(&list);
     flush(&list, &image, &log, &values);
     add_broker_changes(&list, image);
+    flush(&list, &image, &log, &values);
+    add_access_control(&list);
+    flush(&list, &image, &log, &values);
+    add_revocations(&list);
     flush(&list, &image, &log, &values);
     seed_write("metadata_image", "log", buffer_bytes(&log));
     seed_write("metadata_image", "values", buffer_bytes(&values));

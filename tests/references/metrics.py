@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """Checks docs/metrics.md against what a local cluster of one controller and one node exposes.
 
-Some metrics appear only in certain states, so the cluster gets TLS, a consumer group and a failed request. The names in
-the sources are the cross-check: each must be exposed with a sample, which shows its labels.
+Some metrics appear only in certain states, so the cluster gets TLS, audit logs, a consumer group and a failed request.
+The names in the sources are the cross-check: each must be exposed with a sample, which shows its labels.
 """
 import argparse
 import dataclasses
@@ -38,7 +38,7 @@ alerts. This page is generated from a running cluster by `{COMMAND}`.
 - A histogram has the series `_bucket` (with the label `le`), `_sum` and `_count`; buckets double from 128 µs to 17 s.
 - A label in parentheses is absent from one more series, which is the total. Do not add that series to the others.
 - A series with an unknown value is omitted. Request metrics appear with the first request of their API, and a group's
-  metrics on its coordinator, once the group has committed an offset.
+  metrics on its coordinator, once the group has committed an offset. Audit metrics need an [audit log](audit.md).
 '''
 
 
@@ -51,9 +51,10 @@ class Family:
 
 
 def declared_names():
-    """A metric is declared as two adjacent arguments: its name and its help text. T_TEXT is a log field."""
+    """A metric is declared as two adjacent arguments: its name and its help text, which has several words. T_TEXT is
+    a log field."""
     return {name for _, _, text in sources() if re.search(r'\bMETRIC_|\bexposition_', text)
-            for name in re.findall(r'(?<!T_TEXT\()"([a-z][a-z0-9]*(?:_[a-z0-9]+)+)",\s*"', text)}
+            for name in re.findall(r'(?<!T_TEXT\()"([a-z][a-z0-9]*(?:_[a-z0-9]+)+)",\s*"[^" ]* ', text)}
 
 
 def fetch(port, path):
@@ -97,7 +98,8 @@ class Cluster:
         for _ in range(3):
             self.run('dev', 'up', '--secure', '--controllers', '1', '--nodes', '1', '--port',
                      str(random.randrange(*PORTS)), '--set', 'offsets.topic.num.partitions=1',
-                     '--set', 'group.initial.rebalance.delay.ms=0')
+                     '--set', 'group.initial.rebalance.delay.ms=0', '--set', f'audit.log.file={self.directory}/node',
+                     '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
             ports = dict(re.findall(r'from=(\w+)-\d+ event=http_listening .*port=(\d+)', logs))
             if len(ports) == 2:

@@ -112,7 +112,9 @@ static void go_on(struct fixture *fixture)
     };
     struct reconciler *reconciler;
 
-    maker_apply(&fixture->maker);
+    if (fixture->maker.records.count > 0) {
+        maker_apply(&fixture->maker);
+    }
     options.after = fixture->maker.image;
     arena_reset(&fixture->arena);
     reconciler = reconcile_begin(&options, &fixture->arena);

@@ -207,8 +207,8 @@ static void keys_whose_absence_would_surprise_are_refused(void **state)
     struct fixture *fixture = *state;
 
     assert_node_refused(fixture, "authorizer.class.name=x",
-                        "f.properties: line 3: authorizer.class.name: ACLs are not supported: every client has full "
-                        "access");
+                        "f.properties: line 3: authorizer.class.name: \"x\" is not one of: "
+                        "org.apache.kafka.metadata.authorizer.StandardAuthorizer, \"\"");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=delete,compact\n");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=\n");
     assert_node_refused(fixture, "broker.id=2", "broker.id: 2 differs from node.id, 1");

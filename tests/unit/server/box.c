@@ -86,6 +86,11 @@ static const struct controller_link_handler LINK_HANDLER = {.cluster_id = on_clu
                                                             .may_stop = on_may_stop,
                                                             .refused = on_refused};
 
+static const struct image *shard_image(void *service)
+{
+    return ((const struct shard *)service)->image;
+}
+
 static void box_init_shard(struct box *box, uint32_t index)
 {
     struct shard *shard = &box->shards[index];
@@ -100,6 +105,7 @@ static void box_init_shard(struct box *box, uint32_t index)
                                                  .directory_failed = on_directory_failed,
                                                  .opened = on_opened};
     struct rpc_server_options server = {.service = shard,
+                                        .image = shard_image,
                                         .frame_size_max = 10 * 1024 * 1024,
                                         .requests_in_flight_max = 128,
                                         .receive_bytes_max = 64 * 1024 * 1024};

@@ -118,7 +118,8 @@ static void routes_that_can_fail_share_their_error_builder(void **state)
 
     (void)state;
     for (size_t i = 0; i < node_count; i++) {
-        assert_true(node[i].fail != NULL || node[i].access == rpc_for_clients || node[i].access == rpc_for_anybody);
+        assert_true(node[i].fail != NULL || node[i].access == rpc_for_clients || node[i].access == rpc_for_anybody ||
+                    node[i].access == rpc_per_resource);
     }
     for (size_t i = 0; i < controller_count; i++) {
         assert_true(controller[i].fail != NULL || controller[i].access == rpc_for_anybody);
