@@ -106,9 +106,11 @@ def is_refused(cluster, who, listener, why):
 
 
 def a_name_is_no_subject(cluster):
+    """Both controllers are asked: the active one recognizes a voter's certificate only on a direct connection."""
     for who, expected in (('namesake', True), ('controller-101', False)):
         expect(f'whether {who} is refused a request of members', expected,
-               31 in cluster.ask(who, 'controller-101', 'AllocateProducerIds', 0, broker_id=999))
+               all(31 in cluster.ask(who, server, 'AllocateProducerIds', 0, broker_id=999)
+                   for server in ('controller-101', 'controller-102')))
 
 
 def invalid_rules_stop_the_start():
