@@ -58,6 +58,10 @@ class Upgrade:
         self.run('dev', 'restart', role, str(number), program=program)
         self.run('status', '--wait', '--timeout', str(UP_SECONDS))
 
+    def level_stays(self):
+        expect_in('millrace upgrade beside release 2', 'metadata.version 31 31', ' '.join(self.run('upgrade').split()))
+        self.refusal(*QUOTA, '--timeout', '5')
+
     def feed(self):
         while not self.stopping.wait(0.002):
             print(self.written, file=self.producer.stdin, flush=True)
@@ -82,11 +86,11 @@ class Upgrade:
         self.run('dev', 'kill', 'controller', '103')
         self.run('topic', 'create', 'meanwhile')
         self.restart('controller', 103, self.previous)
-        expect_in('millrace upgrade beside a controller of release 2', '103', self.refusal('upgrade'))
+        self.level_stays()
         # Release 2 must be able to replay all that the upgraded controllers have written so far.
         self.restart('node', 1, self.previous)
         self.restart('controller', 103)
-        expect_in('millrace upgrade beside a node of release 2', 'node 1', self.refusal('upgrade').lower())
+        self.level_stays()
         self.restart('node', 1)
 
     def new_records_wait(self):
