@@ -64,7 +64,7 @@ class Upgrade:
 
     def feed(self):
         while not self.stopping.wait(0.002):
-            print(self.written, file=self.producer.stdin, flush=True)
+            print(f'{self.written}:{self.written}', file=self.producer.stdin, flush=True)
             self.written += 1
 
     def start(self):
@@ -72,7 +72,7 @@ class Upgrade:
         self.run('dev', 'up', '--secure', '--port', str(random.randrange(*PORTS)), program=self.previous)
         self.run('topic', 'create', 'orders', '--partitions', '3', program=self.previous)
         self.run('user', 'create', 'alice', program=self.previous, input='secret\n')
-        self.producer = subprocess.Popen([MILLRACE, 'produce', 'orders'], stdin=subprocess.PIPE, text=True,
+        self.producer = subprocess.Popen([MILLRACE, 'produce', 'orders', '-K', ':'], stdin=subprocess.PIPE, text=True,
                                          cwd=self.home, env=self.environment)
         self.feeder.start()
 

@@ -15,7 +15,8 @@ target_sources(sim_cluster PRIVATE caller.c claims.c offset_batch.c subscriber.c
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)
 target_sources(sim_cluster PRIVATE scene.c ${parts})
 target_sources(sim_cluster PRIVATE transaction_admin.c transactor_batches.c transactor_offsets.c)
-target_sources(sim_cluster PRIVATE acl_admin.c acl_history.c acl_model.c tenant.c tenant_metadata.c tenant_records.c)
+target_sources(sim_cluster PRIVATE acl_admin.c acl_history.c acl_model.c flooder.c tenant.c tenant_metadata.c
+    tenant_records.c)
 target_sources(sim_cluster PRIVATE library_objects.c)
 # --undefined takes the wrappers from this archive, which the linker reads before those of their callers.
 foreach(name ZSTD_createDCtx ZSTD_freeDCtx ZSTD_createCCtx ZSTD_freeCCtx LZ4F_createDecompressionContext

@@ -2,8 +2,10 @@
 #include "tests/sim/acl_admin.h"
 
 #include "common/wire/error.h"
+#include "tests/sim/flooder.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/tenant.h"
+#include "wire/alter_client_quotas.h"
 #include "wire/create_acls.h"
 #include "wire/delete_acls.h"
 #include "wire/describe_acls.h"
@@ -230,7 +232,7 @@ static const void *admin_ask(struct acl_admin *admin, int16_t key, const void *r
                       INT16_MAX, request, error_of);
 }
 
-/* These three make caller_ask repeat the request until it succeeds. */
+/* These four make caller_ask repeat the request until it succeeds. */
 static int16_t topic_error(const void *response)
 {
     const int16_t error = ((const struct create_topics_response *)response)->topics[0].error_code;
@@ -250,12 +252,30 @@ static int16_t list_error(const void *response)
                                                                                        : CALLER_NO_RESPONSE;
 }
 
+static int16_t quota_error(const void *response)
+{
+    const int16_t error = ((const struct alter_client_quotas_response *)response)->entries[0].error_code;
+
+    return error == ERROR_NONE ? ERROR_NONE : CALLER_NO_RESPONSE;
+}
+
+bool acl_admin_set_quota(struct acl_admin *admin, const char *user, int32_t rate)
+{
+    struct alter_client_quotas_request_entries_entity entity = {STRING("user"), string_of(user)};
+    struct alter_client_quotas_request_entries_ops change = {.key = STRING("producer_byte_rate"), .value = rate};
+    struct alter_client_quotas_request_entries entry = {
+        .entity = &entity, .entity_count = 1, .ops = &change, .ops_count = 1};
+    const struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1};
+
+    return admin_ask(admin, API_ALTER_CLIENT_QUOTAS, &request, quota_error) != NULL;
+}
+
 static bool admin_await_servers(struct acl_admin *admin)
 {
     return scene_wait(admin->history->scene, acl_history_is_known, admin->history, "every server has the newest ACLs");
 }
 
-bool acl_admin_prepare(struct acl_admin *admin)
+bool acl_admin_prepare(struct acl_admin *admin, int32_t flood_rate)
 {
     const struct scene *scene = admin->history->scene;
     struct create_acls_request_creations creations[MODEL_POOL_MAX];
@@ -265,7 +285,7 @@ bool acl_admin_prepare(struct acl_admin *admin)
 
     admin->resting = true;
     sim_process_start(admin->caller.process);
-    well = caller_take_over(&admin->caller);
+    well = caller_take_over(&admin->caller) && acl_admin_set_quota(admin, FLOODER_USER, flood_rate);
     for (size_t i = 0; well && i < MODEL_SHARED_TOPICS; i++) {
         topic_order_make(&order, scene, model_topics[i]);
         well = admin_ask(admin, API_CREATE_TOPICS, &order.request, topic_error) != NULL;

@@ -21,10 +21,12 @@ struct acl_admin {
 
 /* Adds its process to the history's scene. */
 void acl_admin_add(struct acl_admin *admin, struct acl_history *history);
-/* Before the storm: creates the shared topics and the first ACLs, and waits until every server has them. False after a
- * failure. */
-bool acl_admin_prepare(struct acl_admin *admin);
+/* Before the storm: creates the flooder's quota, the shared topics and the first ACLs, and waits until every server has
+ * them. False after a failure. */
+bool acl_admin_prepare(struct acl_admin *admin, int32_t flood_rate);
 /* In the calm spell: every server gets the newest ACLs and lists them. False after a failure. */
 bool acl_admin_verify(struct acl_admin *admin);
+/* After one of these two has taken the administrator over: sets a producer_byte_rate. False after a failure. */
+bool acl_admin_set_quota(struct acl_admin *admin, const char *user, int32_t rate);
 
 #endif

@@ -3,8 +3,14 @@
  * plaintext listeners as User:ANONYMOUS, which is a super user or has ACLs for everything. In addition:
  *
  *     A1 a tenant's record is in a log, and its offset in a group, only if the write was allowed
- *     A2 in the calm spell every server gets the newest ACLs, lists them, and decides by them */
+ *     A2 in the calm spell every server gets the newest ACLs, lists them, and decides by them
+ *     A3 in the calm spell, a change is in a controller's audit log when its response arrives
+ *
+ * A flooder (flooder.h) checks its quota meanwhile. In half of the runs the servers write audit logs. */
+#include "common/base/memory.h"
+#include "common/env/disk.h"
 #include "tests/sim/acl_admin.h"
+#include "tests/sim/flooder.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/stored_log.h"
 #include "tests/sim/tenant.h"
@@ -14,25 +20,34 @@
 #define LISTENER "listener.name.tenants."
 #define USER(name) " user_" name "=\"" TENANT_PASSWORD "\""
 #define PLACE_SIZE 48
+#define AUDIT_FILE "/audit"
+#define AUDITED_USER "last-change"
 
 SITUATIONS("other workloads run under ACLs", "resources without an ACL are open", "tenant's record is in a log",
-           "every server enforces the final ACLs");
+           "every server enforces the final ACLs", "change is in an audit log");
 
 struct access_part {
     struct tenancy tenancy;
     struct acl_admin admin;
     struct tenant tenants[MODEL_CLIENTS];
+    struct flooder flooder;
+    bool audited;
     char place[PLACE_SIZE]; /* the replica that is being read */
 };
 
-static void access_set(struct scene_settings *settings, const struct acl_model *model)
+static void access_set(struct scene_settings *settings, const struct acl_model *model, bool audited)
 {
+    if (audited) {
+        scene_set(settings, "audit.log.file=" AUDIT_FILE);
+        scene_set(settings, "audit.log.file.bytes=8192");
+        scene_set(settings, "audit.log.backups=2");
+    }
     scene_set(settings, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
     scene_set(settings, "allow.everyone.if.no.acl.found=%s", model->allow_if_no_acl ? "true" : "false");
     scene_set(settings, "super.users=User:" ACL_ADMIN_USER "%s", model->anonymous == 0 ? ";User:ANONYMOUS" : "");
     scene_set(settings, LISTENER "sasl.enabled.mechanisms=PLAIN");
     scene_set(settings, LISTENER "plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "
-                                 "required" USER(ACL_ADMIN_USER) USER("alice") USER("bob") ";");
+                                 "required" USER(ACL_ADMIN_USER) USER("alice") USER("bob") USER(FLOODER_USER) ";");
 }
 
 static bool access_configure(struct scene *scene, void *state)
@@ -41,9 +56,10 @@ static bool access_configure(struct scene *scene, void *state)
     struct acl_model *model = &part->tenancy.history.model;
 
     acl_model_draw(model, sim_prng(scene->world));
+    part->audited = prng_below(sim_prng(scene->world), 2) == 0;
     scene->shape.tenants = true;
-    access_set(&scene->node_settings, model);
-    access_set(&scene->controller_settings, model);
+    access_set(&scene->node_settings, model, part->audited);
+    access_set(&scene->controller_settings, model, part->audited);
     for (int i = 0; i < MODEL_POOL_MAX; i++) {
         const struct model_acl *acl = &model->pool[i];
 
@@ -66,6 +82,7 @@ static void access_open(struct scene *scene, void *state)
 
     acl_history_start(&part->tenancy.history, scene);
     acl_admin_add(&part->admin, &part->tenancy.history);
+    flooder_add(&part->flooder, scene);
     for (unsigned i = 0; i < MODEL_CLIENTS; i++) {
         tenant_add(&part->tenants[i], &part->tenancy, i);
     }
@@ -80,7 +97,8 @@ static bool access_prepare(struct scene *scene, void *state)
 {
     struct access_part *part = state;
 
-    if (!acl_admin_prepare(&part->admin) || !scene_wait(scene, has_image, scene->cluster, "a controller is active")) {
+    if (!acl_admin_prepare(&part->admin, part->flooder.rate) ||
+        !scene_wait(scene, has_image, scene->cluster, "a controller is active")) {
         return false;
     }
     for (size_t i = 0; i < MODEL_SHARED_TOPICS; i++) {
@@ -96,13 +114,46 @@ static void access_rest(struct scene *scene, void *state)
 
     (void)scene;
     part->admin.resting = true;
+    part->flooder.resting = true;
+}
+
+static bool file_has(struct sim_process *process, const char *path, const char *text)
+{
+    uint8_t *data;
+    size_t size;
+    bool found;
+
+    if (disk_read_file(sim_disk(process), path, SIZE_MAX / 2, &data, &size) != STATUS_OK) {
+        return false;
+    }
+    found = memmem(data, size, text, strlen(text)) != NULL;
+    memory_free(data);
+    return found;
+}
+
+/* A3. */
+static bool change_is_audited(struct scene *scene, struct access_part *part)
+{
+    if (!acl_admin_set_quota(&part->admin, AUDITED_USER, 1)) {
+        return false;
+    }
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
+        struct sim_process *process = cluster_controller(scene->cluster, i);
+
+        if (file_has(process, AUDIT_FILE, AUDITED_USER) || file_has(process, AUDIT_FILE ".1", AUDITED_USER)) {
+            sim_reached(scene->world, "change is in an audit log");
+            return true;
+        }
+    }
+    sim_fail(scene->world, "no controller's audit log has an acknowledged change");
+    return false;
 }
 
 /* A2. */
 static bool access_recover(struct scene *scene, void *state)
 {
     struct access_part *part = state;
-    bool well = acl_admin_verify(&part->admin);
+    bool well = acl_admin_verify(&part->admin) && (!part->audited || change_is_audited(scene, part));
 
     for (size_t i = 0; i < MODEL_CLIENTS; i++) {
         tenant_sweep(&part->tenants[i]);
