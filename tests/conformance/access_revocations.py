@@ -1,12 +1,16 @@
 """Rights that change while a fetch session or a subscription by regular expression is open."""
+import time
+
 import wire
 from access_world import LONG_MS, TOPIC_AUTHORIZATION_FAILED, acl
 from cluster import wait_until
-from suite import expect
+from suite import HANG_SECONDS, expect
 
 FETCH_SESSION_ID_NOT_FOUND = 70
 # Less than the minute after which a coordinator matches its patterns again in any case.
 REVOCATION_SECONDS = 45
+# Large sessions that wait for at least 10 ms take another path through the node.
+SUBSCRIBING_WAIT_MS = 20
 # Sessions belong to an event loop, and connections are spread over the loops.
 STRANGERS = 16
 
@@ -28,11 +32,23 @@ class Session:
     def fetch(self, topics=()):
         """(partition, error code, whether it has records) for each partition of the response."""
         response = self.world.ask('exact', 'node', 'Fetch', self.version, session_id=self.session_id,
-                                  session_epoch=self.epoch, topics=list(topics))
+                                  session_epoch=self.epoch, max_wait_ms=SUBSCRIBING_WAIT_MS, topics=list(topics))
         expect('error of the session', 0, response['error_code'])
         self.session_id, self.epoch = response['session_id'], self.epoch + 1
         return sorted((partition['partition_index'], partition['error_code'], bool(partition['records']))
                       for topic in response['responses'] for partition in topic['partitions'])
+
+    def collect(self, partitions):
+        """The first result of each partition. A large session spreads them over several responses."""
+        results = {}
+
+        def complete():
+            for result in self.fetch():
+                results.setdefault(result[0], result)
+            return len(results) == partitions
+
+        wait_until('a result for each partition', REVOCATION_SECONDS, complete)
+        return sorted(results.values())
 
 
 def revocation_reaches_a_session(world, partitions, version):
@@ -42,9 +58,11 @@ def revocation_reaches_a_session(world, partitions, version):
     world.produce(name, partitions)
     for attempt in ('first', 'second'):
         expect(f'the {attempt} fetch after the revocation',
-               [(index, TOPIC_AUTHORIZATION_FAILED, False) for index in range(partitions)], session.fetch())
+               [(index, TOPIC_AUTHORIZATION_FAILED, False) for index in range(partitions)],
+               session.collect(partitions))
     world.set_acls(session.rights)
-    expect('after the right is granted again', [(index, 0, True) for index in range(partitions)], session.fetch())
+    expect('after the right is granted again', [(index, 0, True) for index in range(partitions)],
+           session.collect(partitions))
 
 
 def a_session_has_an_owner(world, partitions):
@@ -58,10 +76,12 @@ def a_session_has_an_owner(world, partitions):
                 expect(f'the response to {user}', (FETCH_SESSION_ID_NOT_FOUND, []),
                        (response['error_code'], response['responses']))
                 connection.ask('Fetch', 12, session_id=session.session_id, session_epoch=-1)  # asks to close it
-    expect("the owner's next fetch", [(index, 0, True) for index in range(partitions)], session.fetch())
+    expect("the owner's next fetch", [(index, 0, True) for index in range(partitions)],
+           session.collect(partitions))
 
 
 def revocation_reaches_a_pattern(world):
+    """In the end another user, who may see no topic, has the patterns matched and leaves."""
     member = {'group_id': 'm-pattern', 'member_id': 'member', 'member_epoch': 0, 'rebalance_timeout_ms': LONG_MS,
               'subscribed_topic_regex': 'm-pattern-.*', 'topic_partitions': []}
 
@@ -80,6 +100,15 @@ def revocation_reaches_a_pattern(world):
                         *(acl('exact', 'Read Topic', f'm-pattern-{letter}') for letter in allowed)])
         wait_until(f'an assignment of the topics {allowed}', REVOCATION_SECONDS,
                    lambda allowed=allowed: assigned() == allowed)
+    world.set_acls([*(acl(user, 'Read Group', 'm-pattern') for user in ('exact', 'wildcard')),
+                    acl('exact', 'Read Topic', 'm-pattern-b')])
+    time.sleep(1.1)  # a group's patterns are matched at most once a second
+    for epoch in (0, -1):
+        visitor = member | {'member_id': 'visitor', 'member_epoch': epoch, 'topic_partitions': None if epoch else []}
+        expect('error of the visitor', 0,
+               world.ask('wildcard', 'node', 'ConsumerGroupHeartbeat', 1, **visitor)['error_code'])
+    wait_until("the visitor's rights to apply", REVOCATION_SECONDS, lambda: assigned() == '')
+    wait_until('the assignment to return', HANG_SECONDS, lambda: assigned() == 'b')
 
 
 def run(suite, world):

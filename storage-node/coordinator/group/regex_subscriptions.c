@@ -15,6 +15,8 @@
 #define PROBLEM_MAX 256
 /* The minimum interval between two refreshes of a group's patterns. */
 #define REFRESH_MIN_MS 1000
+/* A match reflects the rights of the member whose heartbeat caused it, and that member may have left since. */
+#define REFRESH_RIGHTS_MS 60000
 
 struct matched_pattern {
     struct string text; /* owned */
@@ -179,7 +181,8 @@ static struct pattern_job *job_make(struct group_coordinator *groups, int32_t ca
 
 /* Whether topics or ACLs have changed since any of the group's patterns was matched. Each pattern has its own hash,
  * because a job's results are dropped if its heartbeat is rejected, and jobs may finish out of order. */
-static bool patterns_are_old(const struct consumer_group *group, const struct image *image, int64_t wall_ms)
+static bool patterns_are_old(const struct consumer_group *group, const struct image *image, bool restricted,
+                             int64_t wall_ms)
 {
     const int64_t age_ms = wall_ms - group->matched_ms; /* negative if the clock was set back */
 
@@ -188,7 +191,8 @@ static bool patterns_are_old(const struct consumer_group *group, const struct im
     }
     LIST_EACH(link, &group->patterns)
     {
-        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != visible_names_hash(image)) {
+        if (LIST_ENTRY(link, struct consumer_pattern, link)->names_hash != visible_names_hash(image) ||
+            (restricted && (age_ms < 0 || age_ms >= REFRESH_RIGHTS_MS))) {
             return true;
         }
     }
@@ -216,7 +220,7 @@ bool group_pattern_wait(struct group_coordinator *groups, struct consumer_group 
     const struct consumer_pattern *known = text.size > 0 && group != NULL ? consumer_pattern_find(group, text) : NULL;
     const bool fresh = text.size > 0 && (known == NULL || !known->resolved);
     const int64_t wall_ms = env_wall_ms(groups->service->env);
-    const bool old = group != NULL && patterns_are_old(group, *groups->service->image, wall_ms);
+    const bool old = group != NULL && patterns_are_old(group, *groups->service->image, client->rights != NULL, wall_ms);
     struct pattern_job *job;
     int32_t capacity = 1;
 
