@@ -106,11 +106,11 @@ def is_refused(cluster, who, listener, why):
 
 
 def a_name_is_no_subject(cluster):
-    """Both controllers are asked: the active one recognizes a voter's certificate only on a direct connection."""
+    """One of the two controllers forwards the request to the other."""
     for who, expected in (('namesake', True), ('controller-101', False)):
-        expect(f'whether {who} is refused a request of members', expected,
-               all(31 in cluster.ask(who, server, 'AllocateProducerIds', 0, broker_id=999)
-                   for server in ('controller-101', 'controller-102')))
+        for server in ('controller-101', 'controller-102'):
+            expect(f'whether {server} refuses {who} a request of members', expected,
+                   31 in cluster.ask(who, server, 'AllocateProducerIds', 0, broker_id=999))
 
 
 def invalid_rules_stop_the_start():

@@ -171,9 +171,11 @@ void rpc_rights_attach(struct rpc_request *request)
 {
     struct rpc_connection *connection = request->connection;
     const struct rpc_server_options *options = &connection->server->options;
+    /* A forwarder with an authorizer relies on this server to check the request, even if this one has none. A node that
+     * relays a Produce request has checked it already. */
+    const bool relied_on = request->restricted_by_forwarder && request->api->key != API_PRODUCE;
 
-    /* A forwarder with an authorizer relies on this server to check the request, even if this one has none. */
-    if (!(options->acls.enabled || request->restricted_by_forwarder) || is_member_on_own_behalf(request, options)) {
+    if (!(options->acls.enabled || relied_on) || is_member_on_own_behalf(request, options)) {
         return;
     }
     if (request->enveloped) {

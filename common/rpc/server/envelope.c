@@ -5,6 +5,7 @@
 #include "common/base/memory.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/authorizer.h"
+#include "common/rpc/server/connection.h"
 #include "common/rpc/server/connection_usage.h"
 #include "common/wire/error.h"
 
@@ -106,8 +107,14 @@ void rpc_handle_envelope(struct rpc_request *request)
  * membership there must not open a stricter one here. */
 static enum caller_role role_of_sender(const struct rpc_request *request, const struct sender *sender)
 {
+    const struct rpc_connection *connection = request->connection;
+    const struct rpc_server_options *options = &connection->server->options;
+    const bool server_certificate =
+        sender->verdict == VERDICT_MEMBER && options->is_server_certificate != NULL &&
+        options->is_server_certificate(options->service, connection->listener, sender->name);
+
     if (sender->verdict == VERDICT_CLIENT ||
-        rpc_access_role(request->connection, request->principal, false) < CALLER_PRESUMED_MEMBER) {
+        rpc_access_role(connection, request->principal, server_certificate) < CALLER_PRESUMED_MEMBER) {
         return CALLER_CLIENT;
     }
     return sender->verdict == VERDICT_MEMBER ? CALLER_MEMBER : CALLER_PRESUMED_MEMBER;

@@ -22,6 +22,7 @@
 #include "tests/unit/rpc/world.h"
 #include "wire/alter_user_scram_credentials.h"
 #include "wire/broker_heartbeat.h"
+#include "wire/delete_groups.h"
 #include "wire/envelope.h"
 #include "wire/produce.h"
 
@@ -94,6 +95,7 @@ static const struct rpc_route ROUTES[] = {
     {API_SASL_HANDSHAKE, 0, 1, rpc_handle_sasl_handshake, rpc_for_anybody, NULL},
     {API_API_VERSIONS, 0, 4, handle_api_versions, rpc_for_anybody, NULL},
     {API_SASL_AUTHENTICATE, 0, 2, rpc_handle_sasl_authenticate, rpc_for_anybody, NULL},
+    {API_DELETE_GROUPS, 0, 2, handle, rpc_for_clients, NULL},
     {API_ALTER_USER_SCRAM_CREDENTIALS, 0, 0, handle, rpc_credentials_access, rpc_fail_alter_user_scram_credentials},
     {API_ENVELOPE, 0, 0, rpc_handle_envelope, rpc_for_members, rpc_fail_envelope},
     {API_BROKER_HEARTBEAT, 0, 0, handle, rpc_for_members, rpc_fail_broker_heartbeat},
@@ -143,7 +145,7 @@ static struct rpc_client *connect_as(struct fixture *fixture, int server, const 
                                                .connect_timeout_ms = 3000,
                                                .response_size_max = 1000000};
 
-    fixture->identities[at] = (struct sasl_identity){SASL_PLAIN, string_of(user), STRING("p"), secret, NULL};
+    fixture->identities[at] = (struct sasl_identity){SASL_PLAIN, string_of(user), STRING("p"), secret, NULL, false};
     (void)rpc_client_open(world_env(&fixture->world, 0), &options, &handler, &fixture->clients[at]);
     world_run(&fixture->world);
     assert_non_null(fixture->clients[at]);
@@ -344,15 +346,28 @@ static void turn_acls_on(struct fixture *fixture, int server, const char *super_
 /* The test's servers do not check a request that they forward, like a node. */
 static bool arrives_restricted(struct fixture *fixture, const char *user)
 {
+    const int before = fixture->handled;
+
+    (void)ask(fixture, connect_as(fixture, NODE, user, "any"), API_DELETE_GROUPS, 2,
+              &(struct delete_groups_request){0});
+    assert_int_equal(fixture->handled, before + 1);
+    return fixture->restricted;
+}
+
+/* The relaying node has checked it, and a leader without an authorizer may lack allow.everyone.if.no.acl.found. */
+static void a_relayed_write_is_not_checked_again_without_an_authorizer(void **state)
+{
+    struct fixture *fixture = *state;
     struct produce_request_topic_data_partition_data partition = {.records = {.data = secret, .size = 1}};
     struct produce_request_topic_data topic = {
         .name = STRING("t"), .partition_data = &partition, .partition_data_count = 1};
-    const int before = fixture->handled;
 
-    (void)ask(fixture, connect_as(fixture, NODE, user, "any"), API_PRODUCE, 9,
+    chain(fixture);
+    turn_acls_on(fixture, NODE, NULL);
+    (void)ask(fixture, connect_as(fixture, NODE, "alice", "any"), API_PRODUCE, 9,
               &(struct produce_request){.acks = 1, .topic_data = &topic, .topic_data_count = 1});
-    assert_int_equal(fixture->handled, before + 1);
-    return fixture->restricted;
+    assert_int_equal(fixture->handled, 1);
+    assert_false(fixture->restricted);
 }
 
 static void acls_apply_if_any_server_on_the_path_has_an_authorizer(void **state)
@@ -381,6 +396,7 @@ int main(void)
         TEST(a_sender_is_a_member_only_if_every_server_agrees),
         TEST(forwarding_without_an_envelope_lends_no_membership),
         TEST(acls_apply_if_any_server_on_the_path_has_an_authorizer),
+        TEST(a_relayed_write_is_not_checked_again_without_an_authorizer),
         TEST(large_records_are_relayed_whole),
     };
 
