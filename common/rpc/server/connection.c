@@ -578,7 +578,7 @@ static void rpc_connection_upgrade(struct rpc_connection *connection)
     if (connection->role < CALLER_PRESUMED_MEMBER) {
         trace_warn("peer_refused", T_TEXT("peer", stream_peer(connection->stream)),
                    T_STRING("principal", connection->principal),
-                   T_TEXT("why", "the peer claims to be a controller but is not a cluster member: see super.users"));
+                   T_TEXT("why", "the peer claims to be a controller but is not a member: see cluster.members"));
         rpc_connection_close(connection);
         return;
     }
@@ -635,6 +635,7 @@ static void rpc_connection_drop_block(struct rpc_connection *connection)
 {
     rpc_server_unref_block(connection->server, connection->block);
     connection->block = NULL;
+    connection->throttle.holding_since_ns = 0;
 }
 
 bool rpc_connection_reclaim(struct rpc_connection *connection)

@@ -66,7 +66,9 @@ static void rpc_server_check_idle(void *context)
             break;
         }
         rpc_connection_check_wait(connection, now_ns);
-        if (rpc_connection_is_idle(connection, now_ns, server->options.idle_ns_max)) {
+        /* A muted client may have sent requests that wait to be read. */
+        if (connection->throttle.muted_until_ns == 0 &&
+            rpc_connection_is_idle(connection, now_ns, server->options.idle_ns_max)) {
             rpc_connection_close(connection);
             closed++;
         }
@@ -125,10 +127,16 @@ static bool rpc_connection_is_deaf(struct rpc_connection *connection, uint64_t n
            now_ns - connection->taken_ns >= RPC_STALL_NS;
 }
 
-/* A throttled client must not keep the receive memory that others wait for throughout a long delay. */
+/* A throttled client must not keep the receive memory that others wait for, through one long delay or many short
+ * ones. */
 static bool rpc_connection_is_muted_for_long(const struct rpc_connection *connection)
 {
-    return !connection->closing && rpc_connection_muted_ns(connection) >= RPC_STALL_NS;
+    const struct rpc_throttle *throttle = &connection->throttle;
+    const uint64_t since_ns =
+        throttle->holding_since_ns != 0 ? throttle->holding_since_ns : env_now_ns(connection->server->env);
+
+    return !connection->closing && rpc_connection_muted_ns(connection) > 0 &&
+           throttle->muted_until_ns >= since_ns + RPC_STALL_NS;
 }
 
 static void rpc_connection_close_stalled(struct rpc_connection *connection)

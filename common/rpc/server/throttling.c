@@ -124,6 +124,9 @@ void rpc_throttle_mute(struct rpc_connection *connection, uint64_t delay_ns)
     if (delay_ns > left_ns && !connection->closing) {
         connection->throttle.muted_total_ns += delay_ns - left_ns;
         connection->throttle.muted_until_ns = env_now_ns(connection->server->env) + delay_ns;
+        if (connection->block != NULL && connection->throttle.holding_since_ns == 0) {
+            connection->throttle.holding_since_ns = env_now_ns(connection->server->env);
+        }
         start_timer(connection, delay_ns);
     }
 }

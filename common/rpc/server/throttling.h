@@ -23,6 +23,7 @@ struct rpc_throttle {
     uint64_t busy_ns;                             /* request time that is not charged yet */
     uint64_t muted_until_ns;                      /* 0: not muted */
     uint64_t muted_total_ns;
+    uint64_t holding_since_ns; /* when it was first muted since it last had no receive block; 0: not since then */
     struct env_timer timer;
 };
 

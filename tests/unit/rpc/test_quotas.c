@@ -286,9 +286,13 @@ static void invented_client_ids_neither_clear_a_debt_nor_grow_the_metrics(void *
 /* The delay of a new connection in milliseconds; -1: it is refused. */
 static int64_t enter(struct fixture *fixture, struct rpc_gate *gate, const char *peer, bool expected)
 {
-    struct rpc_place *place = rpc_gate_enter(gate, world_accept_from(&fixture->world, peer), expected);
+    struct net_accepted *accepted = world_accept_from(&fixture->world, peer);
+    struct rpc_place *place = rpc_gate_enter(gate, accepted, expected);
     const int64_t delay_ms = place != NULL ? (int64_t)(rpc_place_delay_ns(place) / NS_PER_MS) : -1;
 
+    if (place != NULL) {
+        net_refuse(gate->env->net, accepted); /* nobody adopts it */
+    }
     rpc_place_leave(place, gate->env);
     return delay_ms;
 }
