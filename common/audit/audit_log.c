@@ -296,6 +296,16 @@ void audit_log_submit_change(struct audit_log *log, struct audit_record *record,
     unlock_and_wake(log);
 }
 
+bool audit_log_is_stalled(struct audit_log *log)
+{
+    bool stalled;
+
+    lock(log);
+    stalled = log->counters.stalled;
+    unlock(log);
+    return stalled;
+}
+
 bool audit_log_allows_change(struct audit_log *log)
 {
     bool allowed;

@@ -44,6 +44,7 @@ void audit_log_destroy(struct audit_log *log);
 bool audit_log_wants(struct audit_log *log, enum audit_event event, const struct audit_actor *actor);
 /* Closes and takes the record of an event for which audit_log_wants has returned true. */
 void audit_log_submit(struct audit_log *log, enum audit_event event, struct audit_record *record);
+bool audit_log_is_stalled(struct audit_log *log);
 /* Whether a change may begin. False, and counted, while the log is stalled. */
 bool audit_log_allows_change(struct audit_log *log);
 /* Closes and takes the record of a change. Posts `done` to `env` when the record is synced or the log has stalled:

@@ -2,6 +2,7 @@
  * controllers refuse the second question; ours answer it, because the command line talks to controllers. */
 #include "controller/api/api.h"
 
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/wire/error.h"
 #include "wire/describe_cluster.h"
@@ -75,7 +76,10 @@ void api_describe_cluster(struct rpc_request *request)
         response->error_message = STRING("The endpoint type must be 1 (storage nodes) or 2 (controllers).");
     }
     if (body->include_problems) {
-        api_find_problems(machine, &(struct problems){.arena = &request->arena, .response = response});
+        struct problems problems = {.arena = &request->arena, .response = response};
+
+        api_find_problems(machine, &problems);
+        rpc_audit_find_problems(request, &problems);
     }
     rpc_request_complete(request);
 }

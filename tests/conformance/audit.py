@@ -165,6 +165,8 @@ def unwritable_file(cluster):
         expect('stalled and refused', (1, 1),
                (samples['millrace_audit_stalled'], samples['millrace_audit_changes_refused_total']))
         wait_until('a copy in the log', HANG_SECONDS, lambda: 'audit_record_delayed' in cluster.read(f'log-{active}'))
+        expect_in('millrace status', 'audit.log.file cannot be written',
+                  cluster.run('-C', f'127.0.0.1:{cluster.port(active)}', 'status').stdout)
         os.rmdir(path)
         wait_until('the log to resume', HANG_SECONDS, lambda: metrics(cluster, active)['millrace_audit_stalled'] == 0)
         only_change(cluster, 'CreateTopics', 'delayed')
@@ -183,6 +185,9 @@ def restarts(cluster):
                               text=True, timeout=HANG_SECONDS)
         expect('exit code', 1, done.returncode)
         expect_in('the reason', why, done.stderr)
+    done = subprocess.run([*cluster.words(NODE, 'audit.log.file=' + cluster.path('none/audit')), '--check-config'],
+                          check=False, capture_output=True, text=True, timeout=HANG_SECONDS)
+    expect_in('--check-config', 'audit.log.file: ', done.stderr)
 
 
 def unknown_outcome(cluster):

@@ -30,6 +30,14 @@ static struct audit_actor actor_of(const struct rpc_request *request)
     return (struct audit_actor){request->principal, request->address, rpc_request_sender_client_id(request)};
 }
 
+void rpc_audit_find_problems(const struct rpc_request *request, struct problems *problems)
+{
+    if (log_of(request->connection) != NULL && audit_log_is_stalled(log_of(request->connection))) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "audit_log_stalled",
+                     "audit.log.file cannot be written, so administrative changes are refused: see the server's log");
+    }
+}
+
 /* --- denials --- */
 
 void rpc_audit_acl_denial(const struct rpc_request *request, enum acl_operation operation, enum acl_resource_type type,

@@ -3,6 +3,7 @@
 #ifndef RPC_AUDIT_H
 #define RPC_AUDIT_H
 
+#include "common/rpc/problems.h"
 #include "common/rpc/server/server.h"
 
 /* The ACLs do not allow the operation. Also goes to the process's log. On any thread that has the request. */
@@ -13,6 +14,9 @@ void rpc_audit_acl_denial(const struct rpc_request *request, enum acl_operation 
  * change (audit_changes.h), its completion will be recorded, and the response will wait for the record. False: the
  * audit log is stalled, and the request has been refused and completed. */
 bool rpc_audit_begin_change(struct rpc_request *request);
+
+/* For a DescribeCluster request, on any loop: adds a problem if the audit log is stalled. */
+void rpc_audit_find_problems(const struct rpc_request *request, struct problems *problems);
 
 /* Internal to rpc; on the connection's loop. */
 

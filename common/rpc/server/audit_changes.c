@@ -53,6 +53,8 @@ struct result {
     struct string name;
     int64_t number; /* the partition, or whatever else tells resources of one name apart */
     int16_t error;
+    bool listed;    /* see is_first_mention */
+    int64_t offset; /* DeleteRecords: the highest that the request names, as an unsigned number so that -1 wins */
 };
 
 struct change {
@@ -65,7 +67,8 @@ struct change {
     size_t start;  /* of the resources in the record */
     int16_t error; /* of the request as a whole */
     bool open;     /* a resource's object is open */
-    bool failing;  /* the last resource has failed */
+    bool failing;  /* the last resource has failed, or counts as such for the size limit */
+    bool by_node;  /* see audit_is_made_by_node */
     uint32_t succeeded;
     uint32_t failed;
     uint32_t omitted; /* of the failed */
@@ -90,10 +93,28 @@ static uint64_t result_hash(const struct result *key)
     return hash_keyed(parts, sizeof(parts));
 }
 
-static int16_t error_of(const struct change *change, struct string name, int64_t number)
+static struct result *result_of(const struct change *change, struct string name, int64_t number)
 {
     const struct result key = {.name = name, .number = number};
-    const struct result *found = map_find(&change->results, result_hash(&key), result_equal, &key);
+
+    return map_find(&change->results, result_hash(&key), result_equal, &key);
+}
+
+/* For the APIs that accept a repeated resource, so that a record is no larger than the change. */
+static bool is_first_mention(const struct change *change, struct string name, int64_t number)
+{
+    struct result *found = result_of(change, name, number);
+    const bool first = found == NULL || !found->listed;
+
+    if (found != NULL) {
+        found->listed = true;
+    }
+    return first;
+}
+
+static int16_t error_of(const struct change *change, struct string name, int64_t number)
+{
+    const struct result *found = result_of(change, name, number);
 
     return found != NULL ? found->error : (int16_t)ERROR_NONE;
 }
@@ -101,7 +122,7 @@ static int16_t error_of(const struct change *change, struct string name, int64_t
 /* If a response has several results for one resource, it has changed if any of them is a success. */
 static void note(struct change *change, struct string name, int64_t number, int16_t error)
 {
-    const struct result key = {name, number, error};
+    const struct result key = {.name = name, .number = number, .error = error};
     struct result *found = map_find(&change->results, result_hash(&key), result_equal, &key);
 
     if (found == NULL) {
@@ -152,6 +173,8 @@ static bool resource(struct change *change, const char *type, struct string name
     }
     change->failing = error != ERROR_NONE && !leaves_outcome_unknown(error);
     (*(error == ERROR_NONE ? &change->succeeded : change->failing ? &change->failed : &change->unknown))++;
+    /* Any client gets an unknown outcome from a node by asking the wrong one. */
+    change->failing = change->failing || (change->by_node && error != ERROR_NONE);
     if (!has_room(change)) {
         change->omitted++;
         return false;
@@ -183,7 +206,8 @@ static bool partition(struct change *change, struct string topic, int32_t index,
 
 static bool noted_partition(struct change *change, struct string topic, int32_t index)
 {
-    return partition(change, topic, index, error_of(change, topic, index));
+    return (!change->by_node || is_first_mention(change, topic, index)) &&
+           partition(change, topic, index, error_of(change, topic, index));
 }
 
 static void begin_list(const struct change *change, const char *name)
@@ -388,8 +412,19 @@ static void delete_records(struct change *change)
     }
     EACH(topic, body->topics) {
         EACH(item, topic->partitions) {
+            struct result *found = result_of(change, topic->name, item->partition_index);
+
+            if (found != NULL && item->offset >= -1 && (uint64_t)item->offset > (uint64_t)found->offset) {
+                found->offset = item->offset;
+            }
+        }
+    }
+    EACH(topic, body->topics) {
+        EACH(item, topic->partitions) {
+            const struct result *found = result_of(change, topic->name, item->partition_index);
+
             if (noted_partition(change, topic->name, item->partition_index)) {
-                json_member_number(change->json, "offset", item->offset);
+                json_member_number(change->json, "offset", found != NULL ? found->offset : item->offset);
             }
         }
     }
@@ -408,7 +443,7 @@ static void alter_replica_log_dirs(struct change *change)
     EACH(directory, body->dirs) {
         EACH(topic, directory->topics) {
             EACH(index, topic->partitions) {
-                if (noted_partition(change, topic->name, *index)) {
+                if (partition(change, topic->name, *index, error_of(change, topic->name, *index))) {
                     audit_record_string(change->record, "log_dir", directory->path);
                 }
             }
@@ -442,7 +477,9 @@ static void delete_groups(struct change *change)
         note(change, result->group_id, 0, result->error_code);
     }
     EACH(group, body->groups_names) {
-        (void)noted_resource(change, "Group", *group);
+        if (is_first_mention(change, *group, 0)) {
+            (void)noted_resource(change, "Group", *group);
+        }
     }
 }
 
@@ -513,6 +550,10 @@ static void alter_user_scram_credentials(struct change *change)
 
     EACH(result, response->results) {
         note(change, result->user, 0, result->error_code);
+    }
+    /* An oversized request gets one result, for no user. */
+    if (response->results_count == 1 && response->results[0].user.size == 0) {
+        note_whole(change, response->results[0].error_code);
     }
     EACH(deletion, body->deletions) {
         credential(change, deletion->name, "delete", deletion->mechanism);
@@ -758,8 +799,11 @@ static const char *outcome_of(const struct change *change)
 
 enum change_effect audit_describe_change(const struct rpc_request *request, struct audit_record *record)
 {
-    struct change change = {
-        .body = request->body, .response = request->response, .record = record, .json = &record->json};
+    struct change change = {.body = request->body,
+                            .response = request->response,
+                            .record = record,
+                            .json = &record->json,
+                            .by_node = audit_is_made_by_node(request->api->key)};
     const char *outcome;
 
     if (request->silent) {

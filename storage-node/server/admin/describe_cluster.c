@@ -2,6 +2,7 @@
 #include "storage-node/server/admin/admin_handlers.h"
 
 #include "common/rpc/problems.h"
+#include "common/rpc/server/audit.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/rpc/server/connection_usage.h"
 #include "common/rpc/server/error_response.h"
@@ -16,8 +17,10 @@
 static void add_problems(struct rpc_request *request)
 {
     struct service *service = shard_of_request(request)->service;
+    struct problems problems = {.arena = &request->arena, .response = request->response};
 
-    service->find_problems(service, &(struct problems){.arena = &request->arena, .response = request->response});
+    service->find_problems(service, &problems);
+    rpc_audit_find_problems(request, &problems);
     rpc_request_complete(request);
 }
 

@@ -12,7 +12,10 @@
 
 #include "wire/alter_client_quotas.h"
 #include "wire/alter_partition_reassignments.h"
+#include "wire/alter_user_scram_credentials.h"
 #include "wire/create_delegation_token.h"
+#include "wire/delete_groups.h"
+#include "wire/delete_records.h"
 #include "wire/expire_delegation_token.h"
 #include "wire/update_features.h"
 
@@ -141,6 +144,58 @@ static void an_error_of_the_whole_request_applies_to_each_resource(void **state)
     assert_non_null(strstr(text, "'name':'metadata.version','error':'NOT_CONTROLLER','level':32,'downgrade':false"));
 }
 
+static void a_refusal_for_no_user_applies_to_all(void **state)
+{
+    struct alter_user_scram_credentials_request_deletions deletion = {STRING("alice"), 1};
+    struct alter_user_scram_credentials_response_results result = {STRING(""), ERROR_INVALID_REQUEST, STRING_NULL};
+    char text[TEXT_MAX];
+
+    (void)state;
+    assert_int_equal(
+        describe(API_ALTER_USER_SCRAM_CREDENTIALS,
+                 &(struct alter_user_scram_credentials_request){.deletions_count = 1, .deletions = &deletion},
+                 &(struct alter_user_scram_credentials_response){.results_count = 1, .results = &result}, text),
+        CHANGE_FAILED);
+}
+
+static void a_repeated_partition_is_listed_once_with_its_highest_offset(void **state)
+{
+    struct delete_records_request_topics_partitions items[] = {{3, 5}, {3, 9}, {3, 7}};
+    struct delete_records_request_topics topic = {.name = STRING("t"), .partitions_count = 3, .partitions = items};
+    struct delete_records_response_topics_partitions result = {.partition_index = 3};
+    struct delete_records_response_topics results = {.name = STRING("t"), .partitions_count = 1, .partitions = &result};
+    char text[TEXT_MAX];
+
+    (void)state;
+    (void)describe(API_DELETE_RECORDS, &(struct delete_records_request){.topics_count = 1, .topics = &topic},
+                   &(struct delete_records_response){.topics_count = 1, .topics = &results}, text);
+    assert_non_null(strstr(text, "'resources':[{'type':'Topic','name':'t','partition':3,'offset':9}]"));
+}
+
+static void asking_the_wrong_node_makes_no_large_record(void **state)
+{
+    static struct string names[10000];
+    static struct delete_groups_response_results results[ARRAY_COUNT(names)];
+    const struct rpc_request request = {
+        .api = api_find(API_DELETE_GROUPS),
+        .body = &(struct delete_groups_request){.groups_names_count = ARRAY_COUNT(names), .groups_names = names},
+        .response = &(struct delete_groups_response){.results_count = ARRAY_COUNT(names), .results = results}};
+    struct audit_record record;
+    struct arena arena;
+
+    (void)state;
+    arena_init(&arena, SIZE_MAX / 2);
+    for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
+        names[i] = results[i].group_id = arena_format(&arena, "group-%zu", i);
+        results[i].error_code = ERROR_NOT_COORDINATOR;
+    }
+    audit_record_begin(&record, NULL);
+    assert_int_equal(audit_describe_change(&request, &record), CHANGE_POSSIBLE);
+    assert_in_range(record.text.size, 16000, 17000);
+    buffer_deinit(&record.text);
+    arena_deinit(&arena);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -149,6 +204,9 @@ int main(void)
         cmocka_unit_test(quotas_find_their_results_in_any_order),
         cmocka_unit_test(a_token_is_linked_by_a_fingerprint_and_its_hmac_is_not_shown),
         cmocka_unit_test(an_error_of_the_whole_request_applies_to_each_resource),
+        cmocka_unit_test(a_refusal_for_no_user_applies_to_all),
+        cmocka_unit_test(a_repeated_partition_is_listed_once_with_its_highest_offset),
+        cmocka_unit_test(asking_the_wrong_node_makes_no_large_record),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
