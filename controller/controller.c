@@ -487,7 +487,10 @@ const struct image *controller_image(const struct controller *controller)
 
 void controller_quorum_status(const struct controller *controller, struct quorum_status *status)
 {
-    quorum_status_get(controller->machine->quorum, status);
+    *status = (struct quorum_status){.leader_id = QUORUM_ID_UNKNOWN};
+    if (controller->machine->quorum != NULL) {
+        quorum_status_get(controller->machine->quorum, status);
+    }
 }
 
 struct machine *controller_machine(struct controller *controller)
