@@ -67,6 +67,7 @@ struct image *image_own(struct image *image)
     copy->offset = image->offset;
     copy->epoch = image->epoch;
     copy->next_producer_id = image->next_producer_id;
+    copy->snapshot_offset = image->snapshot_offset;
     copy->revocation_mark = image->revocation_mark;
     copy->partition_count = image->partition_count;
     copy->topic_names_hash = image->topic_names_hash;

@@ -21,6 +21,8 @@ const uint8_t *image_salt_secret(const struct image *image);
 /* Differs between two images of one log if a credential or a token was removed, or a token's life shortened, between
  * them. It also changes when a snapshot is loaded. */
 int64_t image_revocation_mark(const struct image *image);
+/* The offset of the snapshot that the image descends from; 0: none. It does not know the changes before that. */
+int64_t image_snapshot_offset(const struct image *image);
 /* Whether the user has a credential for this mechanism that was not created after `offset`. A new password does not
  * count as a creation, and neither does anything that the image knows from a snapshot only. */
 bool image_credential_exists_since(const struct image *image, struct string user, int8_t mechanism, int64_t offset);

@@ -68,6 +68,7 @@ struct image {
     int64_t offset;
     int32_t epoch;
     int64_t next_producer_id;
+    int64_t snapshot_offset; /* see logins.h */
     int64_t revocation_mark; /* see logins.h: the offset of the last such batch, or of the snapshot */
     size_t partition_count;
     uint64_t topic_names_hash;     /* the sum of the hashes of all topic names */

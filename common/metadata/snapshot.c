@@ -400,6 +400,7 @@ enum status image_load_snapshot(struct image **image, struct bytes snapshot, int
     }
     loaded->offset = offset;
     loaded->epoch = epoch;
+    loaded->snapshot_offset = offset;
     loaded->revocation_mark = offset;
     image_unref(*image);
     *image = loaded;

@@ -105,6 +105,11 @@ int64_t image_revocation_mark(const struct image *image)
     return image->revocation_mark;
 }
 
+int64_t image_snapshot_offset(const struct image *image)
+{
+    return image->snapshot_offset;
+}
+
 const uint8_t *image_salt_secret(const struct image *image)
 {
     const struct string secret = image_config(image, SALT_SECRET_TYPE, SALT_SECRET_RESOURCE, SALT_SECRET_KEY);

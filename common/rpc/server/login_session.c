@@ -14,6 +14,7 @@ struct rpc_login_session {
     struct string name;            /* of the user, or the token's id; its bytes follow this struct */
     enum sasl_mechanism mechanism; /* of the user's credential */
     int64_t offset;                /* of the image when the session began */
+    struct scram_key stored_key;   /* of the credential at that time */
     struct env_timer expiry;       /* of the token */
     bool by_token;
 };
@@ -83,6 +84,16 @@ static void close_revoked(struct rpc_connection *connection, const char *why)
     rpc_connection_close(connection);
 }
 
+/* A snapshot does not say whether a user has got a new password or was deleted and created again. */
+static bool has_credential(const struct image *image, const struct rpc_login_session *session)
+{
+    const struct credential_image *stored = image_credential(image, session->name, (int8_t)session->mechanism);
+
+    return image_credential_exists_since(image, session->name, (int8_t)session->mechanism, session->offset) &&
+           (image_snapshot_offset(image) <= session->offset ||
+            scram_equal(stored->stored_key.data, session->stored_key.data, stored->stored_key.size));
+}
+
 static void check(void *context)
 {
     struct rpc_connection *connection = context;
@@ -94,8 +105,7 @@ static void check(void *context)
         return;
     }
     if (!session->by_token) {
-        if (!image_credential_exists_since(image_of(server), session->name, (int8_t)session->mechanism,
-                                           session->offset)) {
+        if (!has_credential(image_of(server), session)) {
             close_revoked(connection, "the user's credential was deleted");
         }
         return;
@@ -144,6 +154,7 @@ void rpc_login_session_begin(struct rpc_request *request, const struct sasl_serv
     *session = (struct rpc_login_session){.name = {memcpy(session + 1, name.data, name.size), name.size},
                                           .mechanism = exchange->stored_mechanism,
                                           .offset = image_offset(image_of(connection->server)),
+                                          .stored_key = exchange->credential.stored_key,
                                           .by_token = by_token};
     env_timer_init(&session->expiry, check, connection);
     connection->login_session = session;
