@@ -26,6 +26,22 @@ struct acl_settings members_acl_settings(const struct config *config)
                                  .allow_if_no_acl = config_boolean(config, "allow.everyone.if.no.acl.found")};
 }
 
+enum status members_check(const struct config *config, struct config_problem *problem)
+{
+    /* Earlier releases, which have no authorizer, ignore such entries of super.users. */
+    const char *const keys[] = {"cluster.members", members_acl_settings(config).enabled ? "super.users" : NULL, NULL};
+
+    for (const char *const *key = keys; *key != NULL; key++) {
+        const struct string entry = principal_list_mistake(string_of(config_string(config, *key)));
+
+        if (entry.data != NULL) {
+            return config_invalid(problem, "%s: \"%.*s\" is not one principal; write User:NAME;User:NAME", *key,
+                                  STRING_ARGS(entry));
+        }
+    }
+    return STATUS_OK;
+}
+
 /* With mapping rules any listed name can be a certificate's. */
 static bool lists_certificates(const struct config *config, const struct config_listener *listener,
                                const struct membership *membership)

@@ -21,5 +21,7 @@ bool members_listener_is_local(const struct config_listener *listener);
 /* For `status`: a sentence for each listener with a weakness, in `arena`, ended by NULL. A node includes the
  * controllers' listener as its own configuration describes it, because `status` may not reach the controllers. */
 const char **members_notices(const struct config *config, struct arena *arena);
+/* For a schema's check: a mistyped entry of cluster.members or super.users would lock its principal out. */
+MUST_USE enum status members_check(const struct config *config, struct config_problem *problem);
 
 #endif

@@ -2,6 +2,7 @@
 #include "common/config/monitoring_config.h"
 
 #include "common/audit/audit_log.h"
+#include "common/env/disk.h"
 
 #include <stdio.h>
 
@@ -30,7 +31,25 @@ bool monitoring_config_http_tls(const struct config *config)
     return config_boolean(config, "http.ssl.enable") && config_int32(config, "http.port") != 0;
 }
 
-enum status monitoring_config_check(const struct config *config, struct config_problem *problem)
+/* Only with --check-config; a server finds out when it opens the file. */
+static enum status check_audit_directory(const struct config *config, struct arena *arena,
+                                         struct config_problem *problem)
+{
+    const char *path = config_string(config, "audit.log.file");
+    const char *slash = path != NULL ? strrchr(path, '/') : NULL;
+    struct disk_space space;
+    enum status status;
+
+    if (slash == NULL || config_keys_disk(config) == NULL) {
+        return STATUS_OK;
+    }
+    path = arena_format(arena, "%.*s", (int)(slash - path) + 1, path).data;
+    status = disk_space(config_keys_disk(config), path, &space);
+    return status == STATUS_OK ? STATUS_OK
+                               : config_invalid(problem, "audit.log.file: %.300s: %s", path, status_text(status));
+}
+
+enum status monitoring_config_check(const struct config *config, struct arena *arena, struct config_problem *problem)
 {
     static const char *const unsupported[] = {"ssl.client.auth", "ssl.cipher.suites"};
 
@@ -41,7 +60,7 @@ enum status monitoring_config_check(const struct config *config, struct config_p
                                   unsupported[i]);
         }
     }
-    return STATUS_OK;
+    return check_audit_directory(config, arena, problem);
 }
 
 enum status monitoring_config_open_audit(const struct config *config, const char *role, struct env *env,

@@ -15,7 +15,8 @@ extern const struct config_table server_monitoring_keys;
 /* Whether there is an HTTP listener and it uses TLS. */
 bool monitoring_config_http_tls(const struct config *config);
 /* For a schema's check: refuses TLS settings that are given for the HTTP listener but would have no effect. */
-MUST_USE enum status monitoring_config_check(const struct config *config, struct config_problem *problem);
+MUST_USE enum status monitoring_config_check(const struct config *config, struct arena *arena,
+                                             struct config_problem *problem);
 /* audit_log_create with the server's settings; `role` is "node" or "controller". Borrows `config`. */
 MUST_USE enum status monitoring_config_open_audit(const struct config *config, const char *role, struct env *env,
                                                   struct audit_log **log, struct config_problem *problem);

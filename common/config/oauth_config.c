@@ -4,6 +4,8 @@
 #include "common/config/server_config.h"
 #include "common/sasl/jaas.h"
 
+#include <stdlib.h>
+
 #define LISTENER CONFIG_FLAG_LISTENER
 #define KEY(name) "sasl.oauthbearer." name
 #define JAAS_KEY "oauthbearer.sasl.jaas.config"
@@ -26,6 +28,22 @@ static const char *path_of(const char *url)
     const char *path = after(url, "file://") != NULL ? after(url, "file://") : after(url, "file:");
 
     return path != NULL && path[0] == '/' ? path : NULL;
+}
+
+/* A copy of a URL's path with each %XX decoded; NULL for NULL. */
+static const char *decode_path(const char *path, struct arena *arena)
+{
+    char *decoded = path != NULL ? arena_need(arena, strlen(path) + 1, 1) : NULL;
+
+    for (char *to = decoded; path != NULL && *path != '\0'; path++) {
+        if (path[0] == '%' && strspn(path + 1, "0123456789abcdefABCDEF") >= 2) {
+            *to++ = (char)strtol((const char[]){path[1], path[2], '\0'}, NULL, 16);
+            path += 2;
+        } else {
+            *to++ = *path;
+        }
+    }
+    return decoded;
 }
 
 static enum status check_url(const struct config_value *value, struct arena *arena, struct config_problem *problem)
@@ -133,11 +151,25 @@ enum status oauth_config_read(const struct config *config, struct string listene
     }
     settings->keys = (struct key_source_options){
         .listener = listener,
-        .path = path_of(url.data),
+        .path = decode_path(path_of(url.data), arena),
         .url = url.data,
         .authorities = arena_copy_string(arena, jaas.truststore).data,
         .refresh_ns = nanoseconds(config, listener, KEY("jwks.endpoint.refresh.ms")),
         .backoff_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.ms")),
         .backoff_max_ns = nanoseconds(config, listener, KEY("jwks.endpoint.retry.backoff.max.ms"))};
     return read_rules(config, listener, &settings->jwt, problem);
+}
+
+enum status oauth_config_check(const struct config *config, struct string listener, struct arena *arena,
+                               struct config_problem *problem)
+{
+    struct oauth_settings settings = {0};
+    char why[DOWNLOAD_PROBLEM_MAX];
+    const enum status status = oauth_config_read(config, listener, arena, &settings, problem);
+
+    if (status == STATUS_OK && settings.keys.path != NULL && config_keys_disk(config) != NULL &&
+        !key_source_check_file(config_keys_disk(config), settings.keys.path, why)) {
+        return config_invalid(problem, KEY("jwks.endpoint.url (listener %.*s): %s"), STRING_ARGS(listener), why);
+    }
+    return status;
 }

@@ -17,5 +17,8 @@ bool oauth_config_is_enabled(const struct config *config, struct string listener
  * with `problem` set, if a required setting is missing or the JAAS text is malformed. */
 MUST_USE enum status oauth_config_read(const struct config *config, struct string listener, struct arena *arena,
                                        struct oauth_settings *settings, struct config_problem *problem);
+/* For a schema's check: like oauth_config_read, and with --check-config a key set in a file is read too. */
+MUST_USE enum status oauth_config_check(const struct config *config, struct string listener, struct arena *arena,
+                                        struct config_problem *problem);
 
 #endif

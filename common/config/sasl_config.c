@@ -79,14 +79,13 @@ enum status sasl_config_check(const struct config *config, struct arena *arena, 
     size_t count;
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
     struct sasl_listener login;
-    struct oauth_settings oauth;
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < count && status == STATUS_OK; i++) {
         if (security_needs_sasl(listeners[i].protocol)) {
             status = sasl_config_read(config, listeners[i].name, arena, &login, problem);
             if (status == STATUS_OK && oauth_config_is_enabled(config, listeners[i].name)) {
-                status = oauth_config_read(config, listeners[i].name, arena, &oauth, problem);
+                status = oauth_config_check(config, listeners[i].name, arena, problem);
             }
         }
     }

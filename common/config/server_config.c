@@ -3,6 +3,7 @@
 
 #include "common/base/assert.h"
 #include "common/base/uuid.h"
+#include "common/config/members.h"
 #include "common/config/monitoring_config.h"
 #include "common/config/sasl_config.h"
 #include "common/config/tls_config.h"
@@ -221,7 +222,8 @@ bool server_config_check(struct config *config, struct arena *arena, const char 
     if (has_listeners) {
         (void)config_passes(config, sasl_config_check(config, arena, &problem), &problem);
         tls_config_check_rules(config, arena);
-        (void)config_passes(config, monitoring_config_check(config, &problem), &problem);
+        (void)config_passes(config, monitoring_config_check(config, arena, &problem), &problem);
+        (void)config_passes(config, members_check(config, &problem), &problem);
         (void)config_passes(config, check_advertised(config, arena, &problem), &problem);
     }
     (void)config_passes(config, check_controllers(config, arena, &problem), &problem);

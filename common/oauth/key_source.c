@@ -2,6 +2,7 @@
 #include "common/oauth/key_source.h"
 
 #include "common/base/assert.h"
+#include "common/base/encoding.h"
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/trace/trace.h"
@@ -55,6 +56,42 @@ struct jwks *key_source_keys(struct key_source *source)
 
 /* --- loading --- */
 
+static bool read_file(struct disk *disk, const char *path, struct buffer *text, char problem[DOWNLOAD_PROBLEM_MAX])
+{
+    struct text_decoder decoder;
+    uint8_t *data;
+    size_t size;
+    const enum status status = disk_read_file(disk, path, JWKS_SIZE_MAX, &data, &size);
+
+    if (status != STATUS_OK) {
+        snprintf(problem, DOWNLOAD_PROBLEM_MAX, "%.200s: %s", path, status_text(status));
+        return false;
+    }
+    text_decoder_init(&decoder);
+    text_decoder_add(&decoder, bytes_of(data, size), text);
+    text_decoder_end(&decoder, text);
+    memory_free(data);
+    return true;
+}
+
+bool key_source_check_file(struct disk *disk, const char *path, char problem[DOWNLOAD_PROBLEM_MAX])
+{
+    struct buffer text;
+    const char *why = NULL;
+    bool usable;
+
+    buffer_init(&text);
+    usable = read_file(disk, path, &text, problem);
+    if (usable) {
+        jwks_unref(jwks_read(buffer_bytes(&text), &why));
+    }
+    if (why != NULL) {
+        snprintf(problem, DOWNLOAD_PROBLEM_MAX, "%s", why);
+    }
+    buffer_deinit(&text);
+    return usable && why == NULL;
+}
+
 static bool fetch(struct key_source *source, struct buffer *text)
 {
     const struct download download = {.url = source->options.url,
@@ -62,21 +99,9 @@ static bool fetch(struct key_source *source, struct buffer *text)
                                       .size_max = JWKS_SIZE_MAX,
                                       .timeout_ms = KEY_SOURCE_INTERVAL_NS / NS_PER_MS,
                                       .cancelled = &source->stopped};
-    enum status status;
-    uint8_t *data;
-    size_t size;
 
-    if (source->options.path == NULL) {
-        return source->download(&download, text, source->problem);
-    }
-    status = disk_read_file(source->env->disk, source->options.path, JWKS_SIZE_MAX, &data, &size);
-    if (status != STATUS_OK) {
-        snprintf(source->problem, sizeof(source->problem), "%.200s: %s", source->options.path, status_text(status));
-        return false;
-    }
-    buffer_append(text, data, size);
-    memory_free(data);
-    return true;
+    return source->options.path != NULL ? read_file(source->env->disk, source->options.path, text, source->problem)
+                                        : source->download(&download, text, source->problem);
 }
 
 static void load(struct env_job *job)

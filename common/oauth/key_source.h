@@ -35,6 +35,9 @@ struct key_waiter {
     void (*done)(struct key_waiter *waiter);
 };
 
+/* Whether the file has a usable key set; if not, `problem` says why. Blocks. */
+bool key_source_check_file(struct disk *disk, const char *path, char problem[DOWNLOAD_PROBLEM_MAX]);
+
 struct key_source *key_source_create(const struct key_source_options *options);
 /* Reads a file at once, which blocks, and returns false with `problem` set if it is unusable. Begins to download a URL
  * in the background. `download` may be NULL for a file. */

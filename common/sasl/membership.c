@@ -25,16 +25,24 @@ static struct string name_of(struct string principal)
     return (struct string){principal.data + PREFIX_SIZE, principal.size - PREFIX_SIZE};
 }
 
+/* Takes the text before the next semicolon off a list that is not empty. */
+static struct string next_entry(struct string *rest)
+{
+    const char *end = memchr(rest->data, ';', rest->size);
+    const size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
+    const struct string entry = trim((struct string){rest->data, size});
+
+    rest->data += size + (end != NULL ? 1 : 0);
+    rest->size -= size + (end != NULL ? 1 : 0);
+    return entry;
+}
+
 /* Takes the next name, without its prefix, off a list of principals; false at the end. */
 static bool next_name(struct string *rest, struct string *name)
 {
     while (rest->size > 0) {
-        const char *end = memchr(rest->data, ';', rest->size);
-        const size_t size = end != NULL ? (size_t)(end - rest->data) : rest->size;
-        const struct string principal = trim((struct string){rest->data, size});
+        const struct string principal = next_entry(rest);
 
-        rest->data += size + (end != NULL ? 1 : 0);
-        rest->size -= size + (end != NULL ? 1 : 0);
         if (has_prefix(principal)) {
             *name = name_of(principal);
             return true;
@@ -63,6 +71,20 @@ static bool list_has_certificate(struct string list)
         found = memchr(listed.data, '=', listed.size) != NULL;
     }
     return found;
+}
+
+struct string principal_list_mistake(struct string list)
+{
+    while (list.size > 0) {
+        const struct string entry = next_entry(&list);
+
+        if (entry.size > 0 && (!has_prefix(entry) ||
+                               memmem(entry.data, entry.size, "," PRINCIPAL_PREFIX, PREFIX_SIZE + 1) != NULL ||
+                               memmem(entry.data, entry.size, " " PRINCIPAL_PREFIX, PREFIX_SIZE + 1) != NULL)) {
+            return entry;
+        }
+    }
+    return STRING_NULL;
 }
 
 bool principal_list_has(struct string list, struct string principal)

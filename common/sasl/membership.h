@@ -46,5 +46,7 @@ bool membership_lists_certificates(const struct membership *membership);
 
 /* Whether a list in the format of super.users has the principal, which begins with its prefix. */
 bool principal_list_has(struct string list, struct string principal);
+/* The first entry of such a list that is no principal, or is several without a semicolon; null if there is none. */
+struct string principal_list_mistake(struct string list);
 
 #endif

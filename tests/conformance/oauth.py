@@ -243,14 +243,14 @@ class Controller:
 
 
 def algorithms_and_claims(issuer, directory):
-    rsa, path = issuer.keys[0], os.path.join(directory, 'keys.json')
+    rsa, path = issuer.keys[0], os.path.join(directory, 'my keys.json')
     keys = {kind + bits: rsa for kind in ('RS', 'PS') for bits in ('256', '384', '512')}
     keys |= {name: Key(directory, name, curve) for name, curve in (('ES256', 'P-256'), ('ES384', 'P-384'),
                                                                    ('ES512', 'P-521'))}
-    write(path, json.dumps({'keys': [key.public for key in set(keys.values())]}))
+    write(path, '\ufeff' + json.dumps({'keys': [key.public for key in set(keys.values())]}))
     text = unsigned({'alg': 'HS256', 'kid': rsa.name})
     confused = text + '.' + encode(hmac.digest(openssl('pkey', '-in', rsa.path, '-pubout'), text.encode(), 'sha256'))
-    with Controller(directory, 'file://' + path) as server:
+    with Controller(directory, 'file://' + path.replace(' ', '%20')) as server:
         server.wait_for('controller_started')
         for algorithm, key in keys.items():
             expect(algorithm, True, is_accepted(server.address, token(key, algorithm)))

@@ -209,6 +209,9 @@ static void keys_whose_absence_would_surprise_are_refused(void **state)
     assert_node_refused(fixture, "authorizer.class.name=x",
                         "f.properties: line 3: authorizer.class.name: \"x\" is not one of: "
                         "org.apache.kafka.metadata.authorizer.StandardAuthorizer, \"\"");
+    assert_node_refused(fixture, "cluster.members=User:a, User:b",
+                        "cluster.members: \"User:a, User:b\" is not one principal; write User:NAME;User:NAME");
+    assert_node(fixture, NODE_FILE "cluster.members=User:CN=a,O=b; User:c;\nsuper.users=ignored\n");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=delete,compact\n");
     assert_node(fixture, NODE_FILE "log.cleanup.policy=\n");
     assert_node_refused(fixture, "broker.id=2", "broker.id: 2 differs from node.id, 1");
