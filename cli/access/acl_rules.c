@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #define ANY "any"
+#define TOPIC_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
 
 /* The least rights with which a kind of application works. Read and Write imply Describe, and Write on a topic allows
  * idempotent producers. */
@@ -109,10 +110,29 @@ bool acl_read_host(const char *text, struct arena *arena, struct acl *acl)
     return true;
 }
 
+/* What servers accept although it is almost certainly a typing mistake; NULL: nothing. */
+static const char *mistake_in(const struct acl *acl)
+{
+    if (acl->principal.data[acl->principal.size - 1] == '*' && !string_equal(acl->principal, ACL_EVERY_PRINCIPAL)) {
+        return "a user is one name, or * for everybody; a prefix does not match users";
+    }
+    if (strncmp(acl->principal.data, PRINCIPAL_PREFIX "Group:", strlen(PRINCIPAL_PREFIX "Group:")) == 0) {
+        return "there are no groups of users; add the ACL for each user";
+    }
+    if (acl->resource_type == ACL_TOPIC && !string_equal(acl->name, ACL_WILDCARD) &&
+        strspn(acl->name.data, TOPIC_CHARACTERS) < acl->name.size) {
+        return "a topic's name has only letters, digits, '.', '_' and '-'; name several topics as topic:A topic:B";
+    }
+    return NULL;
+}
+
 static bool add_rule(const struct reader *reader, const struct acl *acl)
 {
-    const char *problem = reader->filters ? NULL : acl_problem(acl);
+    const char *problem = NULL;
 
+    if (!reader->filters) {
+        problem = acl_problem(acl) != NULL ? acl_problem(acl) : mistake_in(acl);
+    }
     if (problem != NULL) {
         cli_error("the ACL is not valid: %s", problem);
         return false;

@@ -28,11 +28,12 @@ bool quota_is_component(const char *text)
 const char *quota_parse_component(const char *text, struct arena *arena, struct quota_entity *entity)
 {
     const size_t size = strcspn(text, ":");
+    const struct string word = {text, size};
     enum quota_entity_type type;
     struct ip_address address;
     char spelled[IP_ADDRESS_TEXT_MAX];
 
-    if (text[size] != ':' || !quota_entity_type_find((struct string){text, size}, &type)) {
+    if (text[size] != ':' || !quota_entity_type_find(string_is(word, "User") ? STRING("user") : word, &type)) {
         return "expected user:, client-id: or ip: before a name";
     }
     struct string name = string_of(text + size + 1);

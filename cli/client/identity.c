@@ -57,6 +57,7 @@ static bool take_user(const struct property_options *given, struct identity *ide
     if (identity->sasl.mechanism == SASL_OAUTHBEARER) {
         return bearer_token_take(given, &identity->sasl);
     }
+    identity->sasl.delegated = jaas.delegated && name == NULL;
     identity->sasl.name = name != NULL ? string_of(name) : jaas.username;
     identity->sasl.password = password != NULL ? string_of(password) : jaas.password;
     if (identity->sasl.name.size > 0 && identity->sasl.password.size > 0) {

@@ -154,13 +154,16 @@ void cli_note(const char *format, ...)
     va_end(list);
 }
 
-/* The name of the command's principal; null if it comes from a certificate, whose subject the server may map. */
+/* The name of the command's principal; null if it comes from a token, or from a certificate whose subject the server
+ * may map. */
 static struct string own_user(void)
 {
     const struct session *session = called->session;
 
     if (session != NULL && session->identity != NULL) {
-        return session->identity->sasl.name;
+        const struct sasl_identity *sasl = &session->identity->sasl;
+
+        return sasl->mechanism == SASL_OAUTHBEARER || sasl->delegated ? STRING_NULL : sasl->name;
     }
     return session != NULL && session->tls == NULL ? STRING("ANONYMOUS") : STRING_NULL;
 }

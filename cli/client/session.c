@@ -11,6 +11,7 @@
 
 #include <stdio.h>
 
+#define THROTTLE_TOLD_MS 3000
 #define CONNECT_TIMEOUT_MS 5000
 /* How long one of several servers is waited for before another is looked at. */
 #define OPEN_SLICE_MS 20
@@ -89,11 +90,26 @@ static void server_connect(struct server *server)
         .identity = server->session->identity != NULL ? &server->session->identity->sasl : NULL,
         .client_id = client_id != NULL ? client_id : "millrace",
         .connect_timeout_ms = CONNECT_TIMEOUT_MS,
+        .throttled = true,
         .response_size_max = RESPONSE_SIZE_MAX,
     };
 
     server->state = SERVER_CONNECTING;
     server->client = rpc_client_open(server->session->env, &options, &server_handler, server);
+}
+
+void session_note_throttle(struct session *session, const struct rpc_call *call)
+{
+    const uint32_t throttle_ms = rpc_call_throttle_ms(call);
+    const uint64_t until_ns = env_now_ns(session->env) + throttle_ms * NS_PER_MS;
+
+    if (throttle_ms > 0 && until_ns > session->throttled_until_ns) {
+        session->throttled_until_ns = until_ns;
+    }
+    if (throttle_ms >= THROTTLE_TOLD_MS && !session->throttle_told) {
+        session->throttle_told = true;
+        cli_note("a quota slows this command down; the next request waits for %u s", throttle_ms / 1000);
+    }
 }
 
 static struct server *server_find(struct session *session, const struct address *address)

@@ -29,6 +29,8 @@ struct server {
 struct session {
     struct cli *cli;
     bool controllers_deny; /* they want a certificate that we have not presented, or a right that we lack */
+    bool throttle_told;
+    uint64_t throttled_until_ns; /* see session_note_throttle; 0: no response had a throttle time */
     struct runtime_workers *workers;
     struct runtime_loop *loop;
     struct env *env;
@@ -118,5 +120,7 @@ MUST_USE const void *server_call_or_complain(struct server *server, const char *
                                              struct reply *reply);
 /* Whether `code`, from a response of `server`, is ERROR_NONE. False after an error line "cannot WHAT: ...". */
 bool server_check(const struct server *server, const char *what, int16_t code, struct string message);
+/* For a finished call: extends `throttled_until_ns` by its throttle time, and reports the first long one. */
+void session_note_throttle(struct session *session, const struct rpc_call *call);
 
 #endif

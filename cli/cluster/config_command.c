@@ -156,7 +156,8 @@ static void print_configs(struct cli *cli, const struct describe_configs_respons
         }
         table_string(&table, config->name);
         table_cell(&table, "%s", source_name(config->config_source));
-        table_string(&table, config->value.data != NULL ? config->value : STRING("(hidden)"));
+        table_string(&table, config->value.data != NULL ? config->value
+                                                        : string_of(config->is_sensitive ? "(hidden)" : "(none)"));
     }
     if (!cli->json && !named && table_rows(&table) == 0) {
         cli_note("all settings have their default values; list them with --all");

@@ -11,6 +11,7 @@
 #include "wire/describe_user_scram_credentials.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 #define SALT_SIZE 24
 /* What a user has: one credential for each SCRAM. */
@@ -60,7 +61,8 @@ static bool take_mechanisms(const struct cli *cli, enum sasl_mechanism mechanism
     if (name == NULL) {
         return true;
     }
-    if (!sasl_mechanism_find(string_of(name), &mechanisms[0]) || mechanisms[0] == SASL_PLAIN) {
+    if (!sasl_mechanism_find(string_of(name), &mechanisms[0]) || mechanisms[0] == SASL_PLAIN ||
+        mechanisms[0] == SASL_OAUTHBEARER) {
         cli_error("--mechanism: \"%s\" is not SCRAM-SHA-256 or SCRAM-SHA-512", name);
         cli_hint("without --mechanism, the user can authenticate with both and with PLAIN");
         return false;
@@ -113,6 +115,9 @@ int user_create_command(struct cli *cli)
 
     if (!take_mechanisms(cli, mechanisms)) {
         return EXIT_USAGE;
+    }
+    if (strcmp(name, "*") == 0 || strcmp(name, "ANONYMOUS") == 0 || strncasecmp(name, "User:", 5) == 0) {
+        cli_note("warning: in ACLs and quotas, \"%s\" does not stand for this user alone; choose another name", name);
     }
     if (password_read(cli, name, password)) {
         server = cli_admin(cli);
@@ -259,7 +264,7 @@ int user_delete_command(struct cli *cli)
         json_member_number(cli_json_begin(cli), "deleted", count);
         cli_json_end(cli);
     } else if (code == EXIT_DONE) {
-        cli_note("%d user%s deleted; authenticated connections stay open", count, count == 1 ? "" : "s");
+        cli_note("%d user%s deleted and disconnected; ACLs and quotas stay", count, count == 1 ? "" : "s");
     }
     reply_deinit(&reply);
     memory_free(request.deletions);

@@ -137,6 +137,9 @@ static void complain_stuck(struct consume *consume)
 {
     const uint64_t patience_ns = consume->cli->timeout_ms * NS_PER_MS;
 
+    if (consume->session->throttled_until_ns > consume->progress_ns) {
+        consume->progress_ns = consume->session->throttled_until_ns;
+    }
     if (!consume->until_end || env_now_ns(consume->session->env) < consume->progress_ns + patience_ns) {
         return;
     }

@@ -236,6 +236,7 @@ static void fetch_done(struct rpc_call *call)
     const struct fetch_response *body = call->response;
 
     trace_call(fetch->server, call, fetch->sent_ns);
+    session_note_throttle(consume->session, call);
     if (call->status == STATUS_OK && body->error_code == ERROR_NONE) {
         take_answer(fetch, body);
     } else {

@@ -352,6 +352,11 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
             return false;
         }
         if (dev_now_ms() > deadline) {
+            const enum status refusal = server_at_host(session, STRING(DEV_HOST), unready->port)->why;
+
+            if (refusal == STATUS_LOGIN_REFUSED || refusal == STATUS_LOGIN_UNKNOWN) {
+                why = "refuses the user or the SASL mechanism of client.properties";
+            }
             cli_error("the cluster is not ready after %u s: %s %s", cli->timeout_ms / 1000,
                       dev_member_name(unready, name), why);
             cli_hint("check the logs: millrace dev logs%s; or wait longer with --timeout", cluster->option);

@@ -133,7 +133,10 @@ static void refresh_routes(struct produce *produce)
 static void complain_expired(struct produce *produce)
 {
     const uint64_t now_ns = env_now_ns(produce->session->env);
-    const int64_t late = producer_expire(&produce->producer, now_ns);
+    const uint64_t throttled_ns = produce->session->throttled_until_ns;
+    /* Records that wait behind a quota are not late: the leader takes them at its pace. */
+    const bool throttled = throttled_ns > 0 && now_ns < throttled_ns + produce->producer.options.delivery_ns;
+    const int64_t late = throttled ? 0 : producer_expire(&produce->producer, now_ns);
     const int64_t unled = producer_give_up(&produce->producer, produce->leader_patience_ns, now_ns);
 
     if (late + unled == 0 || produce->complaints++ >= PRODUCE_COMPLAINTS_MAX) {

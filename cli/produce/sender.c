@@ -97,6 +97,7 @@ static void call_done(struct rpc_call *call)
         lost.error_code = ERROR_REQUEST_TIMED_OUT;
     }
     trace_call(sent->server, call, sent->sent_ns);
+    session_note_throttle(produce->session, call);
     for (size_t i = 0; i < sent->count; i++) {
         const struct produce_response_responses_partition_responses *answer = NULL;
 

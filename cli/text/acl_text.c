@@ -92,6 +92,10 @@ const char *acl_parse_resource(const char *text, struct arena *arena, struct acl
         acl->name = ACL_CLUSTER_NAME;
         return name[0] == '\0' || string_is(acl->name, name) ? NULL : "the cluster has no name";
     }
+    /* The name of a User resource is a principal. */
+    if (acl->resource_type == ACL_USER && name[0] != '\0' && !string_is(ACL_WILDCARD, name)) {
+        name = acl_parse_principal(name, arena).data;
+    }
     return parse_name(name, arena, acl);
 }
 

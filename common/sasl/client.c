@@ -30,9 +30,10 @@ static struct bytes write_plain(struct sasl_client *client)
 
 static struct bytes write_first(struct sasl_client *client)
 {
-    client->first_bare =
-        arena_format(&client->arena, "n=%.*s,r=%.*s", STRING_ARGS(scram_escape(client->identity->name, &client->arena)),
-                     STRING_ARGS(client->nonce));
+    const struct string name = scram_escape(client->identity->name, &client->arena);
+
+    client->first_bare = arena_format(&client->arena, "n=%.*s,r=%.*s%s", STRING_ARGS(name), STRING_ARGS(client->nonce),
+                                      client->identity->delegated ? ",tokenauth=true" : "");
     return bytes_of_string(arena_format(&client->arena, "n,,%.*s", STRING_ARGS(client->first_bare)));
 }
 

@@ -17,6 +17,7 @@ struct sasl_identity {
     /* OAUTHBEARER only, instead of name and password: returns the current token, which may live in `arena`, or null if
      * there is none. Called on a worker for each authentication, so that a renewed token is used. */
     struct string (*bearer_token)(const struct sasl_identity *identity, struct arena *arena);
+    bool delegated; /* SCRAM only: name and password are the id and the HMAC of a delegation token */
 };
 
 struct sasl_client {

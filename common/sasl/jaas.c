@@ -204,6 +204,8 @@ static enum status read_option(struct jaas_reader *reader)
         }
     } else if (string_is(name, "username")) {
         reader->jaas->username = value;
+    } else if (string_is(name, "tokenauth")) {
+        reader->jaas->delegated = string_is(value, "true");
     } else if (string_is(name, "password")) {
         reader->jaas->password = value;
     } else if (name.size > prefix && memcmp(name.data, USER_PREFIX, prefix) == 0) {

@@ -22,6 +22,7 @@ struct jaas_user {
 struct jaas {
     bool scram;  /* ScramLoginModule */
     bool bearer; /* OAuthBearerLoginModule, which names no users; if neither, PlainLoginModule */
+    bool delegated; /* tokenauth=true */
     struct string truststore; /* OAuthBearerLoginModule's ssl.truststore.location; null if not given */
     struct string username; /* null if not given */
     struct string password;

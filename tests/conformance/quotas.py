@@ -23,6 +23,8 @@ CLUSTER_AUTHORIZATION_FAILED = 31
 PRODUCER_PERFORMANCE = 'org.apache.kafka.tools.ProducerPerformance'
 AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
               'allow.everyone.if.no.acl.found=true')
+RECEIVE_BYTES = 8 << 20
+HOGS = 100  # more than there are receive blocks
 LARGE = batch.build([bytes(100_000)])
 
 
@@ -147,6 +149,29 @@ class Quotas:
             expect('whether the delay is between 0 and a second', True, 0 < wait_until(
                 'a throttle time', HANG_SECONDS, lambda: tenant.ask('Metadata', 12)['throttle_time_ms']) <= 1000)
 
+    def commands_wait(self):
+        """Each delay is longer than all timeouts of the command."""
+        words = [MILLRACE, '--bootstrap', self.cluster.bootstrap, '-X', 'client.id=slow', '--timeout', '2',
+                 '-X', 'request.timeout.ms=2000']
+        records = ('x' * 40_000 + '\n') * 2
+        topics.create(self.cluster, 'slow')
+        with self.quotas({'client-id': 'slow'}, topics.leader(self.cluster, 'slow', 0), producer_byte_rate=10_000,
+                         consumer_byte_rate=10_000):
+            command([*words, '-X', 'delivery.timeout.ms=2500', '-X', 'max.in.flight.requests.per.connection=1',
+                     'produce', 'slow'], HANG_SECONDS, input=records + 'last\n')
+            expect('the records', records + 'last\n', command([*words, 'consume', 'slow', '--exit'], HANG_SECONDS))
+
+    def muted_connections_yield_memory(self):
+        """They hold all receive memory with pipelined requests, which would take hours at their quota."""
+        with contextlib.ExitStack() as stack, self.quotas({'client-id': 'hog'}, request_percentage=0.001):
+            for _ in range(HOGS):
+                hog = stack.enter_context(Tenant(self.node, 'hog'))
+                for _ in range(300):
+                    hog.send('Metadata', 12, topics=[])
+            with Tenant(self.node, 'other') as other:
+                other.produce('load', LARGE)
+            stack.close()
+
     def mutations(self):
         def refused(name, field, address, **fields):
             with Tenant(address, 'creator') as tenant:
@@ -210,14 +235,16 @@ def run(suite):
     with tempfile.TemporaryDirectory(prefix='quotas-', dir=BUILD) as folder:
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         words = [MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1', '--nodes', '2',
-                 '--port', str(random.randrange(*PORTS)), '--set', 'num.loops=4']
+                 '--port', str(random.randrange(*PORTS)), '--set', 'num.loops=4',
+                 '--set', f'queued.max.request.bytes={RECEIVE_BYTES}']
         for setting in AUTHORIZER:
             words += ['--set', setting, '--set-controller', setting]
         try:
             command(words, UP_SECONDS)
             quotas = Quotas(suite, cluster)
             for test in (quotas.filters, quotas.rates_hold, quotas.muted_without_response_and_listed,
-                         quotas.replication_is_exempt, quotas.request_time, quotas.mutations, quotas.new_connections,
+                         quotas.replication_is_exempt, quotas.request_time, quotas.commands_wait,
+                         quotas.muted_connections_yield_memory, quotas.mutations, quotas.new_connections,
                          quotas.kafka_tools, quotas.rights_are_needed):
                 suite.test(test.__name__, test)
         finally:

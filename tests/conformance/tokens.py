@@ -164,6 +164,8 @@ class Tests:
         listing = ('org.apache.kafka.tools.TopicCommand', self.java_config(token_id, secret, ' tokenauth="true"'),
                    '--list')
         expect_in('a Java client with the token', TOPIC, self.tool(*listing))
+        expect_in('millrace with the token', TOPIC,
+                  command([MILLRACE, '-b', self.nodes[0], '-X', '@' + listing[1], 'topic', 'ls'], UP_SECONDS))
         expect_in('--expire', 'Completed expire', self.tool(TOKEN_COMMAND, self.java_config('alice'), '--expire',
                                                             '--expiry-time-period', '-1', '--hmac', secret))
         for session in sessions:

@@ -48,6 +48,8 @@ struct rpc_client {
     struct list held;     /* of struct rpc_client_send, by `send.link`: they wait for the session's renewal */
     uint32_t outstanding; /* responses to requests that were given to the stream */
     bool renewing;
+    bool throttled;
+    uint64_t muted_until_ns; /* by the last throttle time; 0 unless `throttled` */
     struct env_timer connect_timer;
     struct rpc_call greeting;
     uint8_t size_bytes[4];
@@ -111,6 +113,7 @@ struct rpc_client *rpc_client_open(struct env *env, const struct rpc_client_opti
     list_init(&client->pending);
     list_init(&client->decoding);
     list_init(&client->held);
+    client->throttled = options->throttled;
     env_timer_init(&client->connect_timer, rpc_client_connect_timeout, client);
     env_timer_start(env, &client->connect_timer, options->connect_timeout_ms * NS_PER_MS);
     client->stream = rpc_connect(env, options->host, options->port, options->tls, options->identity,
@@ -208,7 +211,13 @@ static void rpc_call_timeout(void *context)
 {
     struct rpc_call *call = context;
     struct rpc_client *client = call->client;
+    const uint64_t now_ns = env_now_ns(client->env);
+    const uint64_t deadline_ns = client->muted_until_ns + call->timeout_ms * NS_PER_MS;
 
+    if (client->muted_until_ns > 0 && now_ns < deadline_ns) {
+        env_timer_start(client->env, &call->timer, deadline_ns - now_ns);
+        return;
+    }
     /* Answers are matched in order, so nothing behind this one can be believed: the connection goes. What is still
      * being sent ends with it. */
     if (!call->unanswered) {
@@ -307,6 +316,7 @@ static void rpc_client_start(struct rpc_client *client, struct rpc_call *call, i
     call->correlation_id = client->next_correlation_id++;
     call->pending = true;
     env_timer_init(&call->timer, rpc_call_timeout, call);
+    call->timeout_ms = timeout_ms;
     env_timer_start(client->env, &call->timer, timeout_ms * NS_PER_MS);
     if (!call->unanswered) {
         list_append(&client->pending, &call->link);
@@ -435,6 +445,17 @@ static enum status rpc_call_decode(struct rpc_call *call)
     return reader_ok(&reader) ? STATUS_OK : STATUS_CORRUPT; /* bytes left over are ignored, as by Kafka's clients */
 }
 
+uint32_t rpc_call_throttle_ms(const struct rpc_call *call)
+{
+    const ptrdiff_t offset = api_find(call->key)->throttle_offset;
+    int32_t throttle_ms = 0;
+
+    if (call->response != NULL && offset >= 0) {
+        memcpy(&throttle_ms, (const char *)call->response + offset, sizeof(throttle_ms));
+    }
+    return throttle_ms > 0 ? (uint32_t)throttle_ms : 0;
+}
+
 /* On the client's loop or on a worker. */
 static void rpc_call_work(struct env_job *job)
 {
@@ -452,6 +473,8 @@ static void rpc_call_decoded(struct env_job *job)
         if (call->client != NULL) {
             rpc_client_fail(call->client, call->status);
         }
+    } else if (call->client != NULL && call->client->throttled && rpc_call_throttle_ms(call) > 0) {
+        call->client->muted_until_ns = env_now_ns(call->client->env) + rpc_call_throttle_ms(call) * NS_PER_MS;
     }
     rpc_call_end(call, call->status);
 }

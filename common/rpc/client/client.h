@@ -24,6 +24,7 @@ struct rpc_client_options {
     const struct sasl_identity *identity; /* as whom to sign in; NULL: not at all. Borrowed likewise */
     const char *client_id;     /* borrowed likewise */
     uint32_t connect_timeout_ms;
+    bool throttled;             /* quotas apply to it: no call times out while the server has muted the connection */
     uint32_t response_size_max; /* a longer answer closes the connection */
 };
 
@@ -71,6 +72,7 @@ struct rpc_call {
     struct arena arena;
     uint8_t *frame;
     int32_t correlation_id;
+    uint32_t timeout_ms;
     int16_t key;
     int16_t version;
     bool pending;
@@ -102,5 +104,7 @@ void rpc_client_call(struct rpc_client *client, struct rpc_call *call, int16_t k
                      const void *request, uint32_t timeout_ms);
 /* The same with a request that asks for nothing new: servers close connections that are silent for long. */
 void rpc_client_ping(struct rpc_client *client, struct rpc_call *call, uint32_t timeout_ms);
+/* In `done`: the throttle_time_ms of the response; 0 if it has none. */
+uint32_t rpc_call_throttle_ms(const struct rpc_call *call);
 
 #endif

@@ -223,7 +223,7 @@ static enum status sign_in(struct fixture *fixture, enum sasl_mechanism mechanis
         rpc_client_close(fixture->client);
         world_run(&fixture->world);
     }
-    fixture->identity = (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL};
+    fixture->identity = (struct sasl_identity){mechanism, string_of(name), string_of(password), secret, NULL, false};
     fixture->opened = false;
     fixture->why = STATUS_OK;
     fixture->client = rpc_client_open(world_env(&fixture->world, 0), &options, &HANDLER, fixture);

@@ -202,7 +202,7 @@ static void begin_scram(struct fixture *fixture, struct string name, struct stri
     struct bytes message;
 
     connect_with(fixture, MECHANISM);
-    fixture->identity = (struct sasl_identity){MECHANISM, name, password, secret, NULL};
+    fixture->identity = (struct sasl_identity){MECHANISM, name, password, secret, NULL, false};
     sasl_client_init(client, &fixture->identity, (uint64_t[2]){1, 2});
     assert_int_equal(sasl_client_step(client, BYTES_NULL, &message), STATUS_OK);
     client->first_bare = arena_format(&fixture->arena, "%.*s%s", STRING_ARGS(client->first_bare), extensions);
@@ -273,6 +273,23 @@ static void a_snapshot_ends_only_the_sessions_of_absent_users(void **state)
     }
 }
 
+static void a_snapshot_ends_the_session_of_a_user_that_was_created_again(void **state)
+{
+    struct fixture *fixture = *state;
+    struct buffer snapshot;
+
+    set_password(fixture, "alice", "first");
+    connect_with(fixture, SASL_PLAIN);
+    assert_true(send_message(fixture, bytes_of_string(STRING("\0alice\0first"))));
+    delete_user(fixture, "alice");
+    set_password(fixture, "alice", "second");
+    buffer_init(&snapshot);
+    image_write_snapshot(fixture->maker.image, 0, 4096, &snapshot);
+    assert_int_equal(image_load_snapshot(&fixture->maker.image, buffer_bytes(&snapshot), 10, 3), STATUS_OK);
+    buffer_deinit(&snapshot);
+    assert_false(survives_review(fixture));
+}
+
 static void an_exchange_does_not_outlast_its_credential(void **state)
 {
     struct fixture *fixture = *state;
@@ -326,6 +343,7 @@ int main(void)
         TEST(a_session_ends_with_its_credential),
         TEST(a_deletion_counts_even_if_the_user_exists_again),
         TEST(a_snapshot_ends_only_the_sessions_of_absent_users),
+        TEST(a_snapshot_ends_the_session_of_a_user_that_was_created_again),
         TEST(an_exchange_does_not_outlast_its_credential),
         TEST(a_token_authenticates_its_owner_as_a_client),
         TEST(a_session_follows_its_tokens_expiry),
