@@ -191,6 +191,10 @@ static bool question_check(const struct observer *observer, const struct questio
     if (question->expected == ERROR_SECURITY_DISABLED && observer->scene->shape.tenants) {
         return true;
     }
+    /* A controller with an authorizer serves no client before it has caught up. */
+    if (error == ERROR_NOT_CONTROLLER && question->target == TO_CONTROLLER && observer->scene->shape.tenants) {
+        return true;
+    }
     if (error != question->expected) {
         sim_fail(observer->scene->world, "question %d of the observer, a %s, gets %s instead of %s",
                  (int)(question - questions), api_find(question->key)->name, kafka_error_name(error),
