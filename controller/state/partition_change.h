@@ -27,7 +27,7 @@ enum partition_election {
 struct partition_rules {
     uint32_t active; /* bit i: replica i of struct partition_next is on an active node and an online directory */
     int32_t lost;    /* a node whose replica may have lost records and leaves the ISR and the ELR; -1: none */
-    int32_t min_isr; /* min.insync.replicas; used only with `eligible` */
+    int32_t min_isr; /* min.insync.replicas */
     bool eligible;   /* eligible leader replicas are enabled */
     enum partition_election election;
     int32_t longest; /* for an unclean election, the node with the longest log; -1: not known */
@@ -66,5 +66,9 @@ void partition_change(const struct partition_image *partition, const struct part
 /* Adds the PartitionChangeRecord that turns `partition` into `next`. False: nothing changes, and no record is added. */
 bool partition_change_add(const struct decision *decision, struct uuid topic, int32_t index,
                           const struct partition_image *partition, const struct partition_next *next);
+/* Whether deleting the replicas `dropped` of `next` leaves committed records with fewer copies than min.insync.replicas
+ * promised. In-sync and eligible replicas count as copies. Not if all remaining replicas are such copies. */
+bool partition_loses_needed_copy(const struct partition_image *partition, const struct partition_rules *rules,
+                                 const struct partition_next *next, const int32_t *dropped, int16_t dropped_count);
 
 #endif

@@ -3,7 +3,6 @@
 
 #include "common/base/ids.h"
 #include "controller/state/election.h"
-#include "controller/state/eligible_leaders.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/placement.h"
 #include "controller/state/repeats.h"
@@ -125,15 +124,6 @@ static bool revert(struct partition_next *next)
     return next->isr_count > 0;
 }
 
-/* Whether a cancellation deletes in-sync replicas that count for min.insync.replicas. Records that were acknowledged
- * with their help would be left with fewer copies than were promised. */
-static bool deletes_needed_copies(const struct decision *decision, const struct topic_image *topic,
-                                  const struct partition_image *partition, const struct partition_next *reverted)
-{
-    return reverted->isr_count < partition->isr_count && reverted->isr_count < reverted->replica_count &&
-           reverted->isr_count < eligible_leaders_minimum(decision, topic);
-}
-
 static void reassign_one(struct moving *moving, const struct topic_image *topic,
                          const struct partition_rules *topic_rules,
                          const struct alter_partition_reassignments_request_topics_partitions *wanted,
@@ -154,12 +144,15 @@ static void reassign_one(struct moving *moving, const struct topic_image *topic,
             fail(row, ERROR_NO_REASSIGNMENT_IN_PROGRESS, STRING("No reassignment of the partition is in progress."));
             return;
         }
+        const bool weakens = partition_loses_needed_copy(&partition, &rules, &next, next.adding, next.adding_count);
+
         if (!revert(&next) && rules.election != ELECTION_UNCLEAN) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
                  STRING("Only new replicas are in sync: canceling the reassignment would lose records."));
             return;
         }
-        if (deletes_needed_copies(decision, topic, &partition, &next)) {
+        if (weakens || (next.isr_count < partition.isr_count && next.isr_count < next.replica_count &&
+                        next.isr_count < rules.min_isr)) {
             fail(row, ERROR_INVALID_REPLICA_ASSIGNMENT,
                  STRING("Canceling the reassignment would leave fewer in-sync replicas than min.insync.replicas: wait "
                         "for the old replicas, or lower that setting."));

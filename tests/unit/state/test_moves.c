@@ -305,6 +305,51 @@ static void the_loss_of_a_removed_replica_does_not_count_for_its_successor(void 
     assert_int_equal(partition_of(fixture, "a", 0).isr_count, 1);
 }
 
+/* "a" is on nodes 1 to `count`, and all must be in sync for a write. */
+static void prepare_replicated(struct fixture *fixture, int32_t count, bool eligible)
+{
+    int32_t replicas[] = {1, 2, 3};
+    struct feature_level_record *level;
+
+    prepare(fixture);
+    level = record_list_add(decide(fixture)->records, METADATA_FEATURE_LEVEL_RECORD);
+    level->name = STRING("eligible.leader.replicas.version");
+    level->feature_level = eligible ? 1 : 0;
+    decision_set_config(&fixture->decision, CONFIG_TOPIC, STRING("a"), STRING("min.insync.replicas"),
+                        arena_format(&fixture->arena, "%d", count));
+    commit(fixture);
+    assert_int_equal(move(fixture, replicas, count, true), ERROR_NONE);
+    assert_int_equal(sync(fixture, replicas, count), ERROR_NONE);
+}
+
+/* The leader may have lost its page cache without anybody knowing yet. */
+static void a_cancellation_keeps_an_eligible_new_replica(void **state)
+{
+    struct fixture *fixture = *state;
+
+    prepare_replicated(fixture, 2, true);
+    assert_int_equal(move(fixture, (int32_t[]){1, 2, 3, 4}, 4, true), ERROR_NONE);
+    assert_int_equal(sync(fixture, (int32_t[]){1, 3}, 2), ERROR_NONE);
+    assert_int_equal(sync(fixture, (int32_t[]){1}, 1), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).elr_count, 1);
+    assert_int_equal(move(fixture, NULL, -1, true), ERROR_INVALID_REPLICA_ASSIGNMENT);
+    assert_int_equal(sync(fixture, (int32_t[]){1, 2}, 2), ERROR_NONE);
+    assert_int_equal(move(fixture, NULL, -1, true), ERROR_NONE);
+}
+
+static void an_old_replica_stays_until_enough_others_have_its_records(void **state)
+{
+    struct fixture *fixture = *state;
+
+    prepare_replicated(fixture, 3, false);
+    assert_int_equal(sync(fixture, (int32_t[]){1, 3}, 2), ERROR_NONE);
+    assert_int_equal(move(fixture, (int32_t[]){1, 2, 4}, 3, true), ERROR_NONE);
+    assert_int_equal(sync(fixture, (int32_t[]){1, 3, 4}, 3), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).removing_count, 1);
+    assert_int_equal(sync(fixture, (int32_t[]){1, 3, 4, 2}, 4), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).removing_count, 0);
+}
+
 int run_move_tests(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +364,9 @@ int run_move_tests(void)
         cmocka_unit_test_setup_teardown(a_move_may_change_its_aim, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(another_order_is_a_move_that_is_done_at_once, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_loss_of_a_removed_replica_does_not_count_for_its_successor, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_cancellation_keeps_an_eligible_new_replica, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(an_old_replica_stays_until_enough_others_have_its_records, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(impossible_moves_are_refused, fixture_setup, fixture_teardown),
     };
