@@ -445,6 +445,13 @@ static bool stray_exists(const struct node *node, const struct stray *stray)
     return log_directory_check_partition(node->env->disk, stray->path, &is_partition) != STATUS_NOT_FOUND;
 }
 
+/* An obsolete copy that was set aside belongs to a topic that the metadata has. */
+static bool stray_lacks_metadata(const struct node *node, const struct stray *stray)
+{
+    return stray_names_topic(stray) && !image_topic_was_deleted(node->image, stray->identity.topic_id) &&
+           !(stray->set_aside && image_topic_by_id(node->image, stray->identity.topic_id) != NULL);
+}
+
 void node_report_strays(struct node *node, struct problems *problems)
 {
     struct stray_count {
@@ -457,8 +464,7 @@ void node_report_strays(struct node *node, struct problems *problems)
     }
     for (struct list *link = node->strays.next, *next; link != &node->strays; link = next) {
         struct stray *stray = LIST_ENTRY(link, struct stray, link);
-        const bool needed = stray_names_topic(stray) && !image_topic_was_deleted(node->image, stray->identity.topic_id);
-        struct stray_count *kind = needed ? &unknown : &nameless;
+        struct stray_count *kind = stray_lacks_metadata(node, stray) ? &unknown : &nameless;
 
         next = link->next;
         if (stray_name_claimed(node, stray)) {
