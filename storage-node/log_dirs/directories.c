@@ -777,6 +777,7 @@ bool directories_place(struct directories *directories, struct arena *arena, str
     const struct string name = partition_path_name(text, topic, partition);
     struct place *place = directories_find(directories, name);
     uint16_t index = 0;
+    bool committed;
 
     *out = (struct directory_place){.exists = place != NULL && !place->obsolete};
     if (place == NULL || place->obsolete) {
@@ -804,10 +805,11 @@ bool directories_place(struct directories *directories, struct arena *arena, str
         out->log_start_offset = place->log_start_offset;
         out->high_watermark = place->high_watermark;
     }
-    out->known_end = missing_logs_take(&directories->missing, name, topic_id);
+    out->known_end = missing_logs_take(&directories->missing, name, topic_id, &committed);
     if (uuid_equal(place->owner, topic_id) && place_known_end(place) > out->known_end) {
         out->known_end = place_known_end(place);
     }
+    out->uncommitted = out->exists && !committed && out->high_watermark == 0;
     out->clean = directories->items[place->directory].clean;
     out->kept = directories->items[place->directory].kept;
     out->target = directories_find_target(directories, arena, place);

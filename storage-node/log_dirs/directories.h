@@ -30,6 +30,7 @@ struct directory_place {
     int64_t log_start_offset;
     int64_t high_watermark;
     int64_t known_end; /* the partition's log had all below, as far as checkpoints say, wherever it lay then */
+    bool uncommitted;  /* the log exists, and only a recovery point stands behind `known_end`, no high watermark */
     bool clean; /* its directory was shut down cleanly */
     bool kept;  /* ... or at least all that was written there is still there */
     bool exists;

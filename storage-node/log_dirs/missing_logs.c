@@ -46,18 +46,21 @@ void missing_logs_note(struct map *missing, struct string name, uint16_t directo
     }
     log->owner = owner;
     log->end = end;
+    log->committed = log->committed || uuid_is_zero(owner);
     log->directory = directory;
 }
 
-int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner)
+int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner, bool *committed)
 {
     struct missing_log *log = map_find(missing, missing_hash(name), missing_is, &name);
     int64_t end;
 
+    *committed = false;
     if (log == NULL || !uuid_equal(log->owner, owner)) {
         return 0;
     }
     end = log->end;
+    *committed = log->committed;
     map_remove(missing, missing_hash(name), log);
     missing_free(log);
     return end;

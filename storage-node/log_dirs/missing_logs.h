@@ -11,6 +11,7 @@ struct missing_log {
     char *name; /* TOPIC-N */
     struct uuid owner;  /* the topic id; zero: no checkpoint names one */
     int64_t end;        /* the log had all records below this offset */
+    bool committed;     /* a high watermark says so, and not only a recovery point */
     uint16_t directory; /* the log directory whose checkpoints list it */
 };
 
@@ -21,7 +22,7 @@ void missing_logs_deinit(struct map *missing);
  * records. Among several directories, the highest offset wins. */
 void missing_logs_note(struct map *missing, struct string name, uint16_t directory, struct uuid owner, int64_t end);
 /* Returns the end offset that the missing log of topic `owner` had; 0 if none is missing. Removes the entry, because a
- * replica that is assigned to this node again later starts empty. */
-int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner);
+ * replica that is assigned to this node again later starts empty. Sets `*committed` as in struct missing_log. */
+int64_t missing_logs_take(struct map *missing, struct string name, struct uuid owner, bool *committed);
 
 #endif

@@ -95,6 +95,7 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
         .log_start_offset = action->place->log_start_offset,
         .high_watermark = action->place->high_watermark,
         .known_end = action->place->known_end,
+        .uncommitted = action->place->uncommitted,
         .clean = action->place->clean,
         .kept = action->place->kept,
         .producers = action->place->producers,

@@ -138,6 +138,7 @@ struct replica_options {
     int64_t log_start_offset;
     int64_t high_watermark; /* as written down before; of one with several replicas */
     int64_t known_end;      /* its log had all below, wherever it lay */
+    bool uncommitted;       /* as in struct directory_place */
     bool clean;
     bool kept;  /* not clean, but no more than the process has died */
     bool taken; /* what lies there is another's, unless it says otherwise */

@@ -1,146 +1,12 @@
 /* Log directories: whose they are, where partitions lie, what the checkpoints and the clean mark promise. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
-#include "common/base/crc32c.h"
 #include "common/base/memory.h"
-#include "common/base/prng.h"
 #include "common/env/disk.h"
 #include "storage-node/cluster/incarnation.h"
-#include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/log_copy.h"
-#include "storage-node/log_dirs/directories.h"
-#include "tests/support/memory_disk.h"
+#include "tests/unit/log_dirs/fixture.h"
 
-#include <inttypes.h>
 #include <stdio.h>
-
-/* Of topics 1 and 2, and of none. */
-#define ID_1 "AQAAAAAAAAAAAAAAAAAAAA"
-#define ID_2 "AgAAAAAAAAAAAAAAAAAAAA"
-#define ID_0 "AAAAAAAAAAAAAAAAAAAAAA"
-
-struct fixture {
-    struct memory_disk disk;
-    struct prng prng;
-    struct arena arena;
-    struct directories *directories;
-    struct string paths[3];
-    struct directories_options options;
-    char problem[512];
-    size_t seen;
-    struct checkpoint_entry last_seen;
-    char last_topic[64];
-    int64_t last_start;
-    int64_t last_watermark;
-};
-
-static uint64_t next_random(void *context)
-{
-    return prng_next(context);
-}
-
-static int setup(void **state)
-{
-    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
-
-    memory_disk_init(&fixture->disk, 1);
-    prng_init(&fixture->prng, 4);
-    arena_init(&fixture->arena, 1 << 20);
-    fixture->paths[0] = STRING("/a");
-    fixture->paths[1] = STRING("/b/data");
-    fixture->paths[2] = STRING("/c");
-    fixture->options = (struct directories_options){.disk = &fixture->disk.disk,
-                                                    .paths = fixture->paths,
-                                                    .count = 2,
-                                                    .node_id = 7,
-                                                    .cluster_id = STRING("cluster-one"),
-                                                    .random = next_random,
-                                                    .random_context = &fixture->prng};
-    *state = fixture;
-    return 0;
-}
-
-static void close_all(struct fixture *fixture)
-{
-    if (fixture->directories != NULL) {
-        directories_close(fixture->directories);
-        fixture->directories = NULL;
-    }
-}
-
-static int teardown(void **state)
-{
-    struct fixture *fixture = *state;
-
-    close_all(fixture);
-    arena_deinit(&fixture->arena);
-    memory_disk_deinit(&fixture->disk);
-    memory_free(fixture);
-    return 0;
-}
-
-static void must_open(struct fixture *fixture)
-{
-    const enum status status = directories_open(&fixture->options, &fixture->directories, fixture->problem);
-
-    if (status != STATUS_OK) {
-        fail_msg("%s", fixture->problem);
-    }
-}
-
-static void assert_refused(struct fixture *fixture, enum status status, const char *words)
-{
-    assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), status);
-    assert_non_null(strstr(fixture->problem, words));
-    fixture->directories = NULL;
-}
-
-static void make_partition(struct fixture *fixture, const char *path)
-{
-    assert_int_equal(disk_make_directories(&fixture->disk.disk, path), STATUS_OK);
-}
-
-static void write_file(struct fixture *fixture, const char *path, const char *text)
-{
-    assert_int_equal(disk_replace_file(&fixture->disk.disk, path, bytes_of(text, strlen(text))), STATUS_OK);
-}
-
-/* The file of owners with these lines. */
-static void write_owners(struct fixture *fixture, const char *directory, const char *lines)
-{
-    char path[256];
-    char text[512];
-    int count = 0;
-    int size;
-
-    for (const char *at = lines; (at = strchr(at, '\n')) != NULL; at++) {
-        count++;
-    }
-    size = snprintf(text, sizeof(text), "1\n%d\n%s", count, lines);
-    snprintf(text + size, sizeof(text) - (size_t)size, "%08" PRIx32 "\n", crc32c(text, (size_t)size));
-    snprintf(path, sizeof(path), "%s" CHECKPOINT_OWNERS, directory);
-    write_file(fixture, path, text);
-}
-
-static struct directory_place place_of_topic(struct fixture *fixture, uint8_t id, const char *topic, int32_t partition)
-{
-    struct directory_place place;
-
-    assert_true(directories_place(fixture->directories, &fixture->arena, (struct uuid){{id}}, string_of(topic),
-                                  partition, UUID_ZERO, &place));
-    return place;
-}
-
-static struct directory_place place_of(struct fixture *fixture, const char *topic, int32_t partition)
-{
-    return place_of_topic(fixture, 1, topic, partition);
-}
 
 /* --- identity --- */
 
@@ -955,6 +821,22 @@ static void a_partition_that_was_moved_is_known_by_its_old_checkpoints(void **st
     assert_int_equal(place_of(fixture, "t", 0).known_end, 60);
 }
 
+/* A follower may have truncated it since, even to nothing. */
+static void a_moved_log_owes_only_what_was_committed(void **state)
+{
+    struct fixture *fixture = *state;
+
+    make_partition(fixture, "/a");
+    make_partition(fixture, "/b/data/t-0");
+    make_partition(fixture, "/b/data/t-1");
+    write_file(fixture, "/a/" CHECKPOINT_HIGH_WATERMARK, "0\n1\nt 1 40\n");
+    write_owners(fixture, "/a/", "t 0 " ID_1 " 0 0\nt 1 " ID_1 " 60 0\nt 2 " ID_1 " 60 0\n");
+    must_open(fixture);
+    assert_true(place_of(fixture, "t", 0).uncommitted);
+    assert_false(place_of(fixture, "t", 1).uncommitted);
+    assert_false(place_of(fixture, "t", 2).uncommitted);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -993,6 +875,7 @@ int main(void)
         TEST(a_registration_is_not_repeated_after_a_loss),
         TEST(a_partition_that_is_gone_is_known_by_its_checkpoints),
         TEST(what_is_missing_is_known_to_the_next_start_too),
+        TEST(a_moved_log_owes_only_what_was_committed),
         TEST(a_partition_that_was_moved_is_known_by_its_old_checkpoints),
     };
 

@@ -166,6 +166,7 @@ static void what_was_not_committed_is_no_loss(void **state)
 
     write_log(fixture);
     options.recovery_point = 9;
+    options.uncommitted = true;
     assert_int_equal(open_as(fixture, &options)->state, PARTITION_ONLINE);
     assert_int_equal(fixture->records_lost, 0);
 }
