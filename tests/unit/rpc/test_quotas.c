@@ -290,9 +290,7 @@ static int64_t enter(struct fixture *fixture, struct rpc_gate *gate, const char 
     struct rpc_place *place = rpc_gate_enter(gate, accepted, expected);
     const int64_t delay_ms = place != NULL ? (int64_t)(rpc_place_delay_ns(place) / NS_PER_MS) : -1;
 
-    if (place != NULL) {
-        net_refuse(gate->env->net, accepted); /* nobody adopts it */
-    }
+    net_refuse(gate->env->net, accepted); /* nobody adopts it */
     rpc_place_leave(place, gate->env);
     return delay_ms;
 }
