@@ -3,8 +3,8 @@
 #
 #   tests/install/arm64.sh
 #
-# Debian's ARM64 libraries are unpacked into build/arm64/root once. Needs the packages mmdebstrap, g++-aarch64-linux-gnu
-# and qemu-user, and a mirror of Debian.
+# Debian's ARM64 libraries are unpacked into build/arm64/root when their list changes. Needs the packages mmdebstrap,
+# g++-aarch64-linux-gnu and qemu-user, and a mirror of Debian.
 set -eu
 cd "$(dirname "$0")/../.."
 work=$(pwd)/build/arm64
@@ -12,14 +12,15 @@ root=$work/root
 # shellcheck source=/dev/null
 suite=$(. /etc/os-release && echo "$VERSION_CODENAME")
 
-if [ ! -d "$root" ]; then
-    libraries=$(deploy/packages.sh libraries)
+wanted=$(deploy/packages.sh libraries)
+if [ "$(cat "$root/libraries.txt" 2>/dev/null)" != "$wanted" ]; then
+    libraries=$wanted
     set -- "deb http://deb.debian.org/debian $suite main"
     if [ "$suite" = bookworm ]; then
         set -- "$@" "deb http://deb.debian.org/debian bookworm-backports main"
         libraries=$(echo "$libraries" | sed 's,libraft-dev,&/bookworm-backports libraft0/bookworm-backports,')
     fi
-    rm -rf "$root.new"
+    rm -rf "$root" "$root.new"
     mkdir -p "$work"
     mmdebstrap --quiet --variant=extract --architectures=arm64 --include="libc6-dev libstdc++6 $libraries" \
         "$suite" "$root.new" "$@"
@@ -27,6 +28,7 @@ if [ ! -d "$root" ]; then
     find "$root.new" -type l -lname '/*' | while read -r link; do
         ln -sfnr "$root.new$(readlink "$link")" "$link"
     done
+    echo "$wanted" >"$root.new/libraries.txt"
     mv "$root.new" "$root"
 fi
 
