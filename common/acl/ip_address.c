@@ -5,9 +5,11 @@
 
 #define IPV4_SIZE 4
 
+/* The prefix of an IPv4-mapped address. */
+static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
+
 bool ip_address_parse(struct string text, struct ip_address *address)
 {
-    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     char terminated[IP_ADDRESS_TEXT_MAX] = "";
 
     if (text.size == 0 || text.size >= sizeof(terminated) || memchr(text.data, '\0', text.size) != NULL) {
@@ -31,6 +33,9 @@ bool ip_address_parse(struct string text, struct ip_address *address)
 
 struct string ip_address_format(const struct ip_address *address, char text[IP_ADDRESS_TEXT_MAX])
 {
+    if (address->size > IPV4_SIZE && memcmp(address->data, mapped, sizeof(mapped)) == 0) {
+        return string_of(inet_ntop(AF_INET, address->data + sizeof(mapped), text, IP_ADDRESS_TEXT_MAX));
+    }
     return string_of(
         inet_ntop(address->size == IPV4_SIZE ? AF_INET : AF_INET6, address->data, text, IP_ADDRESS_TEXT_MAX));
 }

@@ -19,6 +19,10 @@ static void handle(void *context, const struct http_request *request, struct htt
     const char *name = http_request_argument(request, "name");
 
     assert_string_equal(context, "ours");
+    if (strcmp(request->path, "/address") == 0) {
+        buffer_append_format(answer->body, "[%s]", request->address);
+        return;
+    }
     if (strcmp(request->path, "/hello") != 0) {
         answer->code = 404;
         return;
@@ -73,6 +77,29 @@ static void pages_are_answered(void **state)
     assert_non_null(strstr(text, "\r\n\r\nhello world text/x"));
     ask(server, "GET /other HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", &answer);
     assert_non_null(strstr((const char *)answer.data, " 404 "));
+    buffer_deinit(&answer);
+    http_server_stop(server);
+}
+
+/* A listener on every interface has an IPv6 socket, as this one has, but ACLs name an IPv4 client by its IPv4
+ * address. */
+static void an_ipv4_client_of_an_ipv6_socket_has_an_ipv4_address(void **state)
+{
+    const struct http_options options = {.host = "::ffff:127.0.0.1",
+                                         .connections_max = 4,
+                                         .idle_seconds_max = 5,
+                                         .handle = handle,
+                                         .context = (void *)(uintptr_t) "ours"};
+    struct http_server *server = NULL;
+    struct buffer answer;
+
+    (void)state;
+    if (http_server_start(&options, &server) != STATUS_OK) {
+        skip(); /* the system has no IPv6 */
+    }
+    buffer_init(&answer);
+    ask(server, "GET /address HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", &answer);
+    assert_non_null(strstr((const char *)answer.data, "[127.0.0.1]"));
     buffer_deinit(&answer);
     http_server_stop(server);
 }
@@ -133,6 +160,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(pages_are_answered),
+        cmocka_unit_test(an_ipv4_client_of_an_ipv6_socket_has_an_ipv4_address),
         cmocka_unit_test(nothing_can_be_sent),
         cmocka_unit_test(a_taken_port_is_told),
         cmocka_unit_test(a_stop_does_not_wait_for_idle_connections_at_the_limit),
