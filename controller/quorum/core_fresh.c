@@ -101,7 +101,9 @@ bool core_caught_up(const struct core *core)
 {
     const struct raft *raft = &core->raft;
 
+    /* A new leader's commit index can be lower than its predecessor's until an entry of its own term is committed, so
+     * that entry must be applied too. */
     return !core->fresh && !raft->snapshot.installing && core->role_leader_id != QUORUM_ID_UNKNOWN &&
-           core->contact.term == raft_current_term(raft) && core->contact.index <= core->applied_index &&
+           core->contact.term == raft_current_term(raft) && core_goal_met(core, core->contact, core->applied_index) &&
            core_goal_met(core, core->contact, raft->last_stored);
 }

@@ -148,6 +148,38 @@ static void a_voter_has_caught_up_only_when_it_has_the_committed_entries(void **
     }
 }
 
+/* The commit index is not stored, so the first leader after a restart of all voters begins with a lower one. */
+static void a_voter_has_not_caught_up_before_a_new_leader_has_committed(void **state)
+{
+    struct world *world = young_world(1);
+    uint64_t acknowledged;
+
+    (void)state;
+    world_start_all(world);
+    world_run(world, 5 * NS_PER_SECOND);
+    for (int i = 0; i < 20; i++) {
+        world_propose(world, world_leader(world), 100);
+        world_run(world, 100 * NS_PER_MS);
+    }
+    acknowledged = world->acknowledged;
+    for (int node = 0; node < 3; node++) {
+        world_crash(world, node, MEMORY_CRASH_LOSES);
+    }
+    world_start_all(world);
+    for (int step = 0, count = 0; count < 3; step++) {
+        assert_true(step < 600000);
+        world_run(world, NS_PER_MS / 10);
+        count = 0;
+        for (int node = 0; node < 3; node++) {
+            if (caught_up(world, node)) {
+                assert_true(world->nodes[node].applied_index >= acknowledged);
+                count++;
+            }
+        }
+    }
+    end_world(world);
+}
+
 static bool count_unreachable(void *context, const char *line, size_t size)
 {
     *(int *)context += memmem(line, size, "controller_unreachable", strlen("controller_unreachable")) != NULL;
@@ -188,6 +220,7 @@ int main(void)
         cmocka_unit_test(a_slow_disk_does_not_lose_its_goal_to_the_next_leader),
         cmocka_unit_test(a_voter_stays_fresh_until_it_has_what_the_leader_has_committed),
         cmocka_unit_test(a_voter_has_caught_up_only_when_it_has_the_committed_entries),
+        cmocka_unit_test(a_voter_has_not_caught_up_before_a_new_leader_has_committed),
         cmocka_unit_test(followers_of_a_healthy_quorum_do_not_report_each_other),
     };
 
