@@ -8,6 +8,15 @@
 /* The prefix of an IPv4-mapped address. */
 static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
 
+static struct ip_address unmapped(struct ip_address address)
+{
+    if (address.size > IPV4_SIZE && memcmp(address.data, mapped, sizeof(mapped)) == 0) {
+        memcpy(address.data, address.data + sizeof(mapped), IPV4_SIZE);
+        address.size = IPV4_SIZE;
+    }
+    return address;
+}
+
 bool ip_address_parse(struct string text, struct ip_address *address)
 {
     char terminated[IP_ADDRESS_TEXT_MAX] = "";
@@ -23,21 +32,16 @@ bool ip_address_parse(struct string text, struct ip_address *address)
     if (inet_pton(AF_INET6, terminated, address->data) != 1) {
         return false;
     }
-    if (memcmp(address->data, mapped, sizeof(mapped)) == 0) {
-        memcpy(address->data, address->data + sizeof(mapped), IPV4_SIZE);
-    } else {
-        address->size = sizeof(address->data);
-    }
+    address->size = sizeof(address->data);
+    *address = unmapped(*address);
     return true;
 }
 
 struct string ip_address_format(const struct ip_address *address, char text[IP_ADDRESS_TEXT_MAX])
 {
-    if (address->size > IPV4_SIZE && memcmp(address->data, mapped, sizeof(mapped)) == 0) {
-        return string_of(inet_ntop(AF_INET, address->data + sizeof(mapped), text, IP_ADDRESS_TEXT_MAX));
-    }
-    return string_of(
-        inet_ntop(address->size == IPV4_SIZE ? AF_INET : AF_INET6, address->data, text, IP_ADDRESS_TEXT_MAX));
+    const struct ip_address plain = unmapped(*address);
+
+    return string_of(inet_ntop(plain.size == IPV4_SIZE ? AF_INET : AF_INET6, plain.data, text, IP_ADDRESS_TEXT_MAX));
 }
 
 struct string ip_address_of_peer(const char *peer)
