@@ -5,6 +5,7 @@
 #include "common/wire/error.h"
 #include "tests/sim/caller.h"
 #include "tests/sim/offset_batch.h"
+#include "tests/sim/peek.h"
 #include "tests/sim/scrape.h"
 #include "tests/sim/situations.h"
 #include "wire/consumer_group_describe.h"
@@ -269,39 +270,49 @@ static unsigned observer_coordinator(const struct observer *observer)
 }
 
 /* Only a group's coordinator has its metrics. An election of preferred leaders may move the coordinator in the calm
- * spell too; then the next coordinator must show the lines. */
-static bool observer_scrape(struct observer *observer, const char *const *lines)
+ * spell too; then the next coordinator must show the lines. So must a scrape after a delayed Produce request has moved
+ * the end of the partition. The lag in seconds has no bound here: it needs several reads in a row from the page cache,
+ * and the simulated cache misses at random. */
+static bool observer_scrape(struct observer *observer, const struct ledger_topic *storm, int64_t offset)
 {
     struct scene *scene = observer->scene;
+    char texts[2][LINE_SIZE];
+    const char *const lines[] = {texts[0], texts[1], "kafka_server_replicamanager_leadercount ", NULL};
+    int64_t end = storm->partitions[0].high_watermark;
     const char *missing = NULL;
-    unsigned node;
 
-    do {
-        node = observer_coordinator(observer);
+    snprintf(texts[0], LINE_SIZE, "_current_offset{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64
+             "\n", offset);
+    for (;;) {
+        const unsigned node = observer_coordinator(observer);
+
+        snprintf(texts[1], LINE_SIZE, "_lag{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64 "\n",
+                 end - offset);
         if (!scrape_until(scene, node, lines, LAG_NS, &missing)) {
             return false;
         }
         if (missing == NULL) {
             return true;
         }
-    } while (caller_ask_coordinator(&observer->caller, API_OFFSET_FETCH, OFFSET_VERSION_MAX,
-                                    offset_batch_fetch(&observer->batch, observer->caller.group, OFFSET_VERSION_MAX),
-                                    offset_fetch_error) != NULL &&
-             observer_coordinator(observer) != node);
-    sim_fail(scene->world, "the metrics of %s lack %s", scene->hosts[node], missing);
-    return false;
+        if (peek_high_watermark(scene->cluster, storm->id, 0) > end) {
+            end = peek_high_watermark(scene->cluster, storm->id, 0);
+        } else if (caller_ask_coordinator(
+                       &observer->caller, API_OFFSET_FETCH, OFFSET_VERSION_MAX,
+                       offset_batch_fetch(&observer->batch, observer->caller.group, OFFSET_VERSION_MAX),
+                       offset_fetch_error) == NULL ||
+                   observer_coordinator(observer) == node) {
+            sim_fail(scene->world, "the metrics of %s lack %s", scene->hosts[node], missing);
+            return false;
+        }
+    }
 }
 
-/* The ledger knows where storm-0 ends, because the consumer has read it to its end. The lag in seconds has no
- * bound here: it needs several reads in a row from the page cache, and the simulated cache misses at random. */
+/* The ledger knows where storm-0 ends, because the consumer has read it to its end. */
 static bool observer_audit(struct scene *scene, void *state)
 {
     struct observer *observer = state;
     const struct ledger_topic *storm = ledger_find_name(&scene->ledger, "storm");
-    const int64_t end = storm->partitions[0].high_watermark;
-    const int64_t offset = caller_draw(&observer->caller, 0, (int32_t)end);
-    char texts[2][LINE_SIZE];
-    const char *const lines[] = {texts[0], texts[1], "kafka_server_replicamanager_leadercount ", NULL};
+    const int64_t offset = caller_draw(&observer->caller, 0, (int32_t)storm->partitions[0].high_watermark);
     const void *response;
 
     caller_set_group(&observer->caller, "lagging");
@@ -312,12 +323,8 @@ static bool observer_audit(struct scene *scene, void *state)
     if (response == NULL) {
         return false;
     }
-    snprintf(texts[0], LINE_SIZE, "_current_offset{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64
-             "\n", offset);
-    snprintf(texts[1], LINE_SIZE, "_lag{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64 "\n",
-             end - offset);
     sim_reached(scene->world, "lag of a group checked in the metrics");
-    return observer_scrape(observer, lines);
+    return observer_scrape(observer, storm, offset);
 }
 
 static void observer_open(struct scene *scene, void *state)
