@@ -203,6 +203,11 @@ static bool machine_has_caught_up(void *service)
     return machine->has_caught_up;
 }
 
+bool controller_has_caught_up(struct controller *controller)
+{
+    return machine_has_caught_up(controller->machine);
+}
+
 static void review_logins(struct machine_watch *watch)
 {
     struct controller *controller = CONTAINER_OF(watch, struct controller, login_watch);

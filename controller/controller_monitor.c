@@ -46,6 +46,7 @@ static void monitor_gather(struct handoff *handoff)
 
     image_unref(metrics->image);
     metrics->known = true;
+    metrics->has_caught_up = controller_has_caught_up(monitor->controller);
     metrics->now_ns = env_now_ns(monitor->env);
     metrics->active = controller_is_active(monitor->controller);
     metrics->image = image_ref(controller_image(monitor->controller));
@@ -136,7 +137,7 @@ static const struct image *monitor_image(void *context)
     struct controller_monitor *monitor = context;
 
     monitor_refresh(monitor);
-    return monitor->last->image;
+    return monitor->last->has_caught_up ? monitor->last->image : NULL;
 }
 
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,

@@ -5,6 +5,7 @@ import shutil
 import ssl
 import subprocess
 import tempfile
+from pathlib import Path
 
 from cluster import wait_until
 from guarded_cluster import ACL_CLUSTER, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
@@ -12,6 +13,7 @@ from suite import BUILD, HANG_SECONDS, Failure, expect, expect_in
 
 PASSWORD = 'scraper: hidden 51c2'
 SERVERS = (NODE, 1)
+NOT_CONTROLLER = 41
 
 
 def get(cluster, server, path, user=None, password=PASSWORD, header=None):
@@ -135,7 +137,36 @@ def bad_settings_refuse_the_start(cluster):
                 expect_in('the reason', 'http', done.stderr.lower())
 
 
+def a_restarted_controller_trusts_no_stored_user():
+    """Its snapshot has a super user that was deleted while the controller was down."""
+    cluster = GuardedCluster(tempfile.mkdtemp(prefix='web-', dir=BUILD), 3,
+                             ('http.ssl.enable=true', 'http.authentication=basic',
+                              'metadata.log.max.snapshot.interval.ms=100'))
+
+    def has_the_user():
+        return any(b'admin' in path.read_bytes() for path in Path(cluster.path('controller-1')).rglob('snapshot*'))
+
+    try:
+        cluster.start()
+        cluster.set_password('admin', PASSWORD)
+        wait_until('a snapshot with the user', HANG_SECONDS, has_the_user)
+        cluster.stop(1)
+        wait_until('the deletion', HANG_SECONDS,
+                   lambda: cluster.run('user', 'delete', 'admin', '--yes').returncode == 0)
+        cluster.kill_all()
+        cluster.start(1)
+        wait_until('the listener', HANG_SECONDS, lambda: 'http_listening' in cluster.read('log-1'))
+        with cluster.login('admin', PASSWORD, server=1) as connection:
+            response = connection.ask('DescribeUserScramCredentials', users=None)
+        expect('error and users', (NOT_CONTROLLER, []), (response['error_code'], response['results']))
+        expect('status of the metrics', 401, get(cluster, 1, '/metrics', 'admin')[0])
+    finally:
+        cluster.kill_all()
+        shutil.rmtree(cluster.directory, ignore_errors=True)
+
+
 def run(suite):
+    suite.test('a restarted controller trusts no stored user', a_restarted_controller_trusts_no_stored_user)
     directory = tempfile.mkdtemp(prefix='web-', dir=BUILD)
     cluster = GuardedCluster(directory, 1, ('http.ssl.enable=true', 'http.authentication=basic'))
     try:

@@ -173,13 +173,24 @@ static bool needs_are_met(struct rpc_request *request, const struct rpc_rule *ru
     return true;
 }
 
-/* After a start the image is empty or that of an old snapshot: its ACLs would deny what is allowed, and allow what was
- * revoked long ago. Nodes accept no request until they have caught up. */
-static bool needs_acls_too_early(const struct rpc_request *request)
+/* The caller has authenticated here against the image. Members must reach a controller so that it can catch up, and
+ * operators must be able to see why it cannot. */
+static bool relies_on_stored_login(const struct rpc_request *request, const struct rpc_rule *rule)
+{
+    return !request->enveloped && (request->by_credential || request->by_token) &&
+           rule->callers != RPC_CLASS_MEMBERS && request->api->key != API_DESCRIBE_QUORUM &&
+           request->api->key != API_DESCRIBE_CLUSTER;
+}
+
+/* After a start the image is empty or that of an old snapshot: it would deny what is allowed, and admit ACLs, users and
+ * tokens that were revoked long ago. Nodes accept no request until they have caught up. */
+static bool needs_image_too_early(const struct rpc_request *request, const struct rpc_rule *rule)
 {
     const struct rpc_server_options *options = &request->connection->server->options;
+    const bool needs_acls =
+        rpc_is_restricted(request) || (options->acls.enabled && request->api->key == API_DESCRIBE_ACLS);
 
-    return (rpc_is_restricted(request) || (options->acls.enabled && request->api->key == API_DESCRIBE_ACLS)) &&
+    return rule->callers != RPC_CLASS_ANYBODY && (needs_acls || relies_on_stored_login(request, rule)) &&
            options->has_caught_up != NULL && !options->has_caught_up(options->service);
 }
 
@@ -202,8 +213,9 @@ bool rpc_access_admits(struct rpc_request *request)
         rpc_rights_unref(request->rights);
         request->rights = NULL;
     }
-    if (rule.callers != RPC_CLASS_ANYBODY && needs_acls_too_early(request)) {
-        return refuse(request, ERROR_NOT_CONTROLLER, "This controller has not loaded the current ACLs yet; try again.");
+    if (needs_image_too_early(request, &rule)) {
+        return refuse(request, ERROR_NOT_CONTROLLER,
+                      "This controller has not loaded the current users and ACLs yet; try again.");
     }
     return needs_are_met(request, &rule) && rpc_audit_admits(request);
 }

@@ -190,7 +190,7 @@ struct rpc_server_options {
     const struct image *(*image)(void *service); /* the metadata as it is now, with the users; borrowed */
     struct acl_settings acls;                    /* if they are enabled, `image` is needed */
     struct string token_key;                     /* borrowed; empty: delegation tokens are disabled */
-    /* Whether `image` has caught up since the start, so that its ACLs may be used. NULL: always. */
+    /* Whether `image` has caught up since the start, so that its users and ACLs may be used. NULL: always. */
     bool (*has_caught_up)(void *service);
     struct audit_log *audit;                     /* borrowed; NULL: none */
     /* The client id with which members call client APIs of this server for their own purposes; NULL: they do not. */
