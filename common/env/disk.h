@@ -31,7 +31,12 @@ enum file_flags {
     FILE_CREATE = 2,    /* create if missing */
     FILE_EXCLUSIVE = 4, /* with FILE_CREATE: STATUS_EXISTS if it is there */
     FILE_TRUNCATE = 8,
+    /* Writes bypass the page cache, if the file system allows that. Their offsets, and the addresses and sizes of their
+     * parts, must be multiples of FILE_DIRECT_ALIGNMENT. */
+    FILE_DIRECT = 16,
 };
+
+#define FILE_DIRECT_ALIGNMENT 4096
 
 enum disk_kind { DISK_FILE, DISK_DIRECTORY, DISK_OTHER };
 

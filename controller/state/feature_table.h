@@ -2,16 +2,8 @@
 #ifndef STATE_FEATURE_TABLE_H
 #define STATE_FEATURE_TABLE_H
 
+#include "common/metadata/features.h"
 #include "controller/state/decision.h"
-
-#define FEATURE_METADATA_VERSION "metadata.version"
-/* 30 and 31 are Kafka's 4.3-IV0 and 4.4-IV0. What earlier releases of ours cannot replay is written from a level on
- * that their nodes do not offer. */
-#define METADATA_VERSION_MIN 30
-#define METADATA_VERSION_WITH_MOVES 31
-#define METADATA_VERSION_WITH_USERS 31
-#define METADATA_VERSION_WITH_ACCESS_CONTROL 32 /* ACLs, client quotas and delegation tokens */
-#define METADATA_VERSION_MAX 32
 
 /* Level 1: eligible leader replicas are kept (KIP-966). */
 #define FEATURE_ELIGIBLE_LEADERS "eligible.leader.replicas.version"

@@ -1,14 +1,14 @@
-# One partition's log on disk. Its rooms use each other downwards only: segment < producers < directory < the log itself
-# < compaction, recovery.
+# One partition's log on disk. Its rooms use each other downwards only: segment < producers, wal < directory < the log
+# itself < compaction, recovery.
 millrace_library(partition_log
     SOURCES log_append.c log_copy.c log_make.c log_purge.c log_read.c log_read_records.c log_shutdown.c log_snapshot.c
-        log_sync.c log_truncate.c log_writer.c partition_log.c recycle.c retention.c room.c transactions.c
+        log_sync.c log_truncate.c log_wal.c log_writer.c partition_log.c recycle.c retention.c transactions.c
         compaction/compact_batch.c compaction/compaction.c compaction/compaction_work.c compaction/key_map.c
         compaction/transaction_outcomes.c directory/checkpoint.c directory/compaction_file.c directory/epoch_cache.c
-        directory/join_file.c directory/log_directory.c directory/log_journal.c
-        directory/offset_list.c directory/partition_directory.c directory/partition_metadata.c
-        producers/producer_snapshot.c producers/producer_state.c recovery/recovery.c recovery/recovery_identity.c
-        recovery/recovery_join.c recovery/recovery_kept.c segment/batch_cursor.c segment/cold_read.c
-        segment/file_cache.c segment/index_file.c segment/offset_index.c segment/segment.c
-        segment/segment_name.c segment/time_index.c segment/txn_index.c
+        directory/join_file.c directory/log_directory.c directory/log_journal.c directory/offset_list.c
+        directory/partition_directory.c directory/partition_metadata.c producers/producer_snapshot.c
+        producers/producer_state.c recovery/recovery.c recovery/recovery_identity.c recovery/recovery_join.c
+        recovery/recovery_kept.c recovery/wal_replay.c segment/batch_cursor.c segment/cold_read.c segment/file_cache.c
+        segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c segment/time_index.c
+        segment/txn_index.c wal/shared_wal.c wal/wal_format.c
     LINK metadata env batch base)

@@ -434,6 +434,7 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
     log_spare_drop(log, 0);
     log_deleted_clear(log);
     log_mark_dirty(log, copy->name_unsynced ? DIRTY_IDENTITY : 0);
+    log_set_permit(log, (struct wal_permit){0}); /* it was not copied */
     log_forget_journal(log); /* the log journal belongs to the old log directory */
     memory_free(log->files.directory);
     log->files.directory = memory_copy_text(copy->directory, strlen(copy->directory));

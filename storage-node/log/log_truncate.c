@@ -29,11 +29,14 @@ static enum status log_begin_cut(struct partition_log *log)
     if (status == STATUS_OK) {
         status = log_disown_producers(log);
     }
+    if (status == STATUS_OK) {
+        status = log_revoke_permit(log);
+    }
     log_file_path(&log->files, CUT_FILE_NAME, path);
     return status == STATUS_OK ? path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) : status;
 }
 
-int64_t log_cut_point(struct partition_log *log)
+int64_t log_cut_point(const struct log_files *files)
 {
     char path[DISK_PATH_MAX];
     int64_t offset;
@@ -41,13 +44,21 @@ int64_t log_cut_point(struct partition_log *log)
     size_t size;
     bool valid;
 
-    log_file_path(&log->files, CUT_FILE_NAME, path);
-    if (disk_read_file(log->files.disk, path, CUT_TEXT_SIZE_MAX, &text, &size) != STATUS_OK) {
+    log_file_path(files, CUT_FILE_NAME, path);
+    if (disk_read_file(files->disk, path, CUT_TEXT_SIZE_MAX, &text, &size) != STATUS_OK) {
         return INT64_MAX;
     }
     valid = size > 0 && text_number((struct string){(const char *)text, size - 1}, INT64_MAX, &offset);
     memory_free(text);
     return valid ? offset : INT64_MAX; /* an empty one is of a cut that did not come to its end */
+}
+
+enum status log_write_cut_point(const struct log_files *files, int64_t offset)
+{
+    char text[CUT_TEXT_SIZE_MAX];
+
+    snprintf(text, sizeof(text), "%" PRId64 "\n", offset);
+    return log_file_write(files, CUT_FILE_NAME, text);
 }
 
 int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uint64_t written)
@@ -66,12 +77,9 @@ int64_t partition_log_checkpoint(struct partition_log *log, uint64_t number, uin
 enum status log_end_cut(struct partition_log *log)
 {
     if (log->cut.checkpointed_end > log->log_end) {
-        char text[CUT_TEXT_SIZE_MAX];
-        enum status status;
-
         /* The checkpoints call offsets durable that lie after the new end: a start must check what replaces them. */
-        snprintf(text, sizeof(text), "%" PRId64 "\n", log->log_end);
-        status = log_file_write(&log->files, CUT_FILE_NAME, text);
+        const enum status status = log_write_cut_point(&log->files, log->log_end);
+
         log->cut.marked = status == STATUS_OK;
         log->cut.checkpoint = 0;
         return status;

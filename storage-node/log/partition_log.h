@@ -35,6 +35,7 @@ struct file_cache;
 struct partition_log;
 struct log_journal_entry;
 struct producer_room;
+struct shared_wal;
 
 struct partition_log_options {
     const char *directory;   /* of the partition; made if missing. Borrowed for the call */
@@ -74,6 +75,11 @@ void partition_log_attach(struct partition_log *log, struct env *env, struct fil
 /* From now on, until the log is detached or closed, its producers count in `room`, which new ones are refused for when
  * it is full. Otherwise there may be any number. */
 void partition_log_share_room(struct partition_log *log, struct producer_room *room);
+/* From now on, until the log is detached or closed, small writes of class fsync become durable through `wal`, which
+ * must be that of the log's loop and log directory. The log cannot be truncated or restarted meanwhile. */
+void partition_log_share_wal(struct partition_log *log, struct shared_wal *wal);
+/* Whether all that is written becomes durable through that write-ahead log, without a sync of the log's own. */
+bool partition_log_is_logged(const struct partition_log *log);
 /* A stop is near: retention ends with the segment that it is at, the next start goes on with those behind it. */
 void partition_log_prepare_stop(struct partition_log *log);
 /* Takes the log from its loop, on that loop: partition_log_shutdown may then run in a job. It must be idle, and no sync
@@ -84,7 +90,7 @@ void partition_log_detach(struct partition_log *log);
 void partition_log_close(struct partition_log *log);
 /* Nothing queued, no partition_log_sync unanswered, a failure told. */
 bool partition_log_idle(const struct partition_log *log);
-bool partition_log_syncing(const struct partition_log *log); /* a job of its own is under way */
+bool partition_log_syncing(const struct partition_log *log); /* a job is under way for it */
 bool partition_log_made(const struct partition_log *log);    /* false: never written to, it has no directory */
 
 struct append_result {
@@ -213,7 +219,7 @@ bool partition_log_head_is_doubtful(const struct partition_log *log);
 void partition_log_trust_head(struct partition_log *log);
 int64_t partition_log_end_offset(const struct partition_log *log);     /* next offset to be assigned */
 int64_t partition_log_written_end(const struct partition_log *log);    /* below: in the page cache, readable */
-int64_t partition_log_durable_end(const struct partition_log *log);    /* below: synced */
+int64_t partition_log_durable_end(const struct partition_log *log);    /* below: survives a power failure */
 uint64_t partition_log_cut_bytes(const struct partition_log *log); /* of batches that partition_log_open cut off */
 enum status partition_log_failure(const struct partition_log *log); /* STATUS_OK unless the log is offline */
 uint64_t partition_log_size(const struct partition_log *log);          /* bytes of all segment files */

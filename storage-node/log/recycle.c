@@ -17,7 +17,8 @@
  *     its start drops the spare. So recovery ends at the first old batch, whole or not, wherever the new ones end.
  *   - The old name is gone for good, its directory synced, before the first byte is written over: a power cut cannot
  *     bring it back with new contents.
- * A write ends with the mark of zeros, which the next one covers: room.c. */
+ * A write ends with the mark of zeros, which the next one covers. After a kill the log ends at the mark, as it does at
+ * the zeros with which earlier releases padded segments of class fsync. */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
@@ -30,6 +31,34 @@
 #define SPARE_AGE_MAX_MS 60000
 /* A shorter file is not worth keeping: most of the next segment would be new pages anyway. */
 #define SPARE_BYTES_MIN(log) THRESHOLD("log.spare_bytes", (log)->config.segment_bytes / 2, 1, 500)
+
+static const uint8_t zeros[SEGMENT_MARK_SIZE];
+
+size_t log_add_mark(const struct segment *segment, uint64_t end, struct bytes *parts, size_t count)
+{
+    if (segment->file_end > end) {
+        parts[count++] = bytes_of(zeros, sizeof(zeros));
+    }
+    return count;
+}
+
+bool segment_is_marked(struct log_files *files, struct segment *segment, uint64_t position)
+{
+    uint8_t found[SEGMENT_MARK_SIZE];
+    struct file *file;
+    size_t got;
+
+    return segment_open(files, segment, FILE_READ, &file) == STATUS_OK &&
+           file_read(file, position, found, sizeof(found), &got) == STATUS_OK && got == sizeof(found) &&
+           memcmp(found, zeros, sizeof(found)) == 0;
+}
+
+enum status segment_mark_start(struct file *file)
+{
+    const struct bytes mark = bytes_of(zeros, SEGMENT_MARK_SIZE);
+
+    return file_write(file, 0, &mark, 1);
+}
 
 bool log_is_busy(const struct partition_log *log, int64_t now_ms)
 {
@@ -146,7 +175,6 @@ bool log_spare_take(struct partition_log *log, struct segment *segment)
     log->spares.count--;
     memmove(log->spares.files, log->spares.files + 1, log->spares.count * sizeof(log->spares.files[0]));
     segment->file_end = (uint32_t)size;
-    segment->zeros = false;
     log_mark_dirty(log, DIRTY_SINCE_OPEN);
     return true;
 }

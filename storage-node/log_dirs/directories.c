@@ -6,6 +6,7 @@
  *     DIR/.millrace_life                    what a killed process has written is there
  *     DIR/.millrace_epoch                   ... in this broker epoch
  *     DIR/.millrace_journal*                ... and it knew these producers
+ *     DIR/.millrace_wal.*                   writes of class fsync that may not be synced in their segments
  *     DIR/recovery-point-offset-checkpoint  below these offsets partitions are synced
  *     DIR/log-start-offset-checkpoint       below these offsets records were deleted
  *     DIR/replication-offset-checkpoint     below these offsets records are committed, of partitions with followers
@@ -27,6 +28,7 @@
 #include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/partition_log.h"
+#include "storage-node/log/recovery/wal_replay.h"
 #include "storage-node/log_dirs/future_logs.h"
 #include "storage-node/log_dirs/missing_logs.h"
 #include "storage-node/log_dirs/partition_paths.h"
@@ -666,12 +668,32 @@ static void directory_begin_owners(struct directories *directories, struct direc
     checkpoint_draft_deinit(&owners);
 }
 
+/* After a process crash the page cache still has every write, and a checkpoint retires the write-ahead log later. */
+static enum status directory_replay_wal(const struct directories *directories, const struct directory *directory)
+{
+    struct wal_replay_result result = {0};
+    const enum status status = directory->kept ? STATUS_OK : wal_replay(directories->disk, directory->path, &result);
+
+    if (status == STATUS_OK && result.files > 0) {
+        trace_info("wal_replayed", T_TEXT("path", directory->path), T_UINT("bytes", result.bytes));
+    }
+    if (result.damaged) {
+        trace_error("wal_damaged", T_TEXT("path", directory->path),
+                    T_TEXT("why", "part of the write-ahead log is unreadable, so the newest records of some partitions "
+                                  "may be missing on this node: check the disk"));
+    }
+    return status;
+}
+
 enum status directories_begin(struct directories *directories)
 {
     for (size_t i = 0; i < directories->count; i++) {
         struct directory *directory = &directories->items[i];
         enum status status = log_directory_clean_remove(directories->disk, directory->path);
 
+        if (status == STATUS_OK) {
+            status = directory_replay_wal(directories, directory);
+        }
         if (status == STATUS_OK) {
             status = directory_begin_journal(directories, directory);
         }

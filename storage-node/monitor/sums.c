@@ -125,6 +125,10 @@ void node_sums_make(const struct node_view *view, struct arena *arena, struct no
         sums->replicas.isr_shrinks += shard->replicas.isr_shrinks;
         sums->replicas.isr_expands += shard->replicas.isr_expands;
         sums->replicas.bytes_copied += shard->replicas.bytes_copied;
+        sums->replicas.wal.syncs += shard->replicas.wal.syncs;
+        sums->replicas.wal.entries += shard->replicas.wal.entries;
+        sums->replicas.wal.bytes += shard->replicas.wal.bytes;
+        sums->replicas.wal.checkpoints += shard->replicas.wal.checkpoints;
     }
     if (view->image != NULL) {
         sum_topics(view, arena, sums);

@@ -2,6 +2,7 @@
 #include "storage-node/node/components.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 #include "storage-node/coordinator/transaction/marker_sender.h"
 #include "storage-node/fetcher/replica_fetcher.h"
 #include "storage-node/node/node_private.h"
@@ -66,6 +67,8 @@ static bool replication_idle(const struct shard *shard)
 
 static void replication_on_image(struct shard *shard)
 {
+    replica_set_enable_wals(&shard->replicas,
+                            image_feature(shard->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_WAL);
     if (replica_fetchers_set_image(shard->fetchers, shard->image)) {
         shard->replicas.unregistered = false;
     }

@@ -374,6 +374,10 @@ void shard_create_replicas(struct shard *shard)
     };
 
     replica_set_init(&shard->replicas, &options);
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        replica_set_add_wal(&shard->replicas, (uint16_t)i, directories_path(node->service.directories, i),
+                            (uint64_t)config_int64(config, "log.wal.file.bytes"));
+    }
 }
 
 static const struct image *shard_image(void *service)
@@ -672,6 +676,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
         snprintf(problem, NODE_PROBLEM_MAX, "cannot write to a log directory: %s", status_text(status));
         return status;
     }
+    replica_set_each_wal(&node->service.shards[0].replicas, shared_wal_inherit);
     node->state = NODE_STARTING;
     env_timer_start(node->env, &node->registration_timer,
                     (uint64_t)config_int64(config, "initial.broker.registration.timeout.ms") * NS_PER_MS);

@@ -11,6 +11,7 @@
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/producers/producer_state.h"
 #include "storage-node/log/segment/file_cache.h"
+#include "storage-node/log/wal/shared_wal.h"
 #include "storage-node/replica/partition.h"
 #include "storage-node/replica/refused_writes.h"
 #include "storage-node/replica/replica_walk.h"
@@ -100,6 +101,7 @@ struct replica_set {
     size_t moving;                                             /* jobs of moves to other directories */
     size_t journaling;                                         /* jobs that write log journals */
     struct replica_journal *journals[REPLICA_DIRECTORIES_MAX]; /* NULL: nothing was written there */
+    struct shared_wal *wals[REPLICA_DIRECTORIES_MAX];          /* NULL: the directory has none */
     struct file *held[REPLICA_DIRECTORIES_MAX]; /* directories that partitions were opened in, see disk_hold */
     uint64_t failed;  /* a bit for each directory that is out of service */
     uint64_t unclean; /* ... in which a partition could not be opened or shut: its stop is not a clean one */
@@ -112,6 +114,7 @@ struct replica_set {
         uint64_t isr_shrinks; /* of partitions that this node leads */
         uint64_t isr_expands;
         uint64_t bytes_copied; /* from leaders */
+        struct shared_wal_counts wal;
     } tally;
 };
 
@@ -262,6 +265,15 @@ void compaction_limits_set(struct compaction_limits *limits, const struct topic_
                            uint32_t loops);
 bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms);
 void replica_set_end_care(struct replica_set *set);
+/* replica_wal.c. Gives the set a write-ahead log in the log directory at `path`, before any partition is opened.
+ * Directories must be added in the order of their indexes, from 0. */
+void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes);
+/* Calls `call`, a function of shared_wal.h, for each of them. */
+void replica_set_each_wal(const struct replica_set *set, void (*call)(struct shared_wal *wal));
+void replica_set_enable_wals(struct replica_set *set, bool enabled);
+bool replica_set_wals_idle(const struct replica_set *set);
+/* Blocks. Returns a bit for each directory whose last checkpoint has failed. */
+uint64_t replica_set_shut_wals(struct replica_set *set);
 /* replica_journal.c: adds the producers of a partition that is online to those that the next call writes down, if that
  * is due. False: it is, but has to wait. */
 bool replica_journal_add(struct replica_set *set, struct partition *partition);

@@ -2,7 +2,8 @@
  *
  * A log that was written is synced at once; what is written meanwhile shares its next sync. Only the logs of a request
  * that names thousands of them take turns: the disk has a queue, and a small producer's sync would wait behind them
- * all. A log keeps its file open until it is synced, so few of them wait for that, and the others to be written. */
+ * all. A log keeps its file open until it is synced, so few of them wait for that, and the others to be written.
+ * Writes in the write-ahead log share one sync, and take no turns. */
 #include "storage-node/replica/replica_set.h"
 
 #include "common/base/threshold.h"
@@ -21,7 +22,7 @@ void replica_set_forget_sync(struct replica_set *set, struct partition *partitio
 
 bool replica_set_begin_sync(struct replica_set *set, struct partition *partition)
 {
-    if (partition->bulk && !set->stopping) {
+    if (partition->bulk && !set->stopping && !partition_log_is_logged(partition->log)) {
         if (set->bulk_syncs >= BULK_SYNCS_MAX) {
             if (list_empty(&partition->sync_link)) {
                 list_append(&set->unsynced, &partition->sync_link);

@@ -1,6 +1,7 @@
 /* See route_access.h. */
 #include "storage-node/server/route_access.h"
 
+#include "common/metadata/features.h"
 #include "common/rpc/server/authorizer.h"
 #include "common/security/keystore.h"
 #include "common/tls/tls.h"
@@ -23,8 +24,6 @@
 
 /* From this version on AddPartitionsToTxn is sent by partition leaders (KIP-890). */
 #define ADD_PARTITIONS_LEADER_VERSION 4
-/* From this metadata.version on all controllers enforce ACLs. */
-#define METADATA_VERSION_WITH_ACLS 32
 
 static struct rpc_rule members_if(bool member_form)
 {
@@ -35,8 +34,8 @@ static struct rpc_rule members_if(bool member_form)
  * every resource is like the cluster: closed, or open by allow.everyone.if.no.acl.found. */
 struct rpc_rule forwarded_access(const struct rpc_request *request)
 {
-    const bool unchecked =
-        image_feature(shard_of_request(request)->image, STRING("metadata.version")) < METADATA_VERSION_WITH_ACLS;
+    const bool unchecked = image_feature(shard_of_request(request)->image, STRING(FEATURE_METADATA_VERSION)) <
+                           METADATA_VERSION_WITH_ACCESS_CONTROL;
 
     return unchecked ? rpc_cluster_alter(request) : rpc_for_clients(request);
 }

@@ -46,6 +46,7 @@ LAYERS = {
     "controller": 12,
     "storage-node/log/segment": 8,
     "storage-node/log/producers": 9,
+    "storage-node/log/wal": 9,
     "storage-node/log/directory": 10,
     "storage-node/log": 11,
     "storage-node/log/compaction": 12,

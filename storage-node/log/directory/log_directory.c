@@ -10,6 +10,7 @@
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/directory/text_fields.h"
 #include "storage-node/log/segment/segment_name.h"
+#include "storage-node/log/wal/wal_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -461,6 +462,7 @@ static bool name_is_partitions(const char *name)
     static const char *const ENDINGS[] = {SEGMENT_DELETED, ".tmp", ".cleaned", ".swap", SEGMENT_JOINED};
     char start[SEGMENT_NAME_ROOM];
     size_t size = strlen(name);
+    struct wal_permit permit;
     enum segment_part part;
     int64_t offset;
 
@@ -480,7 +482,7 @@ static bool name_is_partitions(const char *name)
     return segment_name_parse(start, &offset, &part) || strcmp(start, EPOCH_FILE_NAME) == 0 ||
            strcmp(start, CUT_FILE_NAME) == 0 || strcmp(start, COMPACTED_FILE_NAME) == 0 ||
            strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
-           strcmp(start, PARTITION_METADATA_NAME) == 0;
+           strcmp(start, PARTITION_METADATA_NAME) == 0 || wal_permit_name_parse(name, &permit);
 }
 
 static void partition_file(void *context, const char *name, enum disk_kind kind)

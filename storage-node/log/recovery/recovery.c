@@ -44,13 +44,16 @@ static bool name_ends(const char *name, const char *ending)
 static void recovery_name(void *context, const char *name, enum disk_kind kind)
 {
     struct recovery *recovery = context;
+    struct wal_permit permit;
     enum segment_part part;
     int64_t offset;
 
     if (kind != DISK_FILE) {
         return;
     }
-    if (!segment_name_parse(name, &offset, &part)) {
+    if (wal_permit_name_parse(name, &permit)) {
+        buffer_append(&recovery->permits, &permit, sizeof(permit));
+    } else if (!segment_name_parse(name, &offset, &part)) {
         recovery->epochs_there = recovery->epochs_there || strcmp(name, EPOCH_FILE_NAME) == 0;
         recovery->cutting = recovery->cutting || strcmp(name, CUT_FILE_NAME) == 0;
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
@@ -327,7 +330,7 @@ enum status recovery_load(struct recovery *recovery, size_t i)
 static enum status recovery_segments(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
-    const int64_t marked = recovery->cutting ? log_cut_point(log) : INT64_MAX;
+    const int64_t marked = recovery->cutting ? log_cut_point(&log->files) : INT64_MAX;
     const int64_t point =
         marked < recovery->options->recovery_point ? marked : recovery->options->recovery_point;
     enum status status;
@@ -571,12 +574,32 @@ static enum status recovery_guess_age(struct recovery *recovery)
     return status;
 }
 
+/* Keeps a permit of the active segment, unless bytes were cut that the write-ahead log may still have. */
+static enum status recovery_take_permit(struct recovery *recovery)
+{
+    struct partition_log *log = recovery->log;
+    const struct wal_permit *permits = (const void *)recovery->permits.data;
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0; i < recovery->permits.size / sizeof(*permits) && status == STATUS_OK; i++) {
+        if (log->wal.permit.id == 0 && permits[i].segment == log_active(log)->base_offset && log->cut_bytes == 0) {
+            log_set_permit(log, permits[i]);
+        } else {
+            status = log_remove_permit(&log->files, permits[i]);
+        }
+    }
+    return status;
+}
+
 /* What was repaired is durable before the log is handed out, and so is all of a log that promises it. */
 static enum status recovery_settle(struct recovery *recovery)
 {
     struct partition_log *log = recovery->log;
-    enum status status = STATUS_OK;
+    enum status status = recovery_take_permit(recovery);
 
+    if (status != STATUS_OK) {
+        return status;
+    }
     if (recovery->resumed) {
         return recovery_resume_sync(recovery);
     }
@@ -668,12 +691,14 @@ enum status partition_log_open(struct disk *disk, const struct partition_log_opt
     log->files.cache = file_cache_create(disk, RECOVERY_OPEN_MAX);
     recovery.log = log;
     buffer_init(&recovery.leftovers);
+    buffer_init(&recovery.permits);
     status = recovery_run(&recovery);
     memory_free(recovery.buffer.data);
     offset_list_free(&recovery.segments);
     offset_list_free(&recovery.others);
     offset_list_free(&recovery.snapshots);
     buffer_deinit(&recovery.leftovers);
+    buffer_deinit(&recovery.permits);
     log_destroy_cache(log);
     if (status != STATUS_OK) {
         log_free(log);

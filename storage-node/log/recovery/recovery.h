@@ -15,6 +15,7 @@ struct recovery {
     struct offset_list others; /* base offsets of index files */
     struct offset_list snapshots;
     struct buffer leftovers; /* names to be removed, each with its zero byte */
+    struct buffer permits;   /* array of struct wal_permit */
     struct space buffer;     /* allocated when it is needed */
     size_t first_walked;     /* segments from here on were walked after a crash */
     bool repaired;           /* something has to be synced */

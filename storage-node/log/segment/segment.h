@@ -27,7 +27,7 @@ struct segment {
     int64_t first_timestamp;      /* the first batch's largest timestamp; TIMESTAMP_UNSEEN: nobody looked */
     int64_t created_ms;           /* wall clock; after a restart the best guess */
     uint32_t size;                /* bytes of batches in the file */
-    uint32_t file_end;            /* the file goes on behind `size` up to here, see room.c; 0: it ends with `size` */
+    uint32_t file_end;            /* the file goes on behind `size` up to here, see recycle.c; 0: it ends with `size` */
     uint32_t unindexed;           /* bytes since the last index entry */
     struct file_slot slot;        /* of the .log */
     struct file *pinned;          /* keeps the descriptor through which unsynced bytes were written; may be NULL */
@@ -36,8 +36,6 @@ struct segment {
     uint32_t lent;                   /* slices that are not taken back yet */
     uint32_t sent_end;               /* position after the last byte handed to a consumer since the log was opened */
     bool retired;                    /* truncated under a response in flight: the next batch starts a new segment */
-    bool zeros;                      /* what lies between `size` and `file_end` is zeros, not old bytes */
-    bool narrow;                     /* the disk had no room: the file grows with its batches only */
     bool reindexed;                  /* a look-up found the indexes wrong, and they were made anew if that could help */
     struct offset_index offsets;
     struct time_index times;

@@ -1,0 +1,15 @@
+/* The levels of the feature metadata.version (KIP-584). 30 and 31 are Kafka's 4.3-IV0 and 4.4-IV0. What earlier
+ * releases of ours cannot read is written from a level on that their nodes do not offer. */
+#ifndef METADATA_FEATURES_H
+#define METADATA_FEATURES_H
+
+#define FEATURE_METADATA_VERSION "metadata.version"
+
+#define METADATA_VERSION_MIN 30
+#define METADATA_VERSION_WITH_MOVES 31
+#define METADATA_VERSION_WITH_USERS 31
+#define METADATA_VERSION_WITH_ACCESS_CONTROL 32 /* ACLs, client quotas and delegation tokens */
+#define METADATA_VERSION_WITH_WAL 33            /* write-ahead logs in the nodes' log directories */
+#define METADATA_VERSION_MAX 33
+
+#endif

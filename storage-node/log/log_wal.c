@@ -1,0 +1,131 @@
+/* A partition log's use of the shared write-ahead log. A small write of class fsync is copied there, and is durable
+ * with that log's next sync. Every other write needs a sync of its own segment (log_sync.c):
+ *
+ *         durable_end     direct_end                   logged_end           written_end
+ *              | needs a sync job | in the write-ahead log, durable | there, not yet |
+ *
+ * durable_end therefore jumps to logged_end once it has reached direct_end. It is also the recovery point: a start
+ * replays the write-ahead log before it opens any partition.
+ *
+ * The active segment's permit (wal/wal_format.h) is created with a write that needs a sync job anyway, which makes its
+ * name durable. It is revoked before the segment's bytes can change: by a truncation, and by the job that settles the
+ * sealed segment, which compaction waits for. A deleted partition's permit goes with its directory. */
+#include "storage-node/log/log_state.h"
+
+#include "common/base/assert.h"
+#include "common/base/threshold.h"
+
+/* A larger write hides the cost of its own sync, and is not worth being written twice. */
+#define WAL_WRITE_SIZE_MAX THRESHOLD("wal.write_bytes", (uint64_t)192 << 10, 100, 3000)
+
+static void log_wal_logged(struct wal_client *client, int64_t end, enum status status)
+{
+    struct partition_log *log = CONTAINER_OF(client, struct partition_log, wal.client);
+
+    if (status == STATUS_OK) {
+        log->wal.logged_end = end;
+    } else {
+        log->wal.direct_end = log->written_end;
+        log_fail_if_fatal(log, status);
+    }
+    log_sync_after_logging(log);
+}
+
+void log_wal_init(struct partition_log *log)
+{
+    wal_client_init(&log->wal.client, log_wal_logged);
+}
+
+void partition_log_share_wal(struct partition_log *log, struct shared_wal *wal)
+{
+    wal_client_cancel(&log->wal.client);
+    log->wal.shared = wal;
+    log->wal.direct_end = log->written_end;
+    log->wal.logged_end = 0;
+}
+
+bool partition_log_is_logged(const struct partition_log *log)
+{
+    return log->wal.shared != NULL && log->wal.direct_end <= log->sync.durable_end &&
+           log->sync.settled_end >= log_active(log)->base_offset;
+}
+
+static void log_create_permit(struct partition_log *log)
+{
+    const struct wal_permit permit = {.segment = log_active(log)->base_offset, .id = env_random(log->env) | 1};
+    UNINITIALIZED char path[DISK_PATH_MAX];
+    char name[SEGMENT_NAME_ROOM];
+
+    wal_permit_name(permit, name);
+    log_file_path(&log->files, name, path);
+    if (path_probe(log->files.disk, path, FILE_WRITE | FILE_CREATE) == STATUS_OK) {
+        log->wal.permit = permit;
+        log_mark_dirty(log, DIRTY_NAMES);
+    }
+}
+
+/* Whether the write may go to the write-ahead log. Creates the permit for later writes, if that is missing. */
+static bool log_may_share(struct partition_log *log, uint64_t size)
+{
+    if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC || size > WAL_WRITE_SIZE_MAX ||
+        log->sync.settled_end < log_active(log)->base_offset || !shared_wal_accepts(log->wal.shared, (size_t)size)) {
+        return false;
+    }
+    if (log->wal.permit.id == 0) {
+        log_create_permit(log);
+        return false;
+    }
+    /* A sync job that has not started yet covers this write too. */
+    return !log_is_dirty(log, DIRTY_NAMES | DIRTY_IDENTITY) && log->wal.direct_end <= log_sync_target(log);
+}
+
+void log_wal_note_write(struct partition_log *log, const struct bytes *parts, size_t count, int64_t end)
+{
+    struct wal_entry entry = {.position = log_active(log)->size};
+    const char *slash;
+
+    for (size_t i = 0; i < count; i++) {
+        entry.size += (uint32_t)parts[i].size;
+    }
+    if (!log_may_share(log, entry.size)) {
+        log->wal.direct_end = end;
+        return;
+    }
+    slash = strrchr(log->files.directory, '/');
+    entry.partition = string_of(slash != NULL ? slash + 1 : log->files.directory);
+    entry.permit = log->wal.permit;
+    ASSERT(entry.permit.segment == log_active(log)->base_offset);
+    shared_wal_add(log->wal.shared, &log->wal.client, end, &entry, parts, count);
+}
+
+enum status log_remove_permit(const struct log_files *files, struct wal_permit permit)
+{
+    char name[SEGMENT_NAME_ROOM];
+    enum status status = log_sync_part(files, permit.segment, SEGMENT_LOG);
+
+    /* Retention may have renamed the segment instead. A power failure must not bring it back with bytes missing. */
+    if (status == STATUS_OK) {
+        status = log_sync_names(files);
+    }
+    if (status == STATUS_OK) {
+        wal_permit_name(permit, name);
+        status = log_file_remove(files, name);
+    }
+    return status == STATUS_OK ? log_sync_names(files) : status;
+}
+
+enum status log_revoke_permit(struct partition_log *log)
+{
+    const enum status status = log->wal.permit.id != 0 ? log_remove_permit(&log->files, log->wal.permit) : STATUS_OK;
+
+    ASSERT(log->wal.shared == NULL);
+    if (status == STATUS_OK) {
+        log_set_permit(log, (struct wal_permit){0});
+    }
+    return status;
+}
+
+void log_set_permit(struct partition_log *log, struct wal_permit permit)
+{
+    log->wal.permit = permit;
+}

@@ -1,0 +1,259 @@
+/* See wal_replay.h. */
+#include "storage-node/log/recovery/wal_replay.h"
+
+#include "common/base/buffer.h"
+#include "common/base/memory.h"
+#include "storage-node/log/directory/log_directory.h"
+#include "storage-node/log/log_state.h"
+
+#include <stdio.h>
+
+/* Segments that are kept open, in slots by permit. */
+#define SLOTS THRESHOLD("wal.replay_slots", 256U, 1, 3)
+#define READ_SIZE THRESHOLD("wal.replay_bytes", (size_t)1 << 20, 1, 20000)
+
+struct slot {
+    struct wal_permit permit; /* zero: the slot is empty */
+    struct file *file;        /* NULL: the permit or its segment is gone */
+};
+
+struct replay {
+    struct disk *disk;
+    const char *directory;
+    struct wal_replay_result *result;
+    struct buffer names; /* of the log's files, each with its zero byte */
+    struct slot *slots;
+    struct file *file;    /* that is being read */
+    struct buffer window; /* its bytes from `window_start` on */
+    uint64_t window_start;
+    enum status status; /* of a listing's callback */
+};
+
+/* Builds the path of a partition's directory. False: `name` is not a partition's. */
+static bool partition_path(const struct replay *replay, struct string name, char path[DISK_PATH_MAX])
+{
+    const int size = snprintf(path, DISK_PATH_MAX, "%s/%.*s", replay->directory, STRING_ARGS(name));
+    struct log_directory_entry entry;
+
+    if (size + SEGMENT_NAME_ROOM > DISK_PATH_MAX) {
+        return false;
+    }
+    log_directory_entry_parse(path + strlen(replay->directory) + 1, &entry);
+    return entry.item == LOG_DIRECTORY_PARTITION;
+}
+
+static enum status slot_open(const struct replay *replay, struct slot *slot, const struct wal_entry *entry)
+{
+    char directory[DISK_PATH_MAX];
+    char path[DISK_PATH_MAX];
+    char name[SEGMENT_NAME_ROOM];
+    const struct log_files files = {.disk = replay->disk, .directory = directory};
+    enum status status;
+
+    file_unref(slot->file);
+    *slot = (struct slot){.permit = entry->permit};
+    if (!partition_path(replay, entry->partition, directory)) {
+        return STATUS_OK;
+    }
+    wal_permit_name(entry->permit, name);
+    log_file_path(&files, name, path);
+    status = path_probe(replay->disk, path, FILE_READ);
+    if (status == STATUS_OK) {
+        segment_path(&files, entry->permit.segment, SEGMENT_LOG, "", path);
+        status = disk_open(replay->disk, path, FILE_WRITE, &slot->file);
+    }
+    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+}
+
+/* The bytes are written even if the segment seems to have them: after a failed sync only the page cache does. */
+static enum status replay_entries(struct replay *replay, struct bytes entries)
+{
+    enum status status = STATUS_OK;
+    struct wal_entry entry;
+    struct bytes data;
+
+    while (status == STATUS_OK && wal_entry_take(&entries, &entry, &data)) {
+        struct slot *slot = &replay->slots[(entry.permit.id >> 1) % SLOTS];
+
+        if (slot->permit.id != entry.permit.id || slot->permit.segment != entry.permit.segment) {
+            status = slot_open(replay, slot, &entry);
+        }
+        if (status == STATUS_OK && slot->file != NULL) {
+            status = file_write(slot->file, entry.position, &data, 1);
+            replay->result->bytes += data.size;
+        }
+    }
+    replay->result->damaged |= status == STATUS_OK && entries.size > 0;
+    return status;
+}
+
+/* Points *bytes at `size` bytes of the file, until the next call. Positions must not decrease. END: the file is
+ * shorter. */
+static enum status replay_read(struct replay *replay, uint64_t position, size_t size, const uint8_t **bytes)
+{
+    struct buffer *window = &replay->window;
+
+    if (position + size > replay->window_start + window->size) {
+        const size_t wanted = size > READ_SIZE ? size : READ_SIZE;
+        enum status status;
+
+        buffer_clear(window);
+        replay->window_start = position;
+        status = file_read(replay->file, position, buffer_reserve(window, wanted), wanted, &window->size);
+        if (status != STATUS_OK || window->size < size) {
+            return status != STATUS_OK ? status : STATUS_END;
+        }
+    }
+    *bytes = window->data + (position - replay->window_start);
+    return STATUS_OK;
+}
+
+/* A frame is written only after the previous one was synced. So an invalid block is the torn or unwritten end of the
+ * log, unless a valid frame follows it. */
+static enum status replay_frames(struct replay *replay, uint64_t salt)
+{
+    uint64_t position = WAL_BLOCK;
+    bool skipped = false;
+    const uint8_t *bytes;
+    enum status status;
+
+    while ((status = replay_read(replay, position, WAL_BLOCK, &bytes)) == STATUS_OK) {
+        const size_t size = wal_frame_size(bytes, salt);
+        struct bytes entries;
+
+        status = size > 0 ? replay_read(replay, position, size, &bytes) : STATUS_END;
+        if (status == STATUS_OK && wal_frame_entries(bytes, &entries)) {
+            replay->result->damaged |= skipped;
+            status = replay_entries(replay, entries);
+            position += size;
+        } else {
+            skipped = true;
+            position += WAL_BLOCK;
+        }
+        if (status != STATUS_OK && status != STATUS_END) {
+            return status;
+        }
+    }
+    return status == STATUS_END ? STATUS_OK : status;
+}
+
+static enum status replay_file(struct replay *replay, const char *path)
+{
+    const uint8_t *header;
+    uint64_t salt;
+    enum status status = disk_open(replay->disk, path, FILE_READ, &replay->file);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    buffer_clear(&replay->window);
+    replay->window_start = 0;
+    status = replay_read(replay, 0, WAL_BLOCK, &header);
+    if (status == STATUS_OK) {
+        status = wal_header_read(header, &salt);
+    }
+    if (status == STATUS_OK) {
+        status = replay_frames(replay, salt);
+    }
+    file_unref(replay->file);
+    replay->result->files++;
+    replay->result->damaged |= status == STATUS_CORRUPT;
+    return status == STATUS_END || status == STATUS_CORRUPT ? STATUS_OK : status;
+}
+
+static enum status remove_file(struct replay *replay, const char *path)
+{
+    return path_remove(replay->disk, path);
+}
+
+static enum status each_file(struct replay *replay, enum status (*visit)(struct replay *replay, const char *path))
+{
+    enum status status = STATUS_OK;
+
+    for (size_t at = 0; at < replay->names.size && status == STATUS_OK;) {
+        const char *name = (const char *)replay->names.data + at;
+        char path[DISK_PATH_MAX];
+
+        at += strlen(name) + 1;
+        status = path_join(replay->directory, name, path);
+        status = status == STATUS_OK ? visit(replay, path) : status;
+    }
+    return status;
+}
+
+static void note_file(void *context, const char *name, enum disk_kind kind)
+{
+    uint64_t id;
+
+    if (kind == DISK_FILE && wal_file_name_parse(name, &id)) {
+        buffer_append(context, name, strlen(name) + 1);
+    }
+}
+
+static void note_permit(void *context, const char *name, enum disk_kind kind)
+{
+    int64_t *first = context;
+    struct wal_permit permit;
+
+    if (kind == DISK_FILE && wal_permit_name_parse(name, &permit) && permit.segment < *first) {
+        *first = permit.segment;
+    }
+}
+
+/* The checkpointed recovery point vouches for bytes that only the damaged frames may have had. */
+static void distrust_partition(void *context, const struct log_directory_entry *entry)
+{
+    struct replay *replay = context;
+    char directory[DISK_PATH_MAX];
+    const struct log_files files = {.disk = replay->disk, .directory = directory};
+    int64_t first = INT64_MAX;
+
+    if (replay->status == STATUS_OK && partition_path(replay, string_of(entry->name), directory)) {
+        replay->status = disk_list(replay->disk, directory, note_permit, &first);
+    }
+    if (replay->status == STATUS_OK && first < INT64_MAX && first < log_cut_point(&files)) {
+        replay->status = log_write_cut_point(&files, first);
+    }
+}
+
+static enum status replay_all(struct replay *replay)
+{
+    struct file *held;
+    enum status status = disk_hold(replay->disk, replay->directory, &held);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    replay->slots = memory_alloc_zero(SLOTS, sizeof(*replay->slots));
+    status = each_file(replay, replay_file);
+    for (unsigned i = 0; i < SLOTS; i++) {
+        file_unref(replay->slots[i].file);
+    }
+    memory_free(replay->slots);
+    if (status == STATUS_OK && replay->result->damaged) {
+        status = log_directory_list(replay->disk, replay->directory, distrust_partition, replay);
+        status = status == STATUS_OK ? replay->status : status;
+    }
+    if (status == STATUS_OK) {
+        status = file_sync_below(held);
+    }
+    file_unref(held);
+    return status == STATUS_OK ? each_file(replay, remove_file) : status;
+}
+
+enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result)
+{
+    struct replay replay = {.disk = disk, .directory = directory, .result = result};
+    enum status status;
+
+    *result = (struct wal_replay_result){0};
+    buffer_init(&replay.names);
+    buffer_init(&replay.window);
+    status = disk_list(disk, directory, note_file, &replay.names);
+    if (status == STATUS_OK && replay.names.size > 0) {
+        status = replay_all(&replay);
+    }
+    buffer_deinit(&replay.names);
+    buffer_deinit(&replay.window);
+    return status;
+}

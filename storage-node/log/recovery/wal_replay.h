@@ -1,0 +1,19 @@
+/* Replays the write-ahead log of a log directory after a power failure, before any of its partitions is opened. */
+#ifndef LOG_WAL_REPLAY_H
+#define LOG_WAL_REPLAY_H
+
+#include "common/env/disk.h"
+
+struct wal_replay_result {
+    uint32_t files;
+    uint64_t bytes; /* written to segments */
+    /* Frames that had been synced are unreadable, so acknowledged records may be missing. Every partition that used the
+     * log has been marked, so that its recovery verifies all of the affected segment. */
+    bool damaged;
+};
+
+/* Writes all entries that have a permit to their segments, syncs those, and removes the log's files. Blocks. After a
+ * failure, such as IO or NO_SPACE, no partition may be opened; the files are still there for the next attempt. */
+MUST_USE enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result);
+
+#endif

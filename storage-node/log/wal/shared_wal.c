@@ -1,0 +1,509 @@
+/* See shared_wal.h. The one rule: a frame is overwritten or removed only after a sync of the file system that began
+ * after the frame was written has succeeded. Its entries were in their segments before they were added, so that sync
+ * covers them, wherever their partitions are by then. */
+#include "storage-node/log/wal/shared_wal.h"
+
+#include "common/base/assert.h"
+#include "common/base/buffer.h"
+#include "common/base/hash.h"
+#include "common/base/memory.h"
+
+/* The kernel has written most pages back by then, so the checkpoint finds little to do. */
+#define CHECKPOINT_INTERVAL_NS (THRESHOLD("wal.checkpoint_ms", UINT64_C(30000), 20, 3000) * NS_PER_MS)
+#define FRAME_SIZE_MAX THRESHOLD("wal.frame_bytes", (size_t)WAL_FRAME_SIZE_MAX, 600, 20000)
+#define FRAME_CAPACITY_MIN ((size_t)4 * WAL_BLOCK)
+/* A file name has at most 255 bytes. */
+#define ENTRY_OVERHEAD_MAX (WAL_ENTRY_HEADER_SIZE + 255)
+/* A sync that extends a file also writes the file system's metadata, which takes twice as long. So a small frame that
+ * extends the file is followed by zeros, which the next frames overwrite. Reserved blocks would not help: they are
+ * marked as written by each sync. */
+#define ZEROS_MAX (256U << 10)
+#define ZEROS_AFTER_FRAME_MAX (128U << 10)
+
+/* Entries, after the space for a frame header. */
+struct frame {
+    uint8_t *memory;
+    uint8_t *data; /* within `memory`, aligned for FILE_DIRECT */
+    size_t capacity;
+    size_t size; /* of the entries */
+};
+
+/* Belongs to the job that works on it. */
+struct wal_file {
+    struct file *file; /* NULL: it does not exist */
+    uint64_t id;
+    uint64_t salt;
+    uint64_t end;  /* of its frames; 0: the file and its name are not durable yet */
+    uint64_t size; /* with zeros and outdated frames */
+};
+
+struct flush {
+    struct env_job job;
+    struct wal_file *file; /* NULL: none is in flight */
+    struct frame frame;
+    struct list clients; /* of struct wal_wait */
+    enum status status;
+};
+
+struct checkpoint {
+    struct env_job job;
+    struct wal_file *file; /* NULL: none is in flight */
+    uint64_t salt;         /* for the file's next use; 0: remove it */
+    enum status status;
+};
+
+struct shared_wal {
+    struct shared_wal_options options;
+    char *directory;
+    struct file *held; /* the directory; NULL: it could not be opened, and no entry is accepted */
+    struct wal_file files[2];
+    unsigned current;
+    struct buffer inherited; /* uint64_t ids of files; belongs to the checkpoint in flight */
+    struct frame next;
+    struct list waiting; /* of struct wal_wait, for `next` */
+    struct flush flush;
+    struct checkpoint checkpoint;
+    struct env_hook hook;
+    struct env_timer timer;
+    enum status failure;
+    bool enabled;
+    bool checkpoint_due;
+    bool overdue; /* the current file has reached twice its limit */
+    bool paused;  /* the disk is full or descriptors ran out: no entry is accepted until the timer fires */
+    bool stopping;
+};
+
+/* Not const, so that it takes no room in the program file. */
+static _Alignas(WAL_BLOCK) uint8_t zeros[ZEROS_MAX];
+
+/* --- files, on a worker --- */
+
+static bool file_has_frames(const struct wal_file *file)
+{
+    return file->end > WAL_BLOCK;
+}
+
+static enum status wal_path(const struct shared_wal *wal, uint64_t id, char path[DISK_PATH_MAX])
+{
+    char name[SEGMENT_NAME_ROOM];
+
+    wal_file_name(id, name);
+    return path_join(wal->directory, name, path);
+}
+
+/* A file that remains, or returns after a power failure, does no harm: see wal_format.h. */
+static void wal_remove(const struct shared_wal *wal, uint64_t id)
+{
+    char path[DISK_PATH_MAX];
+
+    if (wal_path(wal, id, path) == STATUS_OK) {
+        (void)!path_remove(wal->options.env->disk, path);
+    }
+}
+
+static void file_remove(const struct shared_wal *wal, struct wal_file *file)
+{
+    if (file->file != NULL) {
+        file_unref(file->file);
+        wal_remove(wal, file->id);
+    }
+    *file = (struct wal_file){0};
+}
+
+static enum status file_write_header(struct wal_file *file, uint64_t salt)
+{
+    _Alignas(WAL_BLOCK) uint8_t block[WAL_BLOCK];
+    const struct bytes part = {block, sizeof(block)};
+
+    wal_header_write(block, salt);
+    file->salt = salt;
+    return file_write(file->file, 0, &part, 1);
+}
+
+static enum status file_create(const struct shared_wal *wal, struct wal_file *file)
+{
+    char path[DISK_PATH_MAX];
+    enum status status = wal_path(wal, file->id, path);
+
+    if (status == STATUS_OK) {
+        status = disk_open(wal->options.env->disk, path, FILE_WRITE | FILE_CREATE | FILE_DIRECT, &file->file);
+    }
+    return status == STATUS_OK ? file_write_header(file, file->salt) : status;
+}
+
+/* Writes the frame after the file's last one, and makes it durable. */
+static enum status file_append(const struct shared_wal *wal, struct wal_file *file, struct frame *frame)
+{
+    const size_t size = wal_frame_seal(frame->data, frame->size, file->salt);
+    const uint64_t start = file->end > 0 ? file->end : WAL_BLOCK;
+    const uint64_t end = start + size;
+    const size_t ahead = end <= file->size || size > ZEROS_AFTER_FRAME_MAX ? 0
+                         : end < ZEROS_MAX                                 ? (size_t)end
+                                                                           : ZEROS_MAX;
+    const struct bytes parts[] = {{frame->data, size}, {zeros, ahead}};
+    enum status status = file_write(file->file, start, parts, ARRAY_COUNT(parts));
+
+    if (status == STATUS_OK && file_sync(file->file) != STATUS_OK) {
+        status = STATUS_IO;
+    }
+    if (status == STATUS_OK && file->end == 0) {
+        status = disk_sync_directory(wal->options.env->disk, wal->directory);
+    }
+    if (status == STATUS_OK) {
+        file->end = end;
+        file->size = end + ahead > file->size ? end + ahead : file->size;
+    }
+    return status;
+}
+
+static void flush_work(struct env_job *job)
+{
+    struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, flush.job);
+    struct flush *flush = &wal->flush;
+
+    flush->status = flush->file->end == 0 ? file_create(wal, flush->file) : STATUS_OK;
+    if (flush->status == STATUS_OK) {
+        flush->status = file_append(wal, flush->file, &flush->frame);
+    }
+    if (flush->file->end == 0) {
+        file_remove(wal, flush->file);
+    }
+}
+
+/* Syncs the file system if `needed` or if there are inherited files, and removes those. */
+static enum status wal_sync_segments(struct shared_wal *wal, bool needed)
+{
+    if ((needed || wal->inherited.size > 0) && file_sync_below(wal->held) != STATUS_OK) {
+        return STATUS_IO;
+    }
+    for (size_t at = 0; at < wal->inherited.size; at += sizeof(uint64_t)) {
+        uint64_t id;
+
+        memcpy(&id, wal->inherited.data + at, sizeof(id));
+        wal_remove(wal, id);
+    }
+    buffer_clear(&wal->inherited);
+    return STATUS_OK;
+}
+
+static void checkpoint_work(struct env_job *job)
+{
+    struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, checkpoint.job);
+    struct checkpoint *checkpoint = &wal->checkpoint;
+    struct wal_file *file = checkpoint->file;
+
+    checkpoint->status = wal_sync_segments(wal, file_has_frames(file));
+    if (checkpoint->status != STATUS_OK) {
+        return;
+    }
+    /* The new salt is synced before a frame is overwritten, or a replay would take the old frames for damaged. */
+    if (checkpoint->salt != 0 && file_write_header(file, checkpoint->salt) == STATUS_OK &&
+        file_sync(file->file) == STATUS_OK) {
+        file->end = WAL_BLOCK;
+    } else {
+        file_remove(wal, file);
+    }
+}
+
+/* --- frames --- */
+
+/* Makes room for `size` more bytes of entries, and returns where they go. */
+static uint8_t *frame_extend(struct frame *frame, size_t size)
+{
+    const size_t used = WAL_FRAME_HEADER_SIZE + frame->size;
+
+    if (used + size > frame->capacity) {
+        const size_t least = frame->capacity > 0 ? 2 * frame->capacity : FRAME_CAPACITY_MIN;
+        const size_t capacity = wal_padded(used + size > least ? used + size : least);
+        uint8_t *memory = memory_alloc(capacity + WAL_BLOCK);
+        uint8_t *data = memory + (WAL_BLOCK - (uintptr_t)memory % WAL_BLOCK) % WAL_BLOCK;
+
+        if (frame->size > 0) {
+            memcpy(data, frame->data, used);
+        }
+        memory_free(frame->memory);
+        *frame = (struct frame){.memory = memory, .data = data, .capacity = capacity, .size = frame->size};
+    }
+    frame->size += size;
+    return frame->data + used;
+}
+
+static void frame_release(struct frame *frame)
+{
+    memory_free(frame->memory);
+    *frame = (struct frame){0};
+}
+
+/* --- on the loop --- */
+
+/* Never 0. Records in outdated frames stay in the file, so a producer must not be able to predict the next salt. */
+static uint64_t wal_random(const struct shared_wal *wal)
+{
+    const uint64_t random = env_random(wal->options.env);
+
+    return hash_keyed(&random, sizeof(random)) | 1;
+}
+
+static void wal_start_timer(struct shared_wal *wal)
+{
+    if (!wal->stopping && !env_timer_active(&wal->timer)) {
+        env_timer_start(wal->options.env, &wal->timer, CHECKPOINT_INTERVAL_NS);
+    }
+}
+
+static void wal_fail(struct shared_wal *wal, enum status status)
+{
+    wal->failure = status;
+    wal->options.failed(wal->options.context, wal->options.drive, status);
+}
+
+/* Hands the clients that wait for the next frame over to the flush. */
+static void flush_take_clients(struct shared_wal *wal)
+{
+    struct list *link;
+
+    while ((link = list_take_first(&wal->waiting)) != NULL) {
+        struct wal_client *client = LIST_ENTRY(link, struct wal_client, next.link);
+
+        client->in_flight.end = client->next.end;
+        list_remove(&client->in_flight.link);
+        list_append(&wal->flush.clients, &client->in_flight.link);
+    }
+}
+
+static void flush_done(struct env_job *job)
+{
+    struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, flush.job);
+    const enum status status = wal->flush.status;
+    struct list *link;
+
+    wal->overdue = wal->flush.file->end >= 2 * wal->options.file_bytes;
+    wal->flush.file = NULL;
+    wal->flush.frame.size = 0;
+    if (status == STATUS_OK) {
+        wal->options.counts->syncs++;
+    } else {
+        /* A client's next entries would follow a gap, so they fail too. */
+        flush_take_clients(wal);
+        wal->next.size = 0;
+        wal->paused = true;
+        wal->checkpoint_due = true; /* gives the file's space back */
+        if (status != STATUS_NO_SPACE && status != STATUS_NO_DESCRIPTORS) {
+            wal_fail(wal, status);
+        }
+    }
+    while ((link = list_take_first(&wal->flush.clients)) != NULL) {
+        struct wal_client *client = LIST_ENTRY(link, struct wal_client, in_flight.link);
+
+        client->logged(client, client->in_flight.end, status);
+    }
+    wal_start_timer(wal);
+    env_at_turn_end(wal->options.env, &wal->hook);
+}
+
+static void flush_start(struct shared_wal *wal)
+{
+    struct flush *flush = &wal->flush;
+    const struct frame empty = flush->frame;
+
+    flush->frame = wal->next;
+    wal->next = empty;
+    flush->file = &wal->files[wal->current];
+    if (flush->file->end == 0) {
+        flush->file->id = wal_random(wal);
+        flush->file->salt = wal_random(wal);
+    }
+    flush_take_clients(wal);
+    env_submit_to(wal->options.env, ENV_LANE_SYNC, wal->options.drive, &flush->job);
+}
+
+static void checkpoint_done(struct env_job *job)
+{
+    struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, checkpoint.job);
+
+    if (wal->checkpoint.status != STATUS_OK) {
+        wal_fail(wal, wal->checkpoint.status);
+    } else if (wal->checkpoint.file->file != NULL) {
+        wal_start_timer(wal);
+    }
+    wal->checkpoint.file = NULL;
+    env_at_turn_end(wal->options.env, &wal->hook);
+}
+
+/* Switches to the other file, which the previous checkpoint has freed. */
+static void checkpoint_start(struct shared_wal *wal)
+{
+    struct wal_file *file = &wal->files[wal->current];
+    const bool idle = !file_has_frames(file);
+
+    wal->current ^= 1;
+    wal->checkpoint_due = false;
+    wal->overdue = false;
+    wal->options.counts->checkpoints += idle ? 0 : 1;
+    wal->checkpoint.file = file;
+    wal->checkpoint.salt = idle || wal->paused ? 0 : wal_random(wal);
+    if (wal->files[wal->current].file != NULL) {
+        wal_start_timer(wal);
+    }
+    if (idle && wal->next.size == 0) {
+        frame_release(&wal->next);
+        frame_release(&wal->flush.frame);
+    }
+    env_submit_to(wal->options.env, ENV_LANE_BACKGROUND, wal->options.drive, &wal->checkpoint.job);
+}
+
+/* At the end of a turn, so that a frame has the entries of all of it. */
+static void wal_run(void *context)
+{
+    struct shared_wal *wal = context;
+
+    if (wal->flush.file != NULL) {
+        return;
+    }
+    if (wal->checkpoint.file == NULL && wal->failure == STATUS_OK && !wal->stopping &&
+        (wal->checkpoint_due || wal->files[wal->current].end >= wal->options.file_bytes)) {
+        checkpoint_start(wal);
+    }
+    if (wal->next.size > 0) {
+        flush_start(wal);
+    }
+}
+
+static void wal_on_timer(void *context)
+{
+    struct shared_wal *wal = context;
+
+    wal->paused = false;
+    wal->checkpoint_due = true;
+    env_at_turn_end(wal->options.env, &wal->hook);
+}
+
+struct shared_wal *shared_wal_create(const struct shared_wal_options *options)
+{
+    struct shared_wal *wal = memory_alloc_zero(1, sizeof(*wal));
+
+    wal->options = *options;
+    wal->directory = memory_copy_text(options->directory, strlen(options->directory));
+    wal->options.directory = wal->directory;
+    if (disk_hold(options->env->disk, wal->directory, &wal->held) != STATUS_OK) {
+        wal->held = NULL;
+    }
+    wal->flush.job = (struct env_job){.work = flush_work, .done = flush_done};
+    wal->checkpoint.job = (struct env_job){.work = checkpoint_work, .done = checkpoint_done};
+    buffer_init(&wal->inherited);
+    list_init(&wal->waiting);
+    list_init(&wal->flush.clients);
+    env_hook_init(&wal->hook, wal_run, wal);
+    env_timer_init(&wal->timer, wal_on_timer, wal);
+    return wal;
+}
+
+void shared_wal_destroy(struct shared_wal *wal)
+{
+    ASSERT(shared_wal_idle(wal));
+    env_hook_cancel(&wal->hook);
+    env_timer_stop(wal->options.env, &wal->timer);
+    file_unref(wal->files[0].file);
+    file_unref(wal->files[1].file);
+    file_unref(wal->held);
+    frame_release(&wal->next);
+    frame_release(&wal->flush.frame);
+    buffer_deinit(&wal->inherited);
+    memory_free(wal->directory);
+    memory_free(wal);
+}
+
+void shared_wal_enable(struct shared_wal *wal, bool enabled)
+{
+    wal->enabled = enabled && wal->held != NULL && wal->options.file_bytes > 0;
+}
+
+static void wal_note_name(void *context, const char *name, enum disk_kind kind)
+{
+    uint64_t id;
+
+    if (kind == DISK_FILE && wal_file_name_parse(name, &id)) {
+        buffer_append(context, &id, sizeof(id));
+    }
+}
+
+void shared_wal_inherit(struct shared_wal *wal)
+{
+    /* Files that are not found now stay until the next start. */
+    if (wal->held != NULL) {
+        (void)!disk_list(wal->options.env->disk, wal->directory, wal_note_name, &wal->inherited);
+    }
+    if (wal->inherited.size > 0) {
+        checkpoint_start(wal);
+    }
+}
+
+void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status))
+{
+    list_init(&client->next.link);
+    list_init(&client->in_flight.link);
+    client->logged = logged;
+}
+
+bool wal_client_waits(const struct wal_client *client)
+{
+    return !list_empty(&client->next.link) || !list_empty(&client->in_flight.link);
+}
+
+void wal_client_cancel(struct wal_client *client)
+{
+    list_remove(&client->next.link);
+    list_remove(&client->in_flight.link);
+}
+
+bool shared_wal_accepts(const struct shared_wal *wal, size_t size)
+{
+    return wal->enabled && !wal->paused && !wal->overdue && wal->failure == STATUS_OK &&
+           wal->next.size + ENTRY_OVERHEAD_MAX + size <= FRAME_SIZE_MAX;
+}
+
+void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t end, const struct wal_entry *entry,
+                    const struct bytes *parts, size_t count)
+{
+    const size_t size = WAL_ENTRY_HEADER_SIZE + entry->partition.size + entry->size;
+    uint8_t *at = wal_entry_write(frame_extend(&wal->next, size), entry);
+
+    ASSERT(wal->next.size <= WAL_FRAME_SIZE_MAX);
+    for (size_t i = 0; i < count; i++) {
+        memcpy(at, parts[i].data, parts[i].size);
+        at += parts[i].size;
+    }
+    ASSERT(at == wal->next.data + WAL_FRAME_HEADER_SIZE + wal->next.size);
+    wal->options.counts->entries++;
+    wal->options.counts->bytes += size;
+    client->next.end = end;
+    if (list_empty(&client->next.link)) {
+        list_append(&wal->waiting, &client->next.link);
+    }
+    env_at_turn_end(wal->options.env, &wal->hook);
+}
+
+void shared_wal_stop(struct shared_wal *wal)
+{
+    wal->stopping = true;
+    env_timer_stop(wal->options.env, &wal->timer);
+}
+
+bool shared_wal_idle(const struct shared_wal *wal)
+{
+    return wal->flush.file == NULL && wal->checkpoint.file == NULL && wal->next.size == 0;
+}
+
+enum status shared_wal_shutdown(struct shared_wal *wal)
+{
+    enum status status = wal->failure;
+
+    if (status == STATUS_OK) {
+        status = wal_sync_segments(wal, file_has_frames(&wal->files[wal->current]));
+    }
+    if (status == STATUS_OK) {
+        file_remove(wal, &wal->files[0]);
+        file_remove(wal, &wal->files[1]);
+    }
+    return status;
+}

@@ -1,0 +1,81 @@
+/* The write-ahead log that the partitions of one loop and one log directory share, so that one sync makes the writes of
+ * all of them durable. The segments are written as ever, and synced later by a checkpoint.
+ *
+ *     add, add, add --end of the turn--> [ one frame in flight; later entries wait for the next ] --> `logged`
+ *
+ * Two files take turns. When the current one has reached its size limit, and every half minute, frames go to the other
+ * one, and a checkpoint syncs the directory's file system. The first file is then free to be written over. An idle log
+ * removes its files.
+ *
+ * The log may refuse any entry, and its caller then syncs the segment itself. Unless a comment says otherwise, all
+ * functions belong to the loop. wal_format.h has the layout, recovery/wal_replay.h the replay. */
+#ifndef LOG_SHARED_WAL_H
+#define LOG_SHARED_WAL_H
+
+#include "common/env/env.h"
+#include "storage-node/log/wal/wal_format.h"
+
+struct shared_wal;
+
+/* A partition log's place in a frame. */
+struct wal_wait {
+    struct list link;
+    int64_t end; /* the offset after its last entry there */
+};
+
+/* A partition log as the write-ahead log sees it. Embedded in its owner. */
+struct wal_client {
+    struct wal_wait next;
+    struct wal_wait in_flight;
+    /* Its entries up to `end` are durable, or with another status are not. After STATUS_NO_SPACE and
+     * STATUS_NO_DESCRIPTORS the disk is still usable. */
+    void (*logged)(struct wal_client *client, int64_t end, enum status status);
+};
+
+/* Totals since the start. */
+struct shared_wal_counts {
+    uint64_t syncs;
+    uint64_t entries;
+    uint64_t bytes; /* of the entries */
+    uint64_t checkpoints;
+};
+
+struct shared_wal_options {
+    struct env *env;
+    const char *directory; /* the log directory; copied */
+    uint16_t drive;        /* for env_submit_to */
+    uint64_t file_bytes;   /* log.wal.file.bytes; a file may reach twice that while a checkpoint is slow */
+    struct shared_wal_counts *counts; /* borrowed; the logs of a loop may add to the same */
+    /* A sync or a write has failed, so the directory must go offline. The files stay, for the next start to replay. */
+    void (*failed)(void *context, uint16_t drive, enum status status);
+    void *context;
+};
+
+/* Call before the first write to the directory, since checkpoints learn of failed writes only from then on. May be
+ * called before the loop runs. The log refuses entries until shared_wal_enable. */
+struct shared_wal *shared_wal_create(const struct shared_wal_options *options);
+/* It must be idle, and have no clients that wait. */
+void shared_wal_destroy(struct shared_wal *wal);
+void shared_wal_enable(struct shared_wal *wal, bool enabled);
+/* Takes over the files that a killed process has left in the directory: a checkpoint starts now, and removes them. Call
+ * for one log of the directory, before any has an entry. Blocks to list the directory. */
+void shared_wal_inherit(struct shared_wal *wal);
+
+void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status));
+bool wal_client_waits(const struct wal_client *client);
+/* The client is not called for the entries that it has added. */
+void wal_client_cancel(struct wal_client *client);
+
+/* Whether an entry with `size` bytes of data would be accepted now. */
+bool shared_wal_accepts(const struct shared_wal *wal, size_t size);
+/* Copies an entry that is accepted, with its data in `parts`, which are in the segment already. */
+void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t end, const struct wal_entry *entry,
+                    const struct bytes *parts, size_t count);
+
+/* For a clean shutdown, in this order: no further checkpoint starts; wait until it is idle; ... */
+void shared_wal_stop(struct shared_wal *wal);
+bool shared_wal_idle(const struct shared_wal *wal);
+/* ... run the last checkpoint and remove the files. Blocks; may run on a worker. Fails as file_sync_below does. */
+MUST_USE enum status shared_wal_shutdown(struct shared_wal *wal);
+
+#endif

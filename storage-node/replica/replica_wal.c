@@ -1,0 +1,61 @@
+/* The write-ahead logs of a loop, one for each log directory. */
+#include "storage-node/replica/replica_set.h"
+
+#include "common/trace/trace.h"
+
+static void wal_failed(void *context, uint16_t drive, enum status status)
+{
+    struct replica_set *set = context;
+
+    set->options.directory_failed(set->options.context, (uint16_t)(drive - replica_drive(0)), status);
+}
+
+void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes)
+{
+    set->wals[directory] = shared_wal_create(&(struct shared_wal_options){.env = set->env,
+                                                                          .directory = path,
+                                                                          .drive = replica_drive(directory),
+                                                                          .file_bytes = file_bytes,
+                                                                          .counts = &set->tally.wal,
+                                                                          .failed = wal_failed,
+                                                                          .context = set});
+}
+
+void replica_set_each_wal(const struct replica_set *set, void (*call)(struct shared_wal *wal))
+{
+    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {
+        call(set->wals[i]);
+    }
+}
+
+void replica_set_enable_wals(struct replica_set *set, bool enabled)
+{
+    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {
+        shared_wal_enable(set->wals[i], enabled);
+    }
+}
+
+bool replica_set_wals_idle(const struct replica_set *set)
+{
+    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {
+        if (!shared_wal_idle(set->wals[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint64_t replica_set_shut_wals(struct replica_set *set)
+{
+    uint64_t failed = 0;
+
+    for (size_t i = 0; i < REPLICA_DIRECTORIES_MAX && set->wals[i] != NULL; i++) {
+        const enum status status = shared_wal_shutdown(set->wals[i]);
+
+        if (status != STATUS_OK) {
+            failed |= UINT64_C(1) << i;
+            trace_error("directory_sync_failed", T_UINT("directory", i), T_STATUS("why", status));
+        }
+    }
+    return failed;
+}
