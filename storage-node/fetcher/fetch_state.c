@@ -141,12 +141,45 @@ static void fetch_state_diverged(struct fetch_state *follow, int32_t epoch, int6
 
 /* --- records --- */
 
+static bool fetch_state_has_unsynced_tail(const struct fetch_state *follow)
+{
+    const struct partition *partition = follow->partition;
+
+    return partition->state == PARTITION_ONLINE &&
+           partition_kept_end(partition) < partition_log_end_offset(partition->log);
+}
+
+static void fetch_state_await_durable(struct fetch_state *follow);
+
+static void fetch_state_on_durable(struct append_wait *wait, enum status status)
+{
+    struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, durable);
+    const bool more = status == STATUS_OK && fetch_state_has_unsynced_tail(follow);
+    const size_t size = more ? follow->awaited : follow->unpersisted;
+
+    fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
+    follow->unpersisted -= size;
+    if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->fetcher->pipelined) {
+        fetcher_add_report(follow);
+    }
+    if (more) {
+        fetch_state_await_durable(follow);
+    }
+}
+
+/* One wait is enough: when it ends, the next sync covers all that was appended meanwhile. */
+static void fetch_state_await_durable(struct fetch_state *follow)
+{
+    if (list_empty(&follow->durable.link)) {
+        follow->awaited = follow->unpersisted;
+        partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->durable);
+    }
+}
+
 static void fetch_state_persisted(struct append_wait *wait, enum status status)
 {
     struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, wait);
 
-    fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)follow->unpersisted);
-    follow->unpersisted = 0;
     if (status == STATUS_OK && !follow->rejected_batch) {
         follow->pause_ms = 0;
         follow->state = FETCH_STATE_IDLE;
@@ -202,14 +235,18 @@ static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct 
     return true;
 }
 
-/* Continues once the whole log is durable. `size` is the number of bytes that were just fetched. */
+/* Continues once the whole log is written, and durable unless the fetcher is pipelined. `size` is the number of bytes
+ * that were just fetched. */
 static void fetch_state_persist(struct fetch_state *follow, size_t size)
 {
     follow->state = FETCH_STATE_PERSISTING;
-    follow->unpersisted = size;
-    follow->unpersisted_in = follow->fetcher->directory;
+    if (follow->unpersisted == 0) {
+        follow->unpersisted_in = follow->fetcher->directory;
+    }
+    follow->unpersisted += size;
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, (int64_t)size);
-    follow->wait = (struct append_wait){.kept = true, .done = fetch_state_persisted};
+    fetch_state_await_durable(follow);
+    follow->wait = (struct append_wait){.kept = size == 0 || !follow->fetcher->pipelined, .done = fetch_state_persisted};
     list_init(&follow->wait.link);
     partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->wait);
     /* Schedules the sync also for batches that no append of this loop wrote, such as one that a truncation added. */
@@ -376,19 +413,20 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
     }
 }
 
-bool fetch_state_has_unsynced_tail(const struct fetch_state *follow)
+bool fetch_state_may_list(const struct fetch_state *follow)
 {
     const struct partition *partition = follow->partition;
 
-    return partition->state == PARTITION_ONLINE &&
-           partition_kept_end(partition) < partition_log_end_offset(partition->log);
+    return !fetch_state_has_unsynced_tail(follow) ||
+           (follow->fetcher->pipelined && !list_empty(&follow->durable.link) &&
+            partition_log_written_end(partition->log) == partition_log_end_offset(partition->log));
 }
 
 int64_t fetch_state_offset(struct fetch_state *follow)
 {
     struct partition *partition = follow->partition;
     struct partition_log *log = partition->log;
-    const int64_t durable_end = partition_kept_end(partition);
+    const int64_t end = partition_log_end_offset(log);
 
     partition_log_drop_empty_epoch(log); /* one in which this node led but appended nothing */
     if (partition_log_head_is_doubtful(log)) {
@@ -396,13 +434,13 @@ int64_t fetch_state_offset(struct fetch_state *follow)
          * missing here, and let the leader commit them. */
         return 0;
     }
-    if (partition_log_start_offset(log) == partition_log_end_offset(log)) {
+    if (partition_log_start_offset(log) == end) {
         /* The fetch offset may exceed the log end offset only within the first batch. Otherwise the replica could join
          * the ISR with an end below the high watermark, and as the leader assign offsets a second time. */
-        return durable_end > follow->inner_start ? durable_end : follow->inner_start;
+        return end > follow->inner_start ? end : follow->inner_start;
     }
     fetch_state_move_start(follow);
-    return durable_end;
+    return end;
 }
 
 /* --- role changes --- */
@@ -426,10 +464,10 @@ static void fetch_state_continue(struct fetch_state *follow)
         follow->load = (struct load_watch){.loaded = fetch_state_loaded};
         list_init(&follow->load.link);
         partition_watch_load(partition, &follow->load);
-    } else if (fetch_state_has_unsynced_tail(follow)) {
-        /* The tail is from this node's time as the leader, or from a weaker durability class. The fetch offset is the
-         * durable end, so the leader would check for divergence only up to there, and its high watermark would then
-         * commit the unchecked tail here. Make the whole log durable before fetching. */
+    } else if (!fetch_state_may_list(follow)) {
+        /* The tail is from this node's time as the leader, from a weaker durability class or from a lost connection. A
+         * fetch at the durable end would have the leader check for divergence only up to there, and its high watermark
+         * would then commit the unchecked tail here. Make the whole log durable before fetching. */
         fetch_state_persist(follow, 0);
     } else if (partition->state == PARTITION_ONLINE && !fetch_state_wait_for_throttle(follow)) {
         fetcher_add_due(follow);
@@ -500,6 +538,9 @@ struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct
     follow->reader.news = fetch_state_on_change;
     list_append(&partition->readers, &follow->reader.link);
     list_init(&follow->wait.link);
+    follow->durable = (struct append_wait){.kept = true, .done = fetch_state_on_durable};
+    list_init(&follow->durable.link);
+    list_init(&follow->report_link);
     list_init(&follow->load.link);
     env_timer_init(&follow->timer, fetch_state_on_timer, follow);
     list_append(&fetchers->idle, &follow->link);
@@ -513,6 +554,7 @@ void fetch_state_free(struct fetch_state *follow)
     env_timer_stop(follow->fetchers->options.env, &follow->timer);
     list_remove(&follow->link);
     list_remove(&follow->wait.link);
+    list_remove(&follow->durable.link);
     list_remove(&follow->load.link);
     list_remove(&follow->reader.link);
     memory_free(follow);

@@ -82,9 +82,13 @@ static void fetcher_closed(void *context, enum rpc_channel_state was, enum statu
     }
     memset(fetcher->orphans, 0, sizeof(fetcher->orphans));
     fetcher->must_reconnect = false;
+    fetcher->pipelined = false;
     fetcher->session_id = 0;
     fetcher->session_epoch = 0;
     buffer_clear(&fetcher->forgotten);
+    while (!list_empty(&fetcher->reports)) {
+        list_remove(fetcher->reports.next);
+    }
     while (link != &fetcher->others) {
         struct fetch_state *follow = LIST_ENTRY(link, struct fetch_state, link);
 
@@ -212,21 +216,30 @@ static void fetcher_on_response(struct rpc_call *base)
         return;
     }
     fetcher->session_id = response->session_id;
+    fetcher->pipelined = response->pipelined;
     rpc_channel_reset_backoff(&fetcher->channel);
     fetcher_process(call);
 }
 
 /* --- requests --- */
 
+/* -1, which is not sent, stands for the fetch offset. */
+static int64_t fetch_durable_offset(const struct fetch_state *follow)
+{
+    const int64_t durable_end = partition_kept_end(follow->partition);
+
+    return durable_end < partition_log_end_offset(follow->partition->log) ? durable_end : -1;
+}
+
 static void fetch_add_partition(struct fetch_state *follow, struct fetch_request_topics_partitions *partition)
 {
     const struct replica_fetchers_options *options = &follow->fetchers->options;
 
-    fetch_request_topics_partitions_init(partition);
-    partition->partition = follow->partition->index;
     follow->fetch_epoch = follow->leader_epoch;
     partition->current_leader_epoch = follow->fetch_epoch;
-    partition->fetch_offset = fetch_state_offset(follow);
+    follow->sent_offset = fetch_state_offset(follow);
+    partition->fetch_offset = follow->sent_offset;
+    partition->durable_offset = fetch_durable_offset(follow);
     partition->last_fetched_epoch = partition_log_latest_epoch(follow->partition->log);
     follow->sent_start = partition_log_start_offset(follow->partition->log);
     if (follow->sent_start == partition_log_end_offset(follow->partition->log)) {
@@ -236,42 +249,68 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
     partition->partition_max_bytes = options->partition_bytes_max;
 }
 
-/* Adds the partitions that are due to the request, at most FETCHER_PARTITIONS_AT_ONCE. */
-static void fetch_add_due(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+/* Adds an entry to the request, whose arrays have room for it; *next is the first unused one. */
+static struct fetch_request_topics_partitions *fetch_add_entry(struct fetch_request *request,
+                                                               struct fetch_request_topics_partitions **next,
+                                                               const struct partition *partition)
 {
-    struct fetch_request_topics_partitions *partitions;
-    struct fetch_request_topics *topic = NULL;
+    struct fetch_request_topics *topic = request->topics_count > 0 ? &request->topics[request->topics_count - 1] : NULL;
+    struct fetch_request_topics_partitions *entry = (*next)++;
+
+    if (topic == NULL || !uuid_equal(topic->topic_id, partition->topic->id)) {
+        topic = &request->topics[request->topics_count++];
+        fetch_request_topics_init(topic);
+        topic->topic_id = partition->topic->id;
+        topic->partitions = entry;
+    }
+    topic->partitions_count++;
+    fetch_request_topics_partitions_init(entry);
+    entry->partition = partition->index;
+    return entry;
+}
+
+static size_t fetch_count(const struct list *list)
+{
     size_t count = 0;
 
-    LIST_EACH(link, &fetcher->due)
-    {
+    for (const struct list *link = list->next; link != list && count < FETCHER_PARTITIONS_AT_ONCE; link = link->next) {
         count++;
-        if (count == FETCHER_PARTITIONS_AT_ONCE) {
-            break;
+    }
+    return count;
+}
+
+/* Adds the reports and the partitions that are due, at most FETCHER_PARTITIONS_AT_ONCE of each. */
+static void fetch_add_partitions(struct replica_fetcher *fetcher, struct arena *arena, struct fetch_request *request)
+{
+    const size_t reports = fetch_count(&fetcher->reports);
+    const size_t due = fetch_count(&fetcher->due);
+    struct fetch_request_topics_partitions *next = arena_need(arena, reports + due, sizeof(*next));
+
+    request->topics = arena_need(arena, reports + due, sizeof(*request->topics));
+    for (size_t i = 0; i < reports; i++) {
+        struct fetch_state *follow = LIST_ENTRY(list_take_first(&fetcher->reports), struct fetch_state, report_link);
+
+        /* In any other state the partition will be listed again, with its durable end. */
+        if (follow->state == FETCH_STATE_REQUESTED && follow->partition->log != NULL) {
+            struct fetch_request_topics_partitions *entry = fetch_add_entry(request, &next, follow->partition);
+
+            entry->fetch_offset = follow->sent_offset;
+            entry->durable_offset = fetch_durable_offset(follow);
+            entry->durable_only = true;
         }
     }
-    partitions = arena_need(arena, count, sizeof(*partitions));
-    request->topics = arena_need(arena, count, sizeof(*request->topics));
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < due; i++) {
         struct fetch_state *follow = LIST_ENTRY(list_take_first(&fetcher->due), struct fetch_state, link);
-        const struct uuid topic_id = follow->partition->topic->id;
 
         follow->state = FETCH_STATE_REQUESTED;
         list_append(&fetcher->others, &follow->link);
-        if (follow->partition->log == NULL || fetch_state_has_unsynced_tail(follow)) {
-            /* Since the partition became due, a worker has taken the log, or the durability class was raised to fsync.
-             * It becomes due again when the log has returned and is durable. */
+        if (follow->partition->log != NULL && fetch_state_may_list(follow)) {
+            fetch_add_partition(follow, fetch_add_entry(request, &next, follow->partition));
+        } else {
+            /* Since the partition became due, a worker has taken the log, the durability class was raised to fsync, or
+             * the connection was replaced. It becomes due again when the log has returned and is durable. */
             fetch_state_on_disconnect(follow);
-            continue;
         }
-        if (topic == NULL || !uuid_equal(topic->topic_id, topic_id)) {
-            topic = &request->topics[request->topics_count++];
-            fetch_request_topics_init(topic);
-            topic->topic_id = topic_id;
-            topic->partitions = partitions;
-        }
-        topic->partitions_count++;
-        fetch_add_partition(follow, partitions++);
     }
 }
 
@@ -325,7 +364,7 @@ static void fetcher_fetch(struct replica_fetcher *fetcher)
     request.session_id = fetcher->session_id;
     request.session_epoch = fetcher->session_epoch;
     fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
-    fetch_add_due(fetcher, &arena, &request);
+    fetch_add_partitions(fetcher, &arena, &request);
     fetch_add_forgotten(fetcher, &arena, &request);
     call = memory_alloc_zero(1, sizeof(*call));
     call->fetcher = fetcher;
@@ -395,7 +434,8 @@ static void fetcher_run(void *context)
     /* Keep one fetch waiting at the leader even if no partition is due. The session's first fetch is the exception: all
      * others wait for its response, so it is not sent empty. */
     while (fetcher_may_fetch(fetcher) && ((fetcher->unanswered == 0 && fetcher->session_id != 0) ||
-                                          !list_empty(&fetcher->due) || fetcher->forgotten.size > 0)) {
+                                          !list_empty(&fetcher->due) || !list_empty(&fetcher->reports) ||
+                                          fetcher->forgotten.size > 0)) {
         fetcher_fetch(fetcher);
     }
 }
@@ -427,6 +467,7 @@ static struct replica_fetcher *fetcher_create(struct replica_fetchers *fetchers,
     fetcher->node_epoch = -1;
     list_init(&fetcher->due);
     list_init(&fetcher->others);
+    list_init(&fetcher->reports);
     buffer_init(&fetcher->forgotten);
     env_hook_init(&fetcher->hook, fetcher_run, fetcher);
     rpc_channel_init(&fetcher->channel, fetchers->options.env, &channel, fetcher);
@@ -483,6 +524,7 @@ void fetcher_leave(struct fetch_state *follow)
         fetcher->orphans[bit / 64] |= UINT64_C(1) << (bit % 64);
     }
     follow->fetcher = NULL;
+    list_remove(&follow->report_link);
     list_remove(&follow->link);
     list_append(&follow->fetchers->idle, &follow->link);
     fetcher_update(fetcher);
@@ -491,8 +533,16 @@ void fetcher_leave(struct fetch_state *follow)
 void fetcher_add_due(struct fetch_state *follow)
 {
     follow->state = FETCH_STATE_DUE;
+    list_remove(&follow->report_link);
     list_remove(&follow->link);
     list_append(&follow->fetcher->due, &follow->link);
+    fetcher_update(follow->fetcher);
+}
+
+void fetcher_add_report(struct fetch_state *follow)
+{
+    list_remove(&follow->report_link);
+    list_append(&follow->fetcher->reports, &follow->report_link);
     fetcher_update(follow->fetcher);
 }
 

@@ -3,14 +3,16 @@
  * each pair of leader node and local log directory. The fetchers of a directory pause while its disk has a large
  * backlog. Each partition goes through these states:
  *
- *     due --in a fetch--> requested --records--> persisting --written, or synced--> due
+ *     due --in a fetch--> requested --records--> persisting ------ written -------> due
  *                             |                                                      ^
  *                             |-- the logs diverge --> truncating, on a worker ------|
  *                             '-- an error ----------> paused, longer each time -----'
  *
- * By listing a partition in a fetch, the follower acknowledges that all records below the fetch offset are durable, as
- * the topic's durability class defines it. The leader returns records once per listing. A partition with a slow disk is
- * therefore just not listed for a while, and delays no other. Batches are stored exactly as the leader has them. */
+ * The leader returns records once per listing. A listing also acknowledges the records that are durable, as the topic's
+ * durability class defines it. Fetching is pipelined: a partition is listed again while its records are being synced,
+ * and the end of the sync is reported by an entry that asks for nothing. A leader of an earlier release takes the fetch
+ * offset for the acknowledgement, so its followers wait for the sync. Batches are stored exactly as the leader has
+ * them. */
 #ifndef FETCHER_REPLICA_FETCHER_H
 #define FETCHER_REPLICA_FETCHER_H
 

@@ -19,7 +19,7 @@ enum fetch_state_phase {
     FETCH_STATE_LOADING,    /* a worker is opening or truncating the log */
     FETCH_STATE_DUE,        /* to be listed in the next fetch */
     FETCH_STATE_REQUESTED,  /* listed in a fetch; the leader's response is pending */
-    FETCH_STATE_PERSISTING, /* the fetched batches are being written and synced */
+    FETCH_STATE_PERSISTING, /* the fetched batches are being written, and synced unless the fetcher is pipelined */
     FETCH_STATE_TRUNCATING, /* the log is truncated as soon as none of its writes or syncs is in flight */
     FETCH_STATE_PAUSED
 };
@@ -30,7 +30,9 @@ struct fetch_state {
     struct partition *partition;
     struct list link;         /* in fetcher->due, fetcher->others or fetchers->idle */
     struct partition_reader reader;
-    struct append_wait wait;
+    struct list report_link;  /* in fetcher->reports, or in no list */
+    struct append_wait wait;  /* ends FETCH_STATE_PERSISTING */
+    struct append_wait durable; /* waits until the first `awaited` of the `unpersisted` bytes are durable */
     struct load_watch load;
     struct env_timer timer;   /* ends a pause, or retries a truncation */
     struct replica_cut cut;
@@ -38,7 +40,9 @@ struct fetch_state {
     int64_t leader_start;     /* the leader's log start offset in the last response; -1: not known yet */
     int64_t inner_start;      /* the leader's start, if the log was restarted at the batch that contains it; else 0 */
     int64_t sent_start;       /* the log start offset in the last fetch request that listed the partition */
+    int64_t sent_offset;      /* the fetch offset in that request */
     size_t unpersisted;       /* fetched bytes that are not durable yet */
+    size_t awaited;
     uint16_t unpersisted_in;  /* the log directory that `unpersisted` is charged to */
     int32_t leader_epoch;     /* of the leader that is being followed */
     int32_t fetch_epoch;      /* the leader epoch in the last fetch request that listed the partition */
@@ -62,10 +66,12 @@ struct replica_fetcher {
      * deleted and created again before its last response arrives. A collision only costs a reconnect. */
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
     bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
+    bool pipelined;           /* the leader accepts a fetch offset beyond the durable end */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */
     struct list others;       /* of struct fetch_state: the fetcher's remaining partitions */
+    struct list reports;      /* of struct fetch_state: requested, and now more durable than the leader knows */
     struct buffer forgotten;  /* array of struct topic_partition: to be removed from the fetch session */
     uint32_t in_flight;       /* fetches whose response is not fully processed */
     uint32_t unanswered;      /* fetches whose response has not arrived */
@@ -93,6 +99,8 @@ void fetcher_leave(struct fetch_state *follow);
 void fetchers_add_unpersisted(struct replica_fetchers *fetchers, uint16_t directory, int64_t bytes);
 /* Queues the partition for its fetcher's next request. */
 void fetcher_add_due(struct fetch_state *follow);
+/* Queues the new durable end of a partition that is requested already. */
+void fetcher_add_report(struct fetch_state *follow);
 
 /* fetch_state.c */
 struct fetch_state *fetch_state_create(struct replica_fetchers *fetchers, struct partition *partition);
@@ -102,10 +110,10 @@ void fetch_state_free(struct fetch_state *follow);
 void fetch_state_update(struct fetch_state *follow);
 /* The connection was lost: a partition that was waiting for a response must be requested again. */
 void fetch_state_on_disconnect(struct fetch_state *follow);
-/* Whether the log is online and ends with records that are not as durable as its class demands. It must not fetch then:
- * the fetch offset would lie below the log end, and possibly below the leader's log start. */
-bool fetch_state_has_unsynced_tail(const struct fetch_state *follow);
-/* The offset for the next fetch, which acknowledges all records below it as durable. */
+/* False if the log ends with records that are not as durable as its class demands, unless the fetcher is pipelined and
+ * will report when they are. To any other leader the fetch offset would acknowledge them. */
+bool fetch_state_may_list(const struct fetch_state *follow);
+/* The offset for the next fetch. */
 int64_t fetch_state_offset(struct fetch_state *follow);
 /* Handles the partition's part of a response. Borrows its records until the end of the loop iteration. */
 void fetch_state_on_response(struct fetch_state *follow, const struct fetch_response_responses_partitions *result);

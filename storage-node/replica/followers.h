@@ -89,7 +89,7 @@ struct leader_state {
 struct follower_state {
     int32_t id;
     int64_t broker_epoch;
-    int64_t durable_end; /* the fetch offset: records below are durable on the follower */
+    int64_t durable_end; /* records below are durable on the follower */
     int64_t log_start;   /* its log start offset */
     const void *source;  /* its fetch session; only compared, never dereferenced */
 };

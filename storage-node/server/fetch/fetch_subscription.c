@@ -165,7 +165,7 @@ static bool update_follower_state(struct followed *followed)
     if (!followed->applied) {
         const struct follower_state state = {.id = subscription->options.follower_id,
                                              .broker_epoch = subscription->options.broker_epoch,
-                                             .durable_end = followed->position.offset,
+                                             .durable_end = followed->position.durable_end,
                                              .log_start = followed->position.log_start,
                                              .source = subscription};
 
@@ -247,6 +247,14 @@ static void subscription_set_position(struct fetch_subscription *subscription, c
 
             ASSERT(removed);
             followed_free(followed);
+        }
+        return;
+    }
+    if (position->durable_only && subscription_is_follower(subscription)) {
+        /* The records for this position may be on their way already, so it does not become pending again. */
+        if (followed != NULL && followed->position.offset == position->offset) {
+            followed->position.durable_end = position->durable_end;
+            followed_accept_position(followed);
         }
         return;
     }

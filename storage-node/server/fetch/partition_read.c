@@ -11,13 +11,17 @@
 
 struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch_request_topics_partitions *wanted)
 {
+    const bool behind = wanted->durable_offset >= 0 && wanted->durable_offset < wanted->fetch_offset;
+
     return (struct fetch_position){.topic_id = topic_id,
                                    .partition = wanted->partition,
                                    .leader_epoch = wanted->current_leader_epoch,
                                    .last_fetched_epoch = wanted->last_fetched_epoch,
                                    .bytes_max = wanted->partition_max_bytes,
                                    .offset = wanted->fetch_offset,
-                                   .log_start = wanted->log_start_offset};
+                                   .durable_end = behind ? wanted->durable_offset : wanted->fetch_offset,
+                                   .log_start = wanted->log_start_offset,
+                                   .durable_only = wanted->durable_only};
 }
 
 struct read_result read_result_of(int16_t error)

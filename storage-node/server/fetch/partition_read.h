@@ -19,9 +19,11 @@ struct fetch_position {
     int32_t leader_epoch;       /* the reader's current leader epoch; -1: not given */
     int32_t last_fetched_epoch; /* the epoch of the reader's last batch; -1: none */
     int32_t bytes_max;
-    int64_t offset;       /* the fetch offset; a follower has made everything below it durable */
+    int64_t offset;       /* the fetch offset */
+    int64_t durable_end;  /* a follower has made everything below it durable; at most `offset` */
     int64_t log_start;    /* the follower's log start offset */
     bool forget;          /* remove the partition from the subscription */
+    bool durable_only;    /* only `durable_end` is new, and no result is requested */
     bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
 };
 

@@ -52,6 +52,7 @@ static void session_respond(struct replica_session *session)
         env_timer_stop(session->reader.home->env, &session->timer);
     }
     response->session_id = session->id;
+    response->pipelined = true;
     response_builder_init(&builder, request, fetch_subscriber_count(&session->reader));
     while ((report = fetch_subscriber_take(&session->reader, request, &left)) != NULL) {
         builder.topic = NULL;
