@@ -15,8 +15,8 @@
 #include "common/base/assert.h"
 #include "common/base/threshold.h"
 
-/* A larger write hides the cost of its own sync, and is not worth being written twice. */
-#define WAL_WRITE_SIZE_MAX THRESHOLD("wal.write_bytes", (uint64_t)192 << 10, 100, 3000)
+/* A log that gathers more than this for each sync hides the cost of its own, and is not worth being written twice. */
+#define WAL_BYTES_PER_SYNC_MAX THRESHOLD("wal.bytes_per_sync", 64U << 10, 100, 3000)
 
 static void log_wal_logged(struct wal_client *client, int64_t end, enum status status)
 {
@@ -65,10 +65,11 @@ static void log_create_permit(struct partition_log *log)
 }
 
 /* Whether the write may go to the write-ahead log. Creates the permit for later writes, if that is missing. */
-static bool log_may_share(struct partition_log *log, uint64_t size)
+static bool log_may_share(struct partition_log *log, uint32_t size)
 {
-    if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC || size > WAL_WRITE_SIZE_MAX ||
-        log->sync.settled_end < log_active(log)->base_offset || !shared_wal_accepts(log->wal.shared, (size_t)size)) {
+    if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
+        log->wal.bytes > WAL_BYTES_PER_SYNC_MAX || log->wal.bytes_before > WAL_BYTES_PER_SYNC_MAX ||
+        log->sync.settled_end < log_active(log)->base_offset || !shared_wal_accepts(log->wal.shared, size)) {
         return false;
     }
     if (log->wal.permit.id == 0) {
@@ -87,6 +88,7 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     for (size_t i = 0; i < count; i++) {
         entry.size += (uint32_t)parts[i].size;
     }
+    log->wal.bytes = entry.size < UINT32_MAX - log->wal.bytes ? log->wal.bytes + entry.size : UINT32_MAX;
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;
         return;
@@ -96,6 +98,12 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     entry.permit = log->wal.permit;
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
     shared_wal_add(log->wal.shared, &log->wal.client, end, &entry, parts, count);
+}
+
+void log_wal_note_sync(struct partition_log *log)
+{
+    log->wal.bytes_before = log->wal.bytes;
+    log->wal.bytes = 0;
 }
 
 enum status log_remove_permit(const struct log_files *files, struct wal_permit permit)

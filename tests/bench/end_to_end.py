@@ -22,18 +22,20 @@ DUE = struct.Struct("d")
 
 # --- the applications: this file again, in a process that has librdkafka ---
 
-def write(bootstrap, topic, linger_ms, begin, count):
+def write(bootstrap, topic, linger_ms, begin, rate, count):
     from confluent_kafka import Producer  # noqa: PLC0415 (only that process has it)
 
-    producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True,
+    # Idempotence is off by default. With it and single records, librdkafka's threads spin whenever five requests are in
+    # flight, which would take the nodes' processors.
+    producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": rate == RATE,
                          "linger.ms": linger_ms, "socket.nagle.disable": True})
     rest, sent = os.urandom(SIZE - DUE.size), 0
     while sent < count:
-        while sent < count and (due := begin + sent / RATE) <= time.monotonic():
+        while sent < count and (due := begin + sent / rate) <= time.monotonic():
             producer.produce(topic, DUE.pack(due) + rest)
             sent += 1
         producer.poll(0)
-        time.sleep(TICK_S)
+        time.sleep(TICK_S if rate == RATE else max(0, begin + sent / rate - time.monotonic()))
     producer.flush(PATIENCE_S)
 
 
@@ -54,9 +56,9 @@ def read(bootstrap, topic, counted_from, count):
     return sorted(waits)
 
 
-def main(bootstrap, topic, linger_ms, warmup, seconds):
-    begin, count = time.monotonic() + 0.5, int(RATE * (float(warmup) + float(seconds)))
-    writer = multiprocessing.Process(target=write, args=(bootstrap, topic, int(linger_ms), begin, count))
+def main(bootstrap, topic, linger_ms, rate, warmup, seconds):
+    begin, count = time.monotonic() + 0.5, int(int(rate) * (float(warmup) + float(seconds)))
+    writer = multiprocessing.Process(target=write, args=(bootstrap, topic, int(linger_ms), begin, int(rate), count))
     writer.start()
     waits = read(bootstrap, topic, begin + float(warmup), count)
     writer.join()
@@ -65,17 +67,17 @@ def main(bootstrap, topic, linger_ms, warmup, seconds):
 
 # --- the measurement ---
 
-def measure(bench, fleet, python, shape, turn):
-    durability, linger_ms = SHAPES[shape]
-    topic = f"{shape}-{turn}".lower()
+def measure(bench, fleet, python, topic, shape, rate=RATE):
+    durability, linger_ms = shape
     fleet.create(topic, PARTITIONS, [f"durability={durability}"])
     return json.loads(subprocess.run([python, os.path.abspath(__file__), fleet.bootstrap, topic, str(linger_ms),
-                                      str(bench.options.warmup), str(bench.options.seconds)],
+                                      str(rate), str(bench.options.warmup), str(bench.options.seconds)],
                                      stdout=subprocess.PIPE, check=True).stdout)
 
 
 def run_shape(bench, fleet, python, shape):
-    rows = [measure(bench, fleet, python, shape, turn) for turn in range(bench.options.pairs)]
+    rows = [measure(bench, fleet, python, f"{shape}-{turn}".lower(), SHAPES[shape])
+            for turn in range(bench.options.pairs)]
     return {name: round(statistics.median(row[name] for row in rows), 1) for name in rows[0]}
 
 

@@ -1,5 +1,6 @@
 """What three replicas cost beside one: three nodes and a controller, the same load with acks=all on a topic of one
 replica and on one of three, in turn. Called by run.py."""
+import glob
 import os
 import shutil
 import statistics
@@ -21,8 +22,11 @@ class Fleet:
     """A controller and three nodes, for a `with`; all of them are measured together."""
     name = "fleet"
 
-    def __init__(self, bench):
+    def __init__(self, bench, settings=None):
+        """`settings` are lines for the nodes' files, in place of those that the workloads of run.py need."""
         self.bench = bench
+        self.settings = settings if settings is not None else [f"num.loops={bench.loops}",
+                                                               "log.retention.check.interval.ms=100"]
         self.directory = os.path.join(bench.scratch, "fleet")
         self.processes = []
 
@@ -49,8 +53,7 @@ class Fleet:
             self.port = run.free_port()
             node = self.spawn("millrace-node", f"node-{number}", common + [
                 f"node.id={number}", "process.roles=broker", f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
-                f"log.dirs={self.directory}/node-{number}", f"num.loops={self.bench.loops}",
-                "log.retention.check.interval.ms=100"])
+                f"log.dirs={self.directory}/node-{number}", *self.settings])
             run.wait_listening(self.port, node)
         self.bootstrap = f"127.0.0.1:{self.port}"
         # Only nodes that have registered get partitions, and a topic of three replicas needs them all.
@@ -63,6 +66,14 @@ class Fleet:
                  "--replicas", str(NODES), "--bootstrap", self.bootstrap]
         return subprocess.run(words + [word for config in configs for word in ("--config", config)],
                               capture_output=True, check=check)
+
+    def delete(self, topic):
+        """Returns when the files are gone: removing them keeps the disk busy."""
+        subprocess.run([self.bench.program("millrace"), "topic", "delete", topic, "--yes", "--bootstrap",
+                        self.bootstrap], capture_output=True, check=True)
+        until = time.monotonic() + PATIENCE_S
+        while glob.glob(f"{self.directory}/node-*/{topic}-*") and time.monotonic() < until:
+            time.sleep(0.05)
 
     def spawn(self, program, name, lines):
         path = os.path.join(self.directory, name + ".properties")
