@@ -3,6 +3,7 @@
 #include "common/base/backoff.h"
 #include "common/base/ids.h"
 #include "common/base/memory.h"
+#include "common/base/threshold.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
@@ -14,6 +15,12 @@
 #define FETCH_STATE_REJECTIONS_PER_WARNING 16
 /* The retry interval of a truncation, which cannot start while a write or sync of the log is in flight. */
 #define FETCH_STATE_TRUNCATE_RETRY_NS (2 * NS_PER_MS)
+
+/* To list a partition before its sync has ended costs a second request and response. That pays if the sync or the
+ * transfer takes long. Otherwise waiting is cheaper, and lets the leader gather more records for the next response. */
+#define PIPELINE_BYTES_MIN THRESHOLD("fetcher.pipeline_bytes", (size_t)64 << 10, 1, 1000)
+#define PIPELINE_SYNC_MIN_NS (2 * NS_PER_MS)
+#define SYNC_AVERAGE_WEIGHT 16
 
 static void fetch_state_continue(struct fetch_state *follow);
 
@@ -154,13 +161,19 @@ static void fetch_state_await_durable(struct fetch_state *follow);
 static void fetch_state_on_durable(struct append_wait *wait, enum status status)
 {
     struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, durable);
+    struct replica_fetcher *fetcher = follow->fetcher;
     const bool more = status == STATUS_OK && fetch_state_has_unsynced_tail(follow);
     const size_t size = more ? follow->awaited : follow->unpersisted;
 
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
     follow->unpersisted -= size;
-    if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->fetcher->pipelined) {
-        fetcher_add_report(follow);
+    if (fetcher != NULL) {
+        const uint64_t took_ns = env_now_ns(follow->fetchers->options.env) - follow->awaited_ns;
+
+        fetcher->sync_ns = (fetcher->sync_ns * (SYNC_AVERAGE_WEIGHT - 1) + took_ns) / SYNC_AVERAGE_WEIGHT;
+        if (follow->state == FETCH_STATE_REQUESTED && fetcher->pipelined) {
+            fetcher_add_report(follow);
+        }
     }
     if (more) {
         fetch_state_await_durable(follow);
@@ -172,6 +185,7 @@ static void fetch_state_await_durable(struct fetch_state *follow)
 {
     if (list_empty(&follow->durable.link)) {
         follow->awaited = follow->unpersisted;
+        follow->awaited_ns = env_now_ns(follow->fetchers->options.env);
         partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->durable);
     }
 }
@@ -235,10 +249,13 @@ static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct 
     return true;
 }
 
-/* Continues once the whole log is written, and durable unless the fetcher is pipelined. `size` is the number of bytes
- * that were just fetched. */
+/* Continues once the whole log is written, and durable unless the next fetch is to overlap the sync. `size` is the
+ * number of bytes that were just fetched. */
 static void fetch_state_persist(struct fetch_state *follow, size_t size)
 {
+    const bool pipelined = follow->fetcher->pipelined && size > 0 &&
+                           (size >= PIPELINE_BYTES_MIN || follow->fetcher->sync_ns >= PIPELINE_SYNC_MIN_NS);
+
     follow->state = FETCH_STATE_PERSISTING;
     if (follow->unpersisted == 0) {
         follow->unpersisted_in = follow->fetcher->directory;
@@ -246,7 +263,7 @@ static void fetch_state_persist(struct fetch_state *follow, size_t size)
     follow->unpersisted += size;
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, (int64_t)size);
     fetch_state_await_durable(follow);
-    follow->wait = (struct append_wait){.kept = size == 0 || !follow->fetcher->pipelined, .done = fetch_state_persisted};
+    follow->wait = (struct append_wait){.kept = !pipelined, .done = fetch_state_persisted};
     list_init(&follow->wait.link);
     partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->wait);
     /* Schedules the sync also for batches that no append of this loop wrote, such as one that a truncation added. */

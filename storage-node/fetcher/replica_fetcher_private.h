@@ -43,6 +43,7 @@ struct fetch_state {
     int64_t sent_offset;      /* the fetch offset in that request */
     size_t unpersisted;       /* fetched bytes that are not durable yet */
     size_t awaited;
+    uint64_t awaited_ns;      /* when that wait began */
     uint16_t unpersisted_in;  /* the log directory that `unpersisted` is charged to */
     int32_t leader_epoch;     /* of the leader that is being followed */
     int32_t fetch_epoch;      /* the leader epoch in the last fetch request that listed the partition */
@@ -67,6 +68,7 @@ struct replica_fetcher {
     uint64_t orphans[FETCHER_ORPHAN_BITS / 64];
     bool must_reconnect;      /* a partition with a pending response has rejoined: the connection must be replaced */
     bool pipelined;           /* the leader accepts a fetch offset beyond the durable end */
+    uint64_t sync_ns;         /* a moving average of the time until fetched records are durable */
     int32_t session_id;       /* 0: none yet */
     int32_t session_epoch;    /* of the next fetch */
     struct list due;          /* of struct fetch_state: to be listed in the next fetch */
