@@ -68,6 +68,7 @@ struct file_ops {
     enum status (*write)(struct file *file, uint64_t offset, const struct bytes *parts, size_t count);
     enum status (*read)(struct file *file, uint64_t offset, void *into, size_t size, size_t *got);
     enum status (*sync)(struct file *file);
+    void (*write_back)(struct file *file, uint64_t end); /* NULL: it does nothing */
     enum status (*truncate)(struct file *file, uint64_t size);
     enum status (*allocate)(struct file *file, uint64_t offset, uint64_t size);
     enum status (*size)(struct file *file, uint64_t *size);
@@ -221,6 +222,15 @@ void file_warm(struct file *file, uint64_t offset, uint64_t size);
 MUST_USE static inline enum status file_sync(struct file *file)
 {
     return file->ops->sync(file);
+}
+
+/* On a worker: starts writing the file's dirty pages below `end` to the disk, so that a later sync has less to do. It
+ * makes nothing durable, and leaves errors for that sync to report. */
+static inline void file_start_writeback(struct file *file, uint64_t end)
+{
+    if (file->ops->write_back != NULL && end > 0) {
+        file->ops->write_back(file, end);
+    }
 }
 
 /* Makes everything durable that was written below a directory, and all names in it: one call for thousands of files.

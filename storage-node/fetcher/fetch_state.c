@@ -156,38 +156,51 @@ static bool fetch_state_has_unsynced_tail(const struct fetch_state *follow)
            partition_kept_end(partition) < partition_log_end_offset(partition->log);
 }
 
-static void fetch_state_await_durable(struct fetch_state *follow);
+static void fetch_state_await_durable(struct fetch_state *follow)
+{
+    struct partition *partition = follow->partition;
+    const int64_t durable_end = partition_kept_end(partition);
+    const int64_t end = partition_log_end_offset(partition->log);
+
+    if (follow->awaited == 0) {
+        follow->awaited = follow->unpersisted;
+        follow->awaited_end = end;
+        follow->awaited_ns = env_now_ns(follow->fetchers->options.env);
+    }
+    if (list_empty(&follow->durable.link)) {
+        partition_await(partition, durable_end < end ? durable_end + 1 : end, &follow->durable);
+    }
+}
+
+/* Takes `size` bytes, which include the awaited ones, off the log directory's backlog. */
+static void fetch_state_release(struct fetch_state *follow, size_t size)
+{
+    struct replica_fetcher *fetcher = follow->fetcher;
+    const uint64_t took_ns = env_now_ns(follow->fetchers->options.env) - follow->awaited_ns;
+
+    fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
+    follow->unpersisted -= size;
+    follow->awaited = 0;
+    if (fetcher != NULL) {
+        fetcher->sync_ns = (fetcher->sync_ns * (SYNC_AVERAGE_WEIGHT - 1) + took_ns) / SYNC_AVERAGE_WEIGHT;
+    }
+}
 
 static void fetch_state_on_durable(struct append_wait *wait, enum status status)
 {
     struct fetch_state *follow = CONTAINER_OF(wait, struct fetch_state, durable);
-    struct replica_fetcher *fetcher = follow->fetcher;
-    const bool more = status == STATUS_OK && fetch_state_has_unsynced_tail(follow);
-    const size_t size = more ? follow->awaited : follow->unpersisted;
 
-    fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
-    follow->unpersisted -= size;
-    if (fetcher != NULL) {
-        const uint64_t took_ns = env_now_ns(follow->fetchers->options.env) - follow->awaited_ns;
-
-        fetcher->sync_ns = (fetcher->sync_ns * (SYNC_AVERAGE_WEIGHT - 1) + took_ns) / SYNC_AVERAGE_WEIGHT;
-        if (follow->state == FETCH_STATE_REQUESTED && fetcher->pipelined) {
-            fetcher_add_report(follow);
-        }
+    if (follow->state == FETCH_STATE_REQUESTED && follow->fetcher != NULL && follow->fetcher->pipelined) {
+        fetcher_add_report(follow);
     }
-    if (more) {
-        fetch_state_await_durable(follow);
+    if (status != STATUS_OK || !fetch_state_has_unsynced_tail(follow)) {
+        fetch_state_release(follow, follow->unpersisted);
+        return;
     }
-}
-
-/* One wait is enough: when it ends, the next sync covers all that was appended meanwhile. */
-static void fetch_state_await_durable(struct fetch_state *follow)
-{
-    if (list_empty(&follow->durable.link)) {
-        follow->awaited = follow->unpersisted;
-        follow->awaited_ns = env_now_ns(follow->fetchers->options.env);
-        partition_await(follow->partition, partition_log_end_offset(follow->partition->log), &follow->durable);
+    if (partition_kept_end(follow->partition) >= follow->awaited_end) {
+        fetch_state_release(follow, follow->awaited);
     }
+    fetch_state_await_durable(follow);
 }
 
 static void fetch_state_persisted(struct append_wait *wait, enum status status)

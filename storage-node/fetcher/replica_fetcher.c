@@ -20,8 +20,8 @@
 /* The first Fetch version that carries the follower's broker epoch (KIP-903). */
 #define FETCHER_VERSION_MIN 15
 #define FETCHER_VERSION_MAX 18
-/* Fetches in flight per connection: one waits at the leader while the others carry records or new fetch offsets. */
-#define FETCHER_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 2, 3)
+/* Fetches in flight per connection: up to two wait at the leader while the others carry records or new offsets. */
+#define FETCHER_FETCHES_MAX THRESHOLD("fetcher.in_flight", 4, 3, 3)
 /* The most partitions that one fetch lists, and the most that are processed from a response in one loop iteration. */
 #define FETCHER_PARTITIONS_AT_ONCE THRESHOLD("fetcher.partitions", 1024, 1, 4)
 #define FETCHER_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)

@@ -32,7 +32,7 @@ struct fetch_state {
     struct partition_reader reader;
     struct list report_link;  /* in fetcher->reports, or in no list */
     struct append_wait wait;  /* ends FETCH_STATE_PERSISTING */
-    struct append_wait durable; /* waits until the first `awaited` of the `unpersisted` bytes are durable */
+    struct append_wait durable; /* waits for the durable end to advance */
     struct load_watch load;
     struct env_timer timer;   /* ends a pause, or retries a truncation */
     struct replica_cut cut;
@@ -42,8 +42,9 @@ struct fetch_state {
     int64_t sent_start;       /* the log start offset in the last fetch request that listed the partition */
     int64_t sent_offset;      /* the fetch offset in that request */
     size_t unpersisted;       /* fetched bytes that are not durable yet */
-    size_t awaited;
-    uint64_t awaited_ns;      /* when that wait began */
+    size_t awaited;           /* the oldest of them, ... */
+    int64_t awaited_end;      /* ... which end at this offset ... */
+    uint64_t awaited_ns;      /* ... and have been waited for since this time */
     uint16_t unpersisted_in;  /* the log directory that `unpersisted` is charged to */
     int32_t leader_epoch;     /* of the leader that is being followed */
     int32_t fetch_epoch;      /* the leader epoch in the last fetch request that listed the partition */

@@ -17,6 +17,9 @@
 
 /* A log that gathers more than this for each sync hides the cost of its own, and is not worth being written twice. */
 #define WAL_BYTES_PER_SYNC_MAX THRESHOLD("wal.bytes_per_sync", 64U << 10, 100, 3000)
+/* A segment's writeback starts when it has this much dirty data, or data of this age. */
+#define WRITEBACK_BYTES THRESHOLD("wal.writeback_bytes", 256U << 10, 1, 3000)
+#define WRITEBACK_AGE_NS (2 * NS_PER_SECOND)
 
 static void log_wal_logged(struct wal_client *client, int64_t end, enum status status)
 {
@@ -80,6 +83,19 @@ static bool log_may_share(struct partition_log *log, uint32_t size)
     return !log_is_dirty(log, DIRTY_NAMES | DIRTY_IDENTITY) && log->wal.direct_end <= log_sync_target(log);
 }
 
+static void log_note_dirty(struct partition_log *log, const struct wal_entry *entry)
+{
+    const uint64_t now_ns = env_now_ns(log->env);
+    struct log_wal *wal = &log->wal;
+
+    wal->dirty_ns = wal->dirty_bytes == 0 ? now_ns : wal->dirty_ns;
+    wal->dirty_bytes += entry->size;
+    if ((wal->dirty_bytes >= WRITEBACK_BYTES || now_ns - wal->dirty_ns >= WRITEBACK_AGE_NS) &&
+        shared_wal_write_back(wal->shared, log_active(log)->pinned, (uint64_t)entry->position + entry->size)) {
+        wal->dirty_bytes = 0;
+    }
+}
+
 void log_wal_note_write(struct partition_log *log, const struct bytes *parts, size_t count, int64_t end)
 {
     struct wal_entry entry = {.position = log_active(log)->size};
@@ -91,6 +107,7 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     log->wal.bytes = entry.size < UINT32_MAX - log->wal.bytes ? log->wal.bytes + entry.size : UINT32_MAX;
     if (!log_may_share(log, entry.size)) {
         log->wal.direct_end = end;
+        log->wal.dirty_bytes = 0;
         return;
     }
     slash = strrchr(log->files.directory, '/');
@@ -98,6 +115,7 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     entry.permit = log->wal.permit;
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
     shared_wal_add(log->wal.shared, &log->wal.client, end, &entry, parts, count);
+    log_note_dirty(log, &entry);
 }
 
 void log_wal_note_sync(struct partition_log *log)

@@ -146,8 +146,9 @@ bool partition_log_dirty(const struct partition_log *log);
 /* What partition_log_flush would take now, roughly in microseconds. */
 uint32_t partition_log_flush_cost(const struct partition_log *log);
 
-/* Asks for durability up to `offset` (exclusive). One fdatasync is in flight per log; whatever was written meanwhile
- * shares the next one. `done` runs on the loop, at the end of a turn: STATUS_IO if the log went offline,
+/* Asks for durability of all that is written, and waits for it up to `offset` (exclusive). One sync is in flight per
+ * log; whatever was written meanwhile shares the next one.
+ * `done` runs on the loop, at the end of a turn: STATUS_IO if the log went offline,
  * STATUS_OUT_OF_RANGE if the offset was cut away by partition_log_truncate. */
 struct log_sync {
     struct list link;

@@ -9,7 +9,7 @@ endforeach()
 millrace_library(sim_cluster SOURCES agent.c auditor.c batch.c client.c cluster.c consumer.c copies.c keyed.c ledger.c member.c mover.c operator.c producer.c roster.c scenario.c scenario_commands.c script_client.c stage.c
     situations.c thresholds.c
     tally.c transactor.c transfers.c wakeups.c watch.c workload.c workload_chatter.c workload_cluster.c workload_majority.c workload_orders.c workload_retention.c LINK sim controller node config rpc batch wire env base)
-target_sources(sim_cluster PRIVATE bulk_producer.c cursor.c log_view.c orphans.c peek.c stored_log.c tailer.c)
+target_sources(sim_cluster PRIVATE bulk_producer.c cursor.c log_view.c orphans.c peek.c stored_log.c stored_wal.c tailer.c)
 target_sources(sim_cluster PRIVATE caller.c claims.c offset_batch.c subscriber.c subscriber_classic.c subscriber_consumer.c
     subscriber_streams.c scrape.c)
 file(GLOB parts CONFIGURE_DEPENDS part_*.c)

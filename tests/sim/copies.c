@@ -10,6 +10,7 @@
 #include "tests/sim/names.h"
 #include "tests/sim/process.h"
 #include "tests/sim/stored_log.h"
+#include "tests/sim/stored_wal.h"
 #include "tests/sim/transfers.h"
 
 #include <inttypes.h>
@@ -189,6 +190,25 @@ static enum presence log_copy(const struct search *search, const struct sim_inod
     return COPY_FOUND;
 }
 
+/* Looks in the write-ahead logs of the log directory `data`, whose segments have given `presence`. */
+static enum presence wal_copy(const struct search *search, const struct sim_inode *data, enum presence presence,
+                              struct copy *found)
+{
+    struct batch_header header;
+
+    if (!stored_wal_find(data, search->directory, search->offset, &header)) {
+        return presence;
+    }
+    if (header.base_offset > search->offset) {
+        return search->compacts ? COPY_REMOVED : presence;
+    }
+    *found = (struct copy){.base_offset = header.base_offset,
+                           .last_offset = batch_last_offset(&header),
+                           .epoch = header.partition_leader_epoch,
+                           .crc = search->compacts ? 0 : header.crc};
+    return COPY_FOUND;
+}
+
 /* Looks in every log directory: while a replica moves, two may have it. */
 static enum presence disk_copy(const struct sim_disk *disk, const struct search *search, struct place *place,
                                struct copy *found)
@@ -198,8 +218,9 @@ static enum presence disk_copy(const struct sim_disk *disk, const struct search 
     LIST_EACH(link, search_names(search, disk_root(disk))) {
         const struct sim_inode *data = LIST_ENTRY(link, struct sim_name, link)->inode;
         const struct sim_inode *log = names_find(search_names(search, data), search->directory);
-        const enum presence presence = log != NULL ? log_copy(search, log, place, found) : COPY_MISSING;
+        enum presence presence = log != NULL ? log_copy(search, log, place, found) : COPY_MISSING;
 
+        presence = presence == COPY_FOUND ? presence : wal_copy(search, data, presence, found);
         if (presence == COPY_FOUND) {
             return presence;
         }

@@ -7,6 +7,7 @@
 #include "common/base/map.h"
 #include "tests/sim/names.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* A write or, if `cut`, a truncation to `offset`. */
@@ -107,6 +108,7 @@ void inode_unref(struct sim_inode *inode)
     inode_forget_writes(inode);
     content_deinit(&inode->cached);
     content_deinit(&inode->durable);
+    free(inode->index);
     sim_free(inode);
 }
 
@@ -264,6 +266,7 @@ void inode_power_cut(struct sim_inode *inode, struct prng *prng)
     content_copy(&inode->cached, &inode->durable);
     inode_end_loans(inode);
     inode->locker = NULL;
+    inode->error_unreported = false;
 }
 
 uint64_t inode_footprint(const struct sim_inode *inode)

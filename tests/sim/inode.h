@@ -38,6 +38,8 @@ struct sim_inode {
     struct list cached_names;  /* of struct sim_name */
     struct list durable_names; /* of struct sim_name */
     struct sim_handle *locker;
+    bool error_unreported; /* a sync of the whole file system has dropped writes: the file's next sync fails too */
+    void *index;           /* a checker's notes on the durable contents, from malloc; freed with the inode */
 };
 
 struct sim_inode *inode_create(struct list *inodes, enum disk_kind kind);

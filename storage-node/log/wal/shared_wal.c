@@ -10,6 +10,7 @@
 
 /* The kernel has written most pages back by then, so the checkpoint finds little to do. */
 #define CHECKPOINT_INTERVAL_NS (THRESHOLD("wal.checkpoint_ms", UINT64_C(30000), 20, 3000) * NS_PER_MS)
+#define FILE_BYTES(wal) THRESHOLD("wal.file_bytes", (wal)->options.file_bytes, 8192, 200000)
 #define FRAME_SIZE_MAX THRESHOLD("wal.frame_bytes", (size_t)WAL_FRAME_SIZE_MAX, 600, 20000)
 #define FRAME_CAPACITY_MIN ((size_t)4 * WAL_BLOCK)
 /* A file name has at most 255 bytes. */
@@ -52,6 +53,13 @@ struct checkpoint {
     enum status status;
 };
 
+struct writeback {
+    struct env_job job;
+    struct file *segment; /* NULL: none is in flight */
+    uint64_t size;
+    bool allowed;
+};
+
 struct shared_wal {
     struct shared_wal_options options;
     char *directory;
@@ -63,6 +71,7 @@ struct shared_wal {
     struct list waiting; /* of struct wal_wait, for `next` */
     struct flush flush;
     struct checkpoint checkpoint;
+    struct writeback writeback;
     struct env_hook hook;
     struct env_timer timer;
     enum status failure;
@@ -277,7 +286,7 @@ static void flush_done(struct env_job *job)
     const enum status status = wal->flush.status;
     struct list *link;
 
-    wal->overdue = wal->flush.file->end >= 2 * wal->options.file_bytes;
+    wal->overdue = wal->flush.file->end >= 2 * FILE_BYTES(wal);
     wal->flush.file = NULL;
     wal->flush.frame.size = 0;
     if (status == STATUS_OK) {
@@ -306,6 +315,7 @@ static void flush_start(struct shared_wal *wal)
     struct flush *flush = &wal->flush;
     const struct frame empty = flush->frame;
 
+    wal->writeback.allowed = true;
     flush->frame = wal->next;
     wal->next = empty;
     flush->file = &wal->files[wal->current];
@@ -361,7 +371,7 @@ static void wal_run(void *context)
         return;
     }
     if (wal->checkpoint.file == NULL && wal->failure == STATUS_OK && !wal->stopping &&
-        (wal->checkpoint_due || wal->files[wal->current].end >= wal->options.file_bytes)) {
+        (wal->checkpoint_due || wal->files[wal->current].end >= FILE_BYTES(wal))) {
         checkpoint_start(wal);
     }
     if (wal->next.size > 0) {
@@ -483,6 +493,33 @@ void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t e
     env_at_turn_end(wal->options.env, &wal->hook);
 }
 
+static void writeback_work(struct env_job *job)
+{
+    const struct writeback *writeback = CONTAINER_OF(job, struct writeback, job);
+
+    /* The last block is still being filled. */
+    file_start_writeback(writeback->segment, writeback->size / WAL_BLOCK * WAL_BLOCK);
+}
+
+static void writeback_done(struct env_job *job)
+{
+    struct writeback *writeback = CONTAINER_OF(job, struct writeback, job);
+
+    file_unref(writeback->segment);
+    writeback->segment = NULL;
+}
+
+bool shared_wal_write_back(struct shared_wal *wal, struct file *segment, uint64_t size)
+{
+    if (!wal->writeback.allowed || wal->writeback.segment != NULL) {
+        return false;
+    }
+    wal->writeback = (struct writeback){
+        .job = {.work = writeback_work, .done = writeback_done}, .segment = file_ref(segment), .size = size};
+    env_submit_to(wal->options.env, ENV_LANE_WRITE, wal->options.drive, &wal->writeback.job);
+    return true;
+}
+
 void shared_wal_stop(struct shared_wal *wal)
 {
     wal->stopping = true;
@@ -491,7 +528,8 @@ void shared_wal_stop(struct shared_wal *wal)
 
 bool shared_wal_idle(const struct shared_wal *wal)
 {
-    return wal->flush.file == NULL && wal->checkpoint.file == NULL && wal->next.size == 0;
+    return wal->flush.file == NULL && wal->checkpoint.file == NULL && wal->writeback.segment == NULL &&
+           wal->next.size == 0;
 }
 
 enum status shared_wal_shutdown(struct shared_wal *wal)

@@ -71,6 +71,9 @@ bool shared_wal_accepts(const struct shared_wal *wal, size_t size);
 /* Copies an entry that is accepted, with its data in `parts`, which are in the segment already. */
 void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t end, const struct wal_entry *entry,
                     const struct bytes *parts, size_t count);
+/* Has a worker start the writeback of a segment's first `size` bytes, which the next checkpoint would otherwise do for
+ * all segments at once, while the log's syncs wait. False: try again later, because it allows one for each frame. */
+bool shared_wal_write_back(struct shared_wal *wal, struct file *segment, uint64_t size);
 
 /* For a clean shutdown, in this order: no further checkpoint starts; wait until it is idle; ... */
 void shared_wal_stop(struct shared_wal *wal);
