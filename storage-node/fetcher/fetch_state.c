@@ -176,7 +176,9 @@ static void fetch_state_await_durable(struct fetch_state *follow)
 static void fetch_state_release(struct fetch_state *follow, size_t size)
 {
     struct replica_fetcher *fetcher = follow->fetcher;
-    const uint64_t took_ns = env_now_ns(follow->fetchers->options.env) - follow->awaited_ns;
+    const uint64_t waited_ns = env_now_ns(follow->fetchers->options.env) - follow->awaited_ns;
+    /* Capped, so that one stall does not make the disk count as slow. */
+    const uint64_t took_ns = waited_ns < 2 * PIPELINE_SYNC_MIN_NS ? waited_ns : 2 * PIPELINE_SYNC_MIN_NS;
 
     fetchers_add_unpersisted(follow->fetchers, follow->unpersisted_in, -(int64_t)size);
     follow->unpersisted -= size;
