@@ -166,13 +166,8 @@ static void fetch_resolve(const struct fetch *fetch, const struct image *image, 
         shard_resolve_for(fetch->request, ACL_READ, image, fetch->request->version >= 13 ? STRING_NULL : item->topic,
                           item->topic_id, item->position.partition, &topic, &row);
     item->position.topic_id = topic != NULL ? topic_image_id(topic) : UUID_ZERO;
-    if (nearest && item->result.error == ERROR_NONE) {
-        item->nearest = replica_selector_select(fetch->home, image, &row, rack);
-    } else if (nearest && item->result.error == ERROR_NOT_LEADER_OR_FOLLOWER &&
-               replica_selector_is_local(fetch->home, &row)) {
-        item->follows = true;
-        item->result.error = ERROR_NONE;
-    }
+    item->result.error =
+        replica_selector_select(fetch->home, image, &row, rack, item->result.error, &item->nearest, &item->follows);
     if (session != NULL) {
         session->resolved_at = image_offset(image);
         session->resolved_error = item->result.error;

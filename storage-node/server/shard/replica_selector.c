@@ -1,6 +1,7 @@
 /* See replica_selector.h. */
 #include "storage-node/server/shard/replica_selector.h"
 
+#include "common/wire/error.h"
 #include "storage-node/server/shard/service.h"
 #include "storage-node/server/shard/shard.h"
 
@@ -16,8 +17,8 @@ static bool broker_is_in(const struct image *image, int32_t id, struct string ra
     return broker != NULL && !broker->fenced && !broker->in_controlled_shutdown && string_equal(broker->rack, rack);
 }
 
-int32_t replica_selector_select(const struct shard *home, const struct image *image, const struct partition_image *row,
-                                struct string rack)
+static int32_t preferred_replica(const struct shard *home, const struct image *image, const struct partition_image *row,
+                                 struct string rack)
 {
     if (broker_is_in(image, home->node_id, rack)) {
         return -1;
@@ -28,6 +29,16 @@ int32_t replica_selector_select(const struct shard *home, const struct image *im
         }
     }
     return -1;
+}
+
+int16_t replica_selector_select(const struct shard *home, const struct image *image, const struct partition_image *row,
+                                struct string rack, int16_t error, int32_t *preferred, bool *follows)
+{
+    const bool applies = replica_selector_applies(home, rack);
+
+    *preferred = applies && error == ERROR_NONE ? preferred_replica(home, image, row, rack) : -1;
+    *follows = applies && error == ERROR_NOT_LEADER_OR_FOLLOWER && replica_selector_is_local(home, row);
+    return *follows ? (int16_t)ERROR_NONE : error;
 }
 
 bool replica_selector_is_local(const struct shard *home, const struct partition_image *row)
