@@ -24,9 +24,9 @@ COPIER = 'org.apache.kafka.tools.TransactionalMessageCopier'
 TRANSACTIONS = 'org.apache.kafka.tools.TransactionsCommand'
 
 
-def values(suite, client, topic, isolation):
+def values(suite, client, topic, isolation, partitions=PARTITIONS):
     """(partition, value) of all records, sorted."""
-    lines = command([*clients.transact(client), suite.cluster.bootstrap, 'read', topic, str(PARTITIONS), isolation],
+    lines = command([*clients.transact(client), suite.cluster.bootstrap, 'read', topic, str(partitions), isolation],
                     SECONDS)
     return sorted(tuple(line.split()) for line in lines.splitlines())
 
@@ -41,6 +41,18 @@ def all_or_nothing(suite, writer):
             expected = [(str(partition), word) for partition in range(PARTITIONS) for word in WORDS
                         if isolation == 'read_uncommitted' or not word.startswith('-')]
             expect(f'{isolation} by {reader}', sorted(expected), values(suite, reader, topic, isolation))
+
+
+def all_or_nothing_in_a_large_session(suite):
+    """A node serves a fetch session of 32 or more partitions by subscription. Segments roll at once, so a
+    partition takes many fetches, and all but the first are incremental."""
+    topic = f'transactions-{suite.tag}-session'
+    partitions = 32 * len(suite.cluster.bootstrap.split(','))
+    topics.create(suite.cluster, topic, partitions, configs={'durability': 'memory', 'segment.ms': '1'})
+    command([*clients.transact('java'), suite.cluster.bootstrap, 'write', topic, str(partitions), topic, *WORDS],
+            SECONDS)
+    expected = [(str(partition), word) for partition in range(partitions) for word in WORDS if not word.startswith('-')]
+    expect('records', sorted(expected), values(suite, 'java', topic, 'read_committed', partitions))
 
 
 class Copying:
@@ -200,6 +212,7 @@ def run(suite):
     suite.cluster.start()
     for client in CLIENTS:
         suite.test(f'all or nothing, by {client}', all_or_nothing, suite, client)
+    suite.test('all or nothing in a large fetch session', all_or_nothing_in_a_large_session, suite)
     suite.test("listed and ended by Kafka's tool", found_by_kafkas_tool, suite)
     suite.test('a hanging transaction is aborted', hanging_is_aborted, suite)
     suite.test("copied once by Kafka's copier", copied_by_kafkas_copier, suite)

@@ -1,13 +1,17 @@
 /* See auditor.h. */
 #include "tests/sim/auditor.h"
 
+#include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 #include "common/wire/error.h"
 #include "tests/sim/agent.h"
+#include "tests/sim/situations.h"
 #include "wire/fetch.h"
 
 #include <inttypes.h>
+
+SITUATIONS("aborted records in a subscribed fetch", "marker wakes a subscribed fetch");
 
 #define PACE_MOST_NS (300 * NS_PER_MS)
 #define FETCH_VERSION 12 /* the last that has names */
@@ -15,6 +19,21 @@
 #define WAIT_MS 100
 #define ABORTED_MAX 64
 #define BATCH_BYTES_MOST 4096 /* decompressed */
+/* Partitions that do not exist make a session large enough for a node to serve it by subscription. */
+#define PADDING 32
+#define LINGER_MOST 8
+
+/* The fetch session of one partition. Its full fetch names only the padding, so all records come by subscription. */
+struct session {
+    int32_t id; /* 0: none */
+    int32_t epoch;
+    int64_t offset; /* that the node has; -1: it does not have the partition */
+    /* The last that a response has named, in a session or not; -1: unknown. */
+    int64_t high_watermark;
+    int64_t stable_offset;
+};
+
+static const struct session NO_SESSION = {.offset = -1, .high_watermark = -1, .stable_offset = -1};
 
 struct auditor_run {
     struct auditor *auditor;
@@ -25,6 +44,9 @@ struct auditor_run {
     bool last; /* this is the reading of all */
     int32_t partition;
     int64_t offset;
+    bool uses_sessions;
+    unsigned lingers; /* further fetches that wait at the partition's last stable offset */
+    struct session sessions[TRANSFERS_PARTITIONS];
     struct buffer scratch;
     /* Of the present answer. */
     const struct fetch_response_responses_partitions *answer;
@@ -126,11 +148,20 @@ static void auditor_take(struct auditor_run *run)
     }
 }
 
+static void auditor_drop_sessions(struct auditor_run *run)
+{
+    for (int i = 0; i < TRANSFERS_PARTITIONS; i++) {
+        run->sessions[i] = NO_SESSION;
+    }
+}
+
 /* The partition is read as far as it goes. */
 static void auditor_next(struct auditor_run *run)
 {
     run->offset = 0;
+    run->lingers = run->uses_sessions && !run->auditor->verifying ? env_random(run->agent.env) % LINGER_MOST : 0;
     if (run->auditor->verifying && !run->last) {
+        auditor_drop_sessions(run); /* they may have prepared responses before the last transactions ended */
         run->last = true;
         run->partition = 0;
         return;
@@ -142,23 +173,69 @@ static void auditor_next(struct auditor_run *run)
     }
 }
 
+/* The response's entry for the partition that is being read, or NULL. */
+static const struct fetch_response_responses_partitions *auditor_find(const struct auditor_run *run,
+                                                                      const struct fetch_response *response)
+{
+    for (int32_t i = 0; i < response->responses_count; i++) {
+        for (int32_t j = 0; j < response->responses[i].partitions_count; j++) {
+            if (response->responses[i].partitions[j].partition_index == run->partition) {
+                return &response->responses[i].partitions[j];
+            }
+        }
+    }
+    return NULL;
+}
+
+static void auditor_take_response(struct auditor_run *run, struct session *session)
+{
+    const struct fetch_response_responses_partitions *answer = run->answer;
+
+    if (answer != NULL) {
+        if (session->id != 0 && answer->aborted_transactions_count > 0) {
+            sim_reached(run->agent.world, "aborted records in a subscribed fetch");
+        }
+        if (session->id != 0 && answer->records.size > 0 && run->offset == session->stable_offset &&
+            session->stable_offset < session->high_watermark) {
+            sim_reached(run->agent.world, "marker wakes a subscribed fetch");
+        }
+        auditor_take(run);
+        session->high_watermark = answer->high_watermark;
+        session->stable_offset = answer->last_stable_offset;
+    }
+    /* To the end of what is decided; the last time nothing may be open any more. */
+    if (session->high_watermark < 0 || run->offset < session->stable_offset ||
+        (run->last && session->stable_offset < session->high_watermark)) {
+        return;
+    }
+    if (run->lingers > 0) {
+        run->lingers--;
+    } else {
+        auditor_next(run);
+    }
+}
+
 static void fetch_done(struct rpc_call *call)
 {
     struct auditor_run *run = call->context;
+    struct session *session = &run->sessions[run->partition];
     const struct fetch_response *response = call->response;
-    const bool shaped = call->status == STATUS_OK && response->responses_count == 1;
+    const bool served = call->status == STATUS_OK && response->error_code == ERROR_NONE;
 
     run->pending = false;
-    run->answer = shaped ? &response->responses[0].partitions[0] : NULL;
-    if (shaped && run->answer->error_code == ERROR_NONE && run->answer->high_watermark >= 0) {
-        auditor_take(run);
-        /* To the end of what is decided; the last time nothing may be open any more. */
-        if (run->offset >= run->answer->last_stable_offset &&
-            (!run->last || run->answer->last_stable_offset == run->answer->high_watermark)) {
-            auditor_next(run);
+    run->answer = served ? auditor_find(run, response) : NULL;
+    if (served &&
+        (run->answer == NULL || (run->answer->error_code == ERROR_NONE && run->answer->high_watermark >= 0))) {
+        session->id = response->session_id;
+        session->epoch++;
+        if (session->id == 0 && run->uses_sessions) {
+            run->uses_sessions = false; /* the node has no room for one */
+            auditor_drop_sessions(run);
         }
+        auditor_take_response(run, session);
     } else {
-        ledger_error(run->auditor->options.ledger, shaped ? run->answer->error_code : ERROR_NONE);
+        ledger_error(run->auditor->options.ledger, run->answer != NULL ? run->answer->error_code : ERROR_NONE);
+        *session = NO_SESSION;
         agent_refresh(&run->agent);
     }
     run->answer = NULL;
@@ -167,28 +244,35 @@ static void fetch_done(struct rpc_call *call)
 
 static void auditor_fetch(struct auditor_run *run, struct rpc_client *rpc)
 {
-    struct fetch_request_topics_partitions partition;
+    struct session *session = &run->sessions[run->partition];
+    const bool opens = run->uses_sessions && session->id == 0;
+    struct fetch_request_topics_partitions partitions[PADDING];
     struct fetch_request_topics topic;
     struct fetch_request request;
 
     fetch_request_init(&request);
     fetch_request_topics_init(&topic);
-    fetch_request_topics_partitions_init(&partition);
-    partition.partition = run->partition;
-    partition.fetch_offset = run->offset;
-    partition.partition_max_bytes = FETCH_BYTES;
     topic.topic = STRING(TRANSFERS_TOPIC);
-    topic.partitions = &partition;
-    topic.partitions_count = 1;
+    topic.partitions = partitions;
+    topic.partitions_count = opens ? PADDING : 1;
+    for (int32_t i = 0; i < topic.partitions_count; i++) {
+        fetch_request_topics_partitions_init(&partitions[i]);
+        partitions[i].partition = opens ? TRANSFERS_PARTITIONS + i : run->partition;
+        partitions[i].fetch_offset = run->offset;
+        partitions[i].partition_max_bytes = FETCH_BYTES;
+    }
     request.max_wait_ms = WAIT_MS;
-    request.min_bytes = 1;
+    request.min_bytes = run->uses_sessions && env_random(run->agent.env) % 3 == 0 ? FETCH_BYTES / 4 : 1;
     request.max_bytes = FETCH_BYTES;
     request.isolation_level = 1;
-    request.session_epoch = -1;
+    request.session_id = session->id;
+    request.session_epoch = run->uses_sessions ? session->epoch : -1;
     request.topics = &topic;
-    request.topics_count = 1;
+    request.topics_count = session->id != 0 && session->offset == run->offset ? 0 : 1;
+    session->offset = opens ? -1 : run->offset;
     rpc_call_init(&run->call, fetch_done, run);
     run->pending = agent_call(rpc, &run->call, API_FETCH, FETCH_VERSION, &request);
+    ASSERT(run->pending);
 }
 
 static void auditor_step(void *context)
@@ -223,7 +307,9 @@ static enum status auditor_start(struct sim_process *process, void *context)
     run->auditor = context;
     options = &run->auditor->options;
     buffer_init(&run->scratch);
+    auditor_drop_sessions(run);
     agent_init(&run->agent, process, options->ledger, options->hosts, options->port, auditor_step, run);
+    run->uses_sessions = env_random(run->agent.env) % 3 > 0;
     env_timer_init(&run->timer, auditor_due, run);
     env_timer_start(run->agent.env, &run->timer, 0);
     return STATUS_OK;

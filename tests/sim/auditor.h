@@ -1,6 +1,6 @@
 /* A reader of committed data (read_committed): reads the topic of transfers again and again, as Kafka's clients do,
  * who leave out what the server says was aborted. When it is asked to, it reads everything once more, to where all
- * is decided. */
+ * is decided. In most runs it uses fetch sessions that nodes serve by subscription, and waits for markers there. */
 #ifndef SIM_AUDITOR_H
 #define SIM_AUDITOR_H
 

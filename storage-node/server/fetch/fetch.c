@@ -267,7 +267,7 @@ static void fetch_update(struct rpc_request *request)
     switch (fetch_session_update(fetch->home->sessions, fetch->session, request->body, &fetch->place)) {
     case SESSION_UPDATED:
         if (!fetch->full && subscribed_fetch_applies(request, fetch->session)) {
-            subscribed_fetch_serve(request, fetch->session);
+            subscribed_fetch_serve(request, fetch->session, fetch->min_bytes, fetch->bytes_max);
             break;
         }
         fetch_session_set_reader(fetch->session, NULL);

@@ -90,7 +90,6 @@ void fetch_session_set_reader(struct fetch_session *session, struct session_read
         struct session_partition *partition = LIST_ENTRY(link, struct session_partition, link);
 
         if (news != NULL) {
-            partition->answer = 0; /* the new reader numbers its responses from 1 again */
             fetch_session_name(session, partition);
         } else {
             list_remove(&partition->named_link);

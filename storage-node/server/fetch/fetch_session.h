@@ -35,7 +35,7 @@ struct session_partition {
     int64_t sent_log_start_offset;
     bool sent_error;
     uint64_t error_due_ns; /* a fetch that is served from news repeats the error if it arrives at this time or later */
-    uint32_t answer; /* the number of the reader's last response that had the partition; 0: none */
+    struct response_entry *entry; /* subscribed_fetch.c: its part of the waiting fetch's response; NULL: none */
 };
 
 /* What a session knows of partitions that have news (fetch/subscribed_fetch.c), so that a fetch need not look at

@@ -80,6 +80,7 @@ static void reader_send(struct fetch_subscriber *reader, uint32_t loop)
         .home = reader->home->env,
         .follower_id = reader->follower_id,
         .broker_epoch = reader->broker_epoch,
+        .committed = reader->committed,
         .reported = reader_result_arrived,
         .ended = reader_subscription_ended,
         .context = reader,
@@ -134,8 +135,7 @@ void fetch_subscriber_release(struct rpc_request *request)
     }
 }
 
-struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, struct rpc_request *request,
-                                           int64_t *bytes_left)
+struct fetch_result *fetch_subscriber_pop(struct fetch_subscriber *reader, int64_t bytes_max)
 {
     struct fetch_result *report;
 
@@ -143,18 +143,29 @@ struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, stru
         return NULL;
     }
     report = LIST_ENTRY(reader->reports.next, struct fetch_result, link);
-    if (request->release_context != NULL && report->bytes > *bytes_left) {
+    if (report->bytes > bytes_max) {
         return NULL;
     }
     list_remove(&report->link);
-    *bytes_left -= report->bytes;
-    report->next = request->release_context;
-    request->release_context = report;
-    request->release = fetch_subscriber_release;
     for (uint32_t i = 0; i < reader->home->count; i++) {
         if (reader->subscriptions[i].subscription == report->subscription) {
             reader->subscriptions[i].requested = false;
         }
+    }
+    return report;
+}
+
+struct fetch_result *fetch_subscriber_take(struct fetch_subscriber *reader, struct rpc_request *request,
+                                           int64_t *bytes_left)
+{
+    struct fetch_result *report =
+        fetch_subscriber_pop(reader, request->release_context != NULL ? *bytes_left : INT64_MAX);
+
+    if (report != NULL) {
+        *bytes_left -= report->bytes;
+        report->next = request->release_context;
+        request->release_context = report;
+        request->release = fetch_subscriber_release;
     }
     return report;
 }

@@ -8,6 +8,7 @@
 #include "common/env/disk.h"
 #include "common/metadata/topic_partition.h"
 #include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch.h"
 #include "storage-node/server/fetch/prefetch.h"
 #include "storage-node/server/shard/service.h"
 
@@ -32,6 +33,7 @@ struct followed {
     int64_t sent_start; /* the log start offset that was last reported */
     int64_t lent;       /* first offset of the slice last sent to a follower; -1: none outstanding */
     int32_t lent_epoch; /* the leader epoch in which that slice was sent */
+    uint32_t warmings;  /* prefetches for this position */
     bool pending;       /* the reader waits for a result for this position */
     bool applied;       /* the position has been passed to the partition */
     bool stuck;         /* a follower was sent records but fetches the same offset again */
@@ -127,12 +129,14 @@ static void followed_find_partition(struct followed *followed)
 static struct partition_read followed_arguments(const struct followed *followed)
 {
     const bool follower = subscription_is_follower(followed->subscription);
+    const enum read_isolation consumer = followed->subscription->options.committed ? READ_COMMITTED : READ_UNCOMMITTED;
 
     return (struct partition_read){.shard = followed->subscription->options.shard,
                                    .partition = followed->partition,
                                    .position = &followed->position,
-                                   .isolation = follower ? READ_REPLICA : READ_UNCOMMITTED,
-                                   .preferred_replica = -1,
+                                   .isolation = follower ? READ_REPLICA : consumer,
+                                   .preferred_replica = follower ? -1 : followed->position.preferred_replica,
+                                   .allow_follower = followed->position.allow_follower,
                                    .epoch_first = true};
 }
 
@@ -169,7 +173,10 @@ static bool update_follower_state(struct followed *followed)
                                              .log_start = followed->position.log_start,
                                              .source = subscription};
 
-        followed->hot = followed->position.offset + 1 >= partition_log_end_offset(followed->partition->log);
+        /* A read_committed consumer also needs the transaction index, and may wait long for records to be stable. */
+        followed->hot = !subscription->options.committed &&
+                        followed->position.offset + 1 >= partition_log_end_offset(followed->partition->log);
+        followed->warmings = 0;
         if (subscription_is_follower(subscription) && followed_latest(followed->partition, state.id) != followed) {
             return true;
         }
@@ -331,7 +338,9 @@ static void followed_prefetched(void *context)
         memory_free(followed);
     } else {
         followed->prefetching = false;
-        followed->hot = true; /* if the pages are evicted again before the read, the loop blocks */
+        /* A consumer's read may need several ranges, one after the other. Once hot, a missing page blocks the loop. */
+        followed->warmings++;
+        followed->hot = subscription_is_follower(subscription) || followed->warmings >= FETCH_WARMINGS_MAX;
         followed_mark_ready(followed);
     }
     subscription->prefetches--;
@@ -421,6 +430,7 @@ static bool followed_read(struct followed *followed, const struct partition_read
         }
         followed->prefetching = true;
         followed->subscription->prefetches++;
+        memory_free(result->aborted);
         prefetch_slice(subscription_env(followed->subscription), &result->slice, followed_prefetched, followed);
         return false;
     }
@@ -431,6 +441,14 @@ static bool followed_read(struct followed *followed, const struct partition_read
     return true;
 }
 
+/* Whether a consumer lacks the partition's high watermark or log start offset. */
+static bool consumer_lacks_offsets(const struct partition_read *read, struct read_result *result)
+{
+    partition_read_offsets(read, result);
+    return result->high_watermark > read->position->known_watermark ||
+           result->log_start_offset > read->position->log_start;
+}
+
 /* Fills the result with at most `bytes_left` of records. Returns whether the partition has something to report now. */
 static bool followed_poll(struct followed *followed, int64_t bytes_left, struct read_result *result)
 {
@@ -439,6 +457,7 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     struct partition_read read = followed_arguments(followed);
     const enum read_status status = partition_read_check(&read, result);
     bool throttled;
+    bool moved;
 
     if (status != READ_OK) {
         return status == READ_REJECTED;
@@ -448,7 +467,8 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     }
     throttled = followed_is_throttled(followed);
     read.bytes_max = bytes_max > 0 ? (size_t)bytes_max : 0;
-    read.offsets_only = partition_read_end(&read) <= position->offset;
+    moved = read.isolation != READ_REPLICA && consumer_lacks_offsets(&read, result);
+    read.offsets_only = partition_read_end(&read) <= position->offset || (position->has_records && !moved);
     read.may_block = followed->hot;
     if ((!read.offsets_only && throttled && followed_wait_for_throttle(followed)) ||
         !followed_read(followed, &read, result)) {
@@ -457,8 +477,7 @@ static bool followed_poll(struct followed *followed, int64_t bytes_left, struct 
     if (throttled) {
         throttle_take(&read.shard->service->send_throttle, result->slice.size, env_now_ns(read.shard->env));
     }
-    return result->error != ERROR_NONE || result->slice.size > 0 ||
-           (position->wants_watermark && result->high_watermark >= 0);
+    return result->error != ERROR_NONE || result->slice.size > 0 || moved;
 }
 
 static void subscription_reported(struct env_message *message)

@@ -9,7 +9,10 @@
  * A follower receives records up to the end of the written log, and each of its positions acknowledges what it has made
  * durable. A change of the high watermark alone is reported after a short delay. That report leaves the position
  * pending, unless the leader's log start offset is above the follower's. A position that is ahead of this node's
- * metadata (a newer leader epoch, or a replica not yet known here) waits for that metadata. */
+ * metadata (a newer leader epoch, or a replica not yet known here) waits for that metadata.
+ *
+ * A consumer receives records up to the high watermark or the last stable offset. The latter needs no notification of
+ * its own: it moves only when the high watermark passes a marker, or together with the log start offset. */
 #ifndef SERVER_FETCH_SUBSCRIPTION_H
 #define SERVER_FETCH_SUBSCRIPTION_H
 
@@ -55,6 +58,7 @@ struct fetch_subscription_options {
     struct env *home;
     int32_t follower_id;                                          /* -1: a consumer */
     int64_t broker_epoch;                                         /* of the follower */
+    bool committed;                                               /* the consumer is read_committed */
     void (*reported)(void *context, struct fetch_result *report); /* the home loop then owns the result */
     void (*ended)(void *context);                                 /* the last callback, on the home loop */
     void *context;

@@ -21,7 +21,8 @@ struct fetch_position fetch_position_of(struct uuid topic_id, const struct fetch
                                    .offset = wanted->fetch_offset,
                                    .durable_end = behind ? wanted->durable_offset : wanted->fetch_offset,
                                    .log_start = wanted->log_start_offset,
-                                   .durable_only = wanted->durable_only};
+                                   .durable_only = wanted->durable_only,
+                                   .preferred_replica = -1};
 }
 
 struct read_result read_result_of(int16_t error)
@@ -108,10 +109,15 @@ enum read_status partition_read_check(const struct partition_read *read, struct 
     if (status != READ_OK) {
         return status;
     }
+    if (read_redirects(read)) {
+        result->preferred_replica = read->preferred_replica;
+        return READ_REJECTED;
+    }
     if (read_diverges(read, result)) {
         return READ_REJECTED;
     }
-    if (!read_in_range(read)) {
+    /* A follower does not know where the leader's log ends. */
+    if (!read_in_range(read) && !(read->allow_follower && read->position->offset > partition_read_end(read))) {
         result->error = ERROR_OFFSET_OUT_OF_RANGE;
         result->log_start_offset = partition_log_start_offset(read->partition->log); /* a follower restarts there */
         return READ_REJECTED;

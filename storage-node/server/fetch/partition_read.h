@@ -24,7 +24,12 @@ struct fetch_position {
     int64_t log_start;    /* the follower's log start offset */
     bool forget;          /* remove the partition from the subscription */
     bool durable_only;    /* only `durable_end` is new, and no result is requested */
-    bool wants_watermark; /* report the high watermark as soon as it is known, even without records */
+    /* For a consumer's subscription, which reports a high watermark above `known_watermark`, or a log start offset
+     * above `log_start`, even without records. */
+    bool has_records;          /* the records that were readable at those offsets need not be reported again */
+    bool allow_follower;       /* as in struct partition_read */
+    int32_t preferred_replica; /* as in struct partition_read */
+    int64_t known_watermark;
 };
 
 struct fetch_request_topics_partitions;
@@ -86,8 +91,8 @@ enum read_status partition_read(const struct partition_read *read, struct read_r
 
 /* The steps of a read, for a caller that acts between them. This one checks state, leadership and leader epoch. */
 enum read_status partition_read_check_leader(const struct partition_read *read, int16_t *error);
-/* Checks the leader, then divergence, then the offset range. Overwrites `*result`. READ_OK: the reader's log is a
- * prefix of this one, and the functions below may be called. */
+/* Checks the leader, then the preferred replica, divergence and the offset range. Overwrites `*result`. READ_OK: the
+ * reader's log is a prefix of this one, or ahead of a follower's, and the functions below may be called. */
 enum read_status partition_read_check(const struct partition_read *read, struct read_result *result);
 /* The offset below which the reader may see records. */
 int64_t partition_read_end(const struct partition_read *read);

@@ -2,8 +2,12 @@
  *
  *     home loop      sends the owning loops the positions of the partitions that the request names, and of those in
  *                    the last response, which the client may want again
- *     owning loops   fetch_subscription.c: report the partitions that have records or an error
- *     home loop      the first result with anything new for the client completes the fetch
+ *     owning loops   fetch_subscription.c: report the partitions that have records, new offsets or an error
+ *     home loop      keeps the newest result of each partition, and responds when they hold min_bytes of records or
+ *                    something that cannot wait, or when max_wait_ms has passed
+ *
+ * A result that does not complete the fetch is acknowledged with a position that says what the home loop has, so that
+ * the partition is reported again when it has more. As in Kafka, new offsets without records do not end the wait.
  *
  * An error is checked again with every fetch, but sent at most once per max_wait_ms: a client that got it in every
  * response would fetch in a busy loop. It is repeated because it may have changed, or the client may have discarded the
@@ -11,6 +15,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/wire/error.h"
+#include "storage-node/server/fetch/fetch.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "storage-node/server/fetch/fetch_subscriber.h"
 #include "storage-node/server/fetch/response_builder.h"
@@ -24,28 +29,57 @@
 /* A client that hardly waits expects the current state, not the results that were queued after its last fetch. */
 #define SUBSCRIBE_WAIT_MIN_MS 10
 
+/* One partition of the response that is being collected. Lives in the request's arena, and owns its result. */
+struct response_entry {
+    struct response_entry *next;
+    struct session_partition *partition; /* valid until the response is built */
+    struct read_result result;
+};
+
+/* The fetch that waits. Its entries start at the request's `release_context`. */
+struct waiting_fetch {
+    struct rpc_request *request; /* NULL: no fetch waits */
+    struct response_entry *last;
+    size_t entries;
+    size_t slices; /* entries with records */
+    int64_t bytes; /* of those records */
+    int64_t min_bytes;
+    int64_t bytes_max;
+    uint64_t arrived_ns;
+    uint64_t expires_ns; /* when its max_wait_ms ends */
+    bool positions_sent; /* all positions of the request have been sent */
+    bool urgent;         /* respond as soon as `positions_sent` is set */
+};
+
 struct consumer {
     struct session_reader base;
     struct fetch_subscriber reader;
     struct fetch_session *session;
-    struct rpc_request *request; /* the waiting fetch; NULL: none */
-    struct env_timer timer;      /* max_wait_ms of the waiting fetch */
-    struct list unserved;        /* of struct session_partition that this node does not serve */
-    int64_t unserved_at;         /* offset of the metadata image that `unserved` is based on */
-    uint64_t arrived_ns;         /* when the last fetch arrived */
-    uint64_t expires_ns;         /* when the last fetch's max_wait_ms ends */
-    uint32_t response;           /* the number of the response being built */
-    bool positions_sent;         /* all positions of the request have been sent */
-    bool complete_early;         /* respond as soon as `positions_sent` is set */
+    struct waiting_fetch fetch;
+    struct env_timer timer; /* max_wait_ms of the waiting fetch */
+    struct list unserved;   /* of struct session_partition that this node does not serve */
+    int64_t resolved_at;    /* offset of the metadata image that `unserved` and the selected replicas are based on */
+    uint64_t rack;          /* a keyed hash of the rack for which replicas are selected; 0: none are */
 };
 
 bool subscribed_fetch_applies(const struct rpc_request *request, const struct fetch_session *session)
 {
     const struct fetch_request *body = request->body;
 
-    return body->session_epoch > 0 && session->by_partition.count >= SUBSCRIBE_PARTITIONS_MIN && body->min_bytes <= 1 &&
-           body->max_wait_ms >= SUBSCRIBE_WAIT_MIN_MS && body->isolation_level == 0 &&
-           !replica_selector_applies(shard_of_request(request), body->rack_id);
+    return body->session_epoch > 0 && session->by_partition.count >= SUBSCRIBE_PARTITIONS_MIN && body->min_bytes > 0 &&
+           body->max_wait_ms >= SUBSCRIBE_WAIT_MIN_MS;
+}
+
+/* Queues the partition's position for its owning loop, with what the client or the waiting fetch already has. */
+static void consumer_add_position(struct consumer *consumer, const struct session_partition *partition)
+{
+    const struct read_result *held = partition->entry != NULL ? &partition->entry->result : NULL;
+    struct fetch_position position = partition->position;
+
+    position.has_records = held != NULL && held->slice.size > 0;
+    position.known_watermark = held != NULL ? held->high_watermark : partition->sent_high_watermark;
+    position.log_start = held != NULL ? held->log_start_offset : partition->sent_log_start_offset;
+    fetch_subscriber_add_position(&consumer->reader, &position);
 }
 
 /* --- the response --- */
@@ -72,22 +106,6 @@ static struct session_partition *consumer_find(const struct consumer *consumer, 
     return NULL;
 }
 
-static bool consumer_error_is_due(const struct consumer *consumer, const struct session_partition *partition)
-{
-    return !partition->sent_error || consumer->arrived_ns >= partition->error_due_ns;
-}
-
-static void response_add_error(struct response_builder *builder, const struct consumer *consumer,
-                               struct session_partition *partition, int16_t error)
-{
-    const struct read_result result = read_result_of(error);
-
-    response_builder_add(builder, partition->topic, partition->topic_id, partition->position.partition, &result);
-    partition->sent_error = true;
-    partition->error_due_ns = consumer->expires_ns;
-    partition->sent_high_watermark = -1;
-}
-
 /* Refines an owning loop's NOT_LEADER_OR_FOLLOWER with the metadata, which may show that the topic is unknown. */
 static int16_t consumer_error(const struct consumer *consumer, const struct session_partition *partition, int16_t error)
 {
@@ -104,84 +122,151 @@ static int16_t consumer_error(const struct consumer *consumer, const struct sess
     return known != ERROR_NONE ? known : error;
 }
 
-/* Adds a result item to the response, unless the client has changed its fetch offset since or the response already has
- * the partition. */
-static void response_add_item(struct response_builder *builder, struct consumer *consumer,
-                              const struct fetch_result_item *item)
+static void consumer_release(struct rpc_request *request)
+{
+    for (struct response_entry *entry = request->release_context; entry != NULL; entry = entry->next) {
+        read_result_release(&entry->result);
+    }
+}
+
+/* Makes the result the partition's entry, in place of an older one, and takes over its slice and aborted
+ * transactions. */
+static void waiting_put(struct waiting_fetch *fetch, struct session_partition *partition, struct read_result *result)
+{
+    struct response_entry *entry = partition->entry;
+
+    if (entry == NULL) {
+        entry = arena_need(&fetch->request->arena, 1, sizeof(*entry));
+        entry->partition = partition;
+        partition->entry = entry;
+        if (fetch->last != NULL) {
+            fetch->last->next = entry;
+        } else {
+            fetch->request->release_context = entry;
+        }
+        fetch->last = entry;
+        fetch->entries++;
+    }
+    fetch->bytes += (int64_t)result->slice.size - (int64_t)entry->result.slice.size;
+    fetch->slices -= entry->result.slice.size > 0 ? 1 : 0;
+    fetch->slices += result->slice.size > 0 ? 1 : 0;
+    read_result_release(&entry->result);
+    entry->result = *result;
+    *result = read_result_of(ERROR_NONE);
+}
+
+static void waiting_put_error(struct waiting_fetch *fetch, struct session_partition *partition, int16_t error)
+{
+    if (!partition->sent_error || fetch->arrived_ns >= partition->error_due_ns) {
+        struct read_result result = read_result_of(error);
+
+        waiting_put(fetch, partition, &result);
+        fetch->urgent = true;
+    }
+}
+
+/* Whether a result without an error completes the fetch, however few bytes it has. */
+static bool waiting_is_ended_by(const struct waiting_fetch *fetch, const struct session_partition *partition,
+                                const struct read_result *result)
+{
+    const bool added = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
+
+    /* With `has_more` the slice is limited by its size or its segment, so waiting would not make it larger. */
+    return result->diverging_epoch >= 0 || result->preferred_replica >= 0 ||
+           (result->slice.size > 0 && result->has_more) ||
+           (added && result->high_watermark >= 0 && fetch->min_bytes == 1);
+}
+
+/* Each slice holds a file open until the response is sent, so their number is limited as in fetch.c. */
+static bool consumer_is_due(const struct consumer *consumer)
+{
+    const struct waiting_fetch *fetch = &consumer->fetch;
+
+    return fetch->urgent || fetch->bytes >= fetch->min_bytes ||
+           fetch->slices >= (size_t)FETCH_SLICES_MAX * consumer->reader.home->count;
+}
+
+/* Takes a result item for the response, unless the client has changed its fetch offset or this node has stopped serving
+ * the partition since. In both cases the owning loop gets a new position without this item's help. */
+static void consumer_take_item(struct consumer *consumer, struct fetch_result_item *item)
 {
     struct session_partition *partition = consumer_find(consumer, item);
-    struct topic_traffic *traffic;
+    struct waiting_fetch *fetch = &consumer->fetch;
 
-    if (partition == NULL || partition->position.offset != item->offset || partition->answer == consumer->response) {
+    if (partition == NULL || partition->position.offset != item->offset || partition->resolved_error != ERROR_NONE) {
         return;
     }
     fetch_session_name(consumer->session, partition); /* the position stays unless the next fetch changes it */
     if (item->result.error != ERROR_NONE) {
-        if (consumer_error_is_due(consumer, partition)) {
-            partition->answer = consumer->response;
-            response_add_error(builder, consumer, partition, consumer_error(consumer, partition, item->result.error));
-        }
+        waiting_put_error(fetch, partition, consumer_error(consumer, partition, item->result.error));
         return;
     }
-    partition->answer = consumer->response;
-    traffic = traffic_of(&consumer->reader.home->traffic, item->topic_id);
-    traffic->fetches++;
-    traffic->bytes_out += item->result.slice.size;
-    response_builder_add(builder, partition->topic, partition->topic_id, partition->position.partition, &item->result);
-    partition->sent_error = false;
-    partition->sent_high_watermark = item->result.high_watermark;
-    partition->sent_log_start_offset = item->result.log_start_offset;
+    fetch->urgent = fetch->urgent || waiting_is_ended_by(fetch, partition, &item->result);
+    waiting_put(fetch, partition, &item->result);
+    if (!consumer_is_due(consumer)) {
+        consumer_add_position(consumer, partition);
+    }
 }
 
-static uint32_t consumer_count_unserved(const struct consumer *consumer)
+/* Takes the queued results that fit. The first one with records always does, so that an oversized batch cannot stall
+ * the client. One that does not fit completes the fetch, and is the first of the next. */
+static void consumer_take_results(struct consumer *consumer)
 {
-    uint32_t count = 0;
+    struct waiting_fetch *fetch = &consumer->fetch;
+    struct fetch_result *report;
 
-    LIST_EACH(link, &consumer->unserved)
-    {
-        count += consumer_error_is_due(consumer, LIST_ENTRY(link, struct session_partition, named_link)) ? 1 : 0;
-    }
-    return count;
-}
-
-/* Adds the errors that are due and the queued results to the response. */
-static void consumer_fill(struct consumer *consumer, struct response_builder *builder)
-{
-    int64_t left = ((const struct fetch_request *)consumer->request->body)->max_bytes;
-    const struct fetch_result *report;
-
-    consumer->response++;
-    response_builder_init(builder, consumer->request,
-                          fetch_subscriber_count(&consumer->reader) + consumer_count_unserved(consumer));
-    LIST_EACH(link, &consumer->unserved)
-    {
-        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
-
-        if (consumer_error_is_due(consumer, partition)) {
-            response_add_error(builder, consumer, partition, partition->resolved_error);
-        }
-    }
-    while ((report = fetch_subscriber_take(&consumer->reader, consumer->request, &left)) != NULL) {
+    while ((report = fetch_subscriber_pop(&consumer->reader,
+                                          fetch->bytes > 0 ? fetch->bytes_max - fetch->bytes : INT64_MAX)) != NULL) {
         for (uint32_t i = 0; i < report->count; i++) {
-            response_add_item(builder, consumer, &report->items[i]);
+            consumer_take_item(consumer, &report->items[i]);
         }
+        fetch_result_free(report);
+    }
+    fetch->urgent = fetch->urgent || !list_empty(&consumer->reader.reports);
+}
+
+/* Adds the entry to the response, and notes in the session what the client is told. */
+static void consumer_send_entry(struct consumer *consumer, struct response_builder *builder,
+                                const struct response_entry *entry)
+{
+    struct shard *home = consumer->reader.home;
+    struct session_partition *partition = entry->partition;
+    const struct read_result *result = &entry->result;
+
+    response_builder_add(builder, partition->topic, partition->topic_id, partition->position.partition, result);
+    partition->entry = NULL;
+    partition->sent_error = result->error != ERROR_NONE;
+    partition->sent_high_watermark = result->high_watermark;
+    partition->sent_log_start_offset = result->log_start_offset;
+    if (partition->sent_error) {
+        partition->error_due_ns = consumer->fetch.expires_ns;
+    }
+    if (!partition->sent_error || image_topic_by_id(home->image, partition->position.topic_id) != NULL) {
+        struct topic_traffic *traffic = traffic_of(&home->traffic, partition->position.topic_id);
+
+        traffic->fetches++;
+        traffic->fetches_failed += partition->sent_error ? 1 : 0;
+        traffic->bytes_out += result->slice.size;
     }
 }
 
-/* Completes the waiting fetch if there is anything to send or `anyway` is set. Otherwise requests more results. */
-static void consumer_respond(struct consumer *consumer, bool anyway)
+/* Completes the waiting fetch if it is due. Otherwise requests more results. */
+static void consumer_respond(struct consumer *consumer)
 {
-    struct rpc_request *request = consumer->request;
-    const struct fetch_request *body = request->body;
+    struct rpc_request *request = consumer->fetch.request;
     struct response_builder builder;
 
-    consumer_fill(consumer, &builder);
-    if (builder.topic == NULL && !anyway) {
-        fetch_subscriber_release(request);
-        fetch_subscriber_send_updates(&consumer->reader, true, body->max_bytes);
+    consumer_take_results(consumer);
+    if (!consumer_is_due(consumer)) {
+        fetch_subscriber_send_updates(&consumer->reader, true, consumer->fetch.bytes_max);
         return;
     }
-    consumer->request = NULL;
+    response_builder_init(&builder, request, consumer->fetch.entries);
+    builder.committed = consumer->reader.committed;
+    for (const struct response_entry *entry = request->release_context; entry != NULL; entry = entry->next) {
+        consumer_send_entry(consumer, &builder, entry);
+    }
+    consumer->fetch.request = NULL;
     env_timer_stop(consumer->reader.home->env, &consumer->timer);
     request->cancel = NULL;
     response_builder_complete(&builder, consumer->session);
@@ -193,8 +278,8 @@ static void consumer_reported(struct fetch_subscriber *reader)
 {
     struct consumer *consumer = CONTAINER_OF(reader, struct consumer, reader);
 
-    if (consumer->request != NULL && consumer->positions_sent) {
-        consumer_respond(consumer, false);
+    if (consumer->fetch.request != NULL && consumer->fetch.positions_sent) {
+        consumer_respond(consumer);
     }
 }
 
@@ -202,9 +287,9 @@ static void consumer_timed_out(void *context)
 {
     struct consumer *consumer = context;
 
-    consumer->complete_early = true;
-    if (consumer->positions_sent) {
-        consumer_respond(consumer, true);
+    consumer->fetch.urgent = true;
+    if (consumer->fetch.positions_sent) {
+        consumer_respond(consumer);
     }
 }
 
@@ -212,57 +297,59 @@ static void consumer_cancel(struct rpc_request *request)
 {
     struct consumer *consumer = request->handler_state;
 
-    if (consumer->request == request) {
+    if (consumer->fetch.request == request) {
         consumer_timed_out(consumer);
     }
 }
 
-/* Queues the partition's position for its owning loop, or puts the partition on `unserved`. */
-static void consumer_add_position(struct consumer *consumer, struct session_partition *partition)
+/* Looks the partition up in the metadata, and queues its position or puts it on `unserved`. */
+static void consumer_resolve(struct consumer *consumer, struct session_partition *partition)
 {
     const struct shard *home = consumer->reader.home;
-    /* As in Kafka, a partition that was added to the session is reported once even if it has no records. */
-    const bool lacks_watermark = partition->sent_high_watermark < 0 && partition->error_due_ns == 0;
-    struct fetch_position position;
+    const struct fetch_request *body = consumer->fetch.request->body;
+    struct fetch_position *position = &partition->position;
     const struct topic_image *topic;
     struct partition_image row;
+    const int16_t error = shard_resolve_for(consumer->fetch.request, ACL_READ, home->image,
+                                            consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
+                                            partition->topic_id, position->partition, &topic, &row);
 
     partition->resolved_at = image_offset(home->image);
-    partition->resolved_error = shard_resolve_for(consumer->request, ACL_READ, home->image,
-                                                  consumer->session->uses_topic_ids ? STRING_NULL : partition->topic,
-                                                  partition->topic_id, partition->position.partition, &topic, &row);
+    partition->resolved_error = replica_selector_select(home, home->image, &row, body->rack_id, error,
+                                                        &position->preferred_replica, &position->allow_follower);
     if (topic != NULL) {
-        partition->position.topic_id = topic_image_id(topic);
+        position->topic_id = topic_image_id(topic);
     }
     if (partition->resolved_error != ERROR_NONE) {
         list_append(&consumer->unserved, &partition->named_link);
-        return;
+    } else {
+        consumer_add_position(consumer, partition);
     }
-    position = partition->position;
-    position.wants_watermark = lacks_watermark;
-    fetch_subscriber_add_position(&consumer->reader, &position);
 }
 
 static void consumer_send_positions(struct rpc_request *request)
 {
     struct consumer *consumer = request->handler_state;
-    const struct fetch_request *body = request->body;
     int32_t left = FETCH_SESSION_UPDATE_MAX;
 
     while (left-- > 0 && !list_empty(&consumer->session->named)) {
-        consumer_add_position(
-            consumer, LIST_ENTRY(list_take_first(&consumer->session->named), struct session_partition, named_link));
+        consumer_resolve(consumer,
+                         LIST_ENTRY(list_take_first(&consumer->session->named), struct session_partition, named_link));
     }
     if (!list_empty(&consumer->session->named)) {
         fetch_subscriber_send_updates(&consumer->reader, false, 0);
         rpc_request_run_later(request, consumer_send_positions);
         return;
     }
-    consumer->positions_sent = true;
-    fetch_subscriber_send_updates(&consumer->reader, true, body->max_bytes);
-    if (consumer->complete_early || !list_empty(&consumer->reader.reports) || consumer_count_unserved(consumer) > 0) {
-        consumer_respond(consumer, consumer->complete_early);
+    LIST_EACH(link, &consumer->unserved)
+    {
+        struct session_partition *partition = LIST_ENTRY(link, struct session_partition, named_link);
+
+        waiting_put_error(&consumer->fetch, partition, partition->resolved_error);
     }
+    fetch_subscriber_send_updates(&consumer->reader, true, consumer->fetch.bytes_max);
+    consumer->fetch.positions_sent = true;
+    consumer_respond(consumer);
 }
 
 /* --- the session's subscription --- */
@@ -282,8 +369,9 @@ static void consumer_end(struct session_reader *base)
 {
     struct consumer *consumer = CONTAINER_OF(base, struct consumer, base);
 
-    if (consumer->request != NULL) {
-        consumer_respond(consumer, true);
+    if (consumer->fetch.request != NULL) {
+        consumer->fetch.urgent = true;
+        consumer_respond(consumer);
     }
     /* The session's partitions outlive this list's head, which is freed at once if no loop has a subscription. */
     list_move_all(&consumer->session->named, &consumer->unserved);
@@ -295,43 +383,75 @@ static void consumer_ended(struct fetch_subscriber *reader)
     memory_free(CONTAINER_OF(reader, struct consumer, reader));
 }
 
-static struct consumer *consumer_create(struct shard *home, struct fetch_session *session)
+/* The session's consumer. A fetch with another isolation level or rack gets a new one, because the positions and the
+ * queued results of the previous one do not hold for it. */
+static struct consumer *consumer_of(struct shard *home, struct fetch_session *session, const struct fetch_request *body)
 {
-    struct consumer *consumer = memory_alloc_zero(1, sizeof(*consumer));
+    const bool committed = body->isolation_level == 1;
+    const uint64_t rack =
+        replica_selector_applies(home, body->rack_id) ? hash_keyed(body->rack_id.data, body->rack_id.size) | 1U : 0;
+    struct consumer *consumer = session->news != NULL ? CONTAINER_OF(session->news, struct consumer, base) : NULL;
 
+    if (consumer != NULL && consumer->reader.committed == committed && consumer->rack == rack) {
+        return consumer;
+    }
+    consumer = memory_alloc_zero(1, sizeof(*consumer));
     consumer->base = (struct session_reader){.forget = consumer_forget, .end = consumer_end};
-    consumer->reader = (struct fetch_subscriber){
-        .home = home, .follower_id = -1, .broker_epoch = -1, .reported = consumer_reported, .ended = consumer_ended};
+    consumer->reader = (struct fetch_subscriber){.home = home,
+                                                 .follower_id = -1,
+                                                 .broker_epoch = -1,
+                                                 .committed = committed,
+                                                 .reported = consumer_reported,
+                                                 .ended = consumer_ended};
     fetch_subscriber_init(&consumer->reader);
     consumer->session = session;
+    consumer->rack = rack;
     list_init(&consumer->unserved);
     env_timer_init(&consumer->timer, consumer_timed_out, consumer);
+    fetch_session_set_reader(session, &consumer->base);
     return consumer;
 }
 
-void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *session)
+/* The owning loops notice a change of leadership, but not a partition that this node begins to serve, nor a change of
+ * the ISR or of a broker that makes another replica the preferred one. */
+static void consumer_check_metadata(struct consumer *consumer)
+{
+    struct fetch_session *session = consumer->session;
+    const int64_t offset = image_offset(consumer->reader.home->image);
+
+    if (consumer->resolved_at == offset) {
+        return;
+    }
+    consumer->resolved_at = offset;
+    list_move_all(&session->named, &consumer->unserved);
+    if (consumer->rack != 0) {
+        LIST_EACH(link, &session->partitions)
+        {
+            fetch_session_name(session, LIST_ENTRY(link, struct session_partition, link));
+        }
+    }
+}
+
+void subscribed_fetch_serve(struct rpc_request *request, struct fetch_session *session, int32_t min_bytes,
+                            int64_t bytes_max)
 {
     struct shard *home = shard_of_request(request);
     const struct fetch_request *body = request->body;
-    struct consumer *consumer;
+    const uint64_t now_ns = env_now_ns(home->env);
+    const uint64_t wait_ns = (uint64_t)body->max_wait_ms * NS_PER_MS;
+    struct consumer *consumer = consumer_of(home, session, body);
 
-    if (session->news == NULL) {
-        fetch_session_set_reader(session, &consumer_create(home, session)->base);
-    }
-    consumer = CONTAINER_OF(session->news, struct consumer, base);
-    if (consumer->unserved_at != image_offset(home->image)) {
-        consumer->unserved_at = image_offset(home->image);
-        list_move_all(&session->named, &consumer->unserved);
-    }
-    consumer->request = request;
-    consumer->arrived_ns = env_now_ns(home->env);
-    consumer->expires_ns = consumer->arrived_ns + (uint64_t)body->max_wait_ms * NS_PER_MS;
-    consumer->positions_sent = false;
-    consumer->complete_early = rpc_request_is_deserted(request);
-    request->release = fetch_subscriber_release;
+    consumer_check_metadata(consumer);
+    consumer->fetch = (struct waiting_fetch){.request = request,
+                                             .min_bytes = min_bytes > 1 ? min_bytes : 1,
+                                             .bytes_max = bytes_max,
+                                             .arrived_ns = now_ns,
+                                             .expires_ns = now_ns + wait_ns,
+                                             .urgent = rpc_request_is_deserted(request)};
+    request->release = consumer_release;
     request->release_context = NULL;
     request->cancel = consumer_cancel;
     request->handler_state = consumer;
-    env_timer_start(home->env, &consumer->timer, (uint64_t)body->max_wait_ms * NS_PER_MS);
+    env_timer_start(home->env, &consumer->timer, wait_ns);
     consumer_send_positions(request);
 }

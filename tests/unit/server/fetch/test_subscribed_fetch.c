@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
+#include "common/batch/control_record.h"
 #include "common/wire/error.h"
 #include "storage-node/server/fetch/fetch_session.h"
 #include "tests/unit/fixtures/batches.h"
@@ -26,6 +27,7 @@ struct fixture {
     struct fetch_request_topics_partitions rows[PARTITIONS];
     struct fetch_response answer;
     int16_t version;
+    int8_t isolation; /* of the next session */
 };
 
 static int setup(void **state)
@@ -115,6 +117,7 @@ static void create_session(struct fixture *fixture, int16_t version)
     fetch_request_init(&fixture->request);
     fetch_request_topics_init(&fixture->topic);
     fixture->request.max_wait_ms = 500;
+    fixture->request.isolation_level = fixture->isolation;
     fixture->request.min_bytes = 1;
     fixture->request.max_bytes = 10 << 20;
     fixture->request.session_epoch = 0;
@@ -168,16 +171,15 @@ static void an_answer_names_what_has_records(void **state)
     }
 }
 
-/* A transaction that stays open has offsets 0 to 2. */
-static void an_open_transaction_holds_the_last_stable_offset(void **state)
+/* Appends three records, the first of this producer, to partition 5 in a transaction that stays open. */
+static void begin_transaction(struct fixture *fixture, int64_t producer_id)
 {
-    struct fixture *fixture = *state;
     struct partition *partition = box_partition(&fixture->box, 1, 5);
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
     struct append_result result;
 
-    options.producer_id = 7;
+    options.producer_id = producer_id;
     options.producer_epoch = 0;
     options.base_sequence = 0;
     options.transactional = true;
@@ -185,10 +187,30 @@ static void an_open_transaction_holds_the_last_stable_offset(void **state)
     for (int i = 0; i < 3; i++) {
         assert_int_equal(batch_builder_append(&builder, &(struct record_draft){.timestamp = 1}), STATUS_OK);
     }
-    open_session(fixture, 13);
     assert_int_equal(partition_append(partition, batch_builder_finish(&builder), NULL, &result), APPEND_OK);
     world_run(&fixture->box.world);
     batch_builder_deinit(&builder);
+}
+
+static void end_transaction(struct fixture *fixture, int64_t producer_id, bool commit)
+{
+    uint8_t batch[TRANSACTION_MARKER_SIZE];
+    struct append_result result;
+
+    transaction_marker_write(&(struct transaction_marker){.producer_id = producer_id, .commit = commit}, batch);
+    assert_int_equal(
+        partition_append(box_partition(&fixture->box, 1, 5), (struct space){batch, sizeof(batch)}, NULL, &result),
+        APPEND_OK);
+    world_run(&fixture->box.world);
+}
+
+static void an_open_transaction_holds_the_last_stable_offset(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, 1, 5);
+
+    open_session(fixture, 13);
+    begin_transaction(fixture, 7);
     assert_true(answered(fixture));
     assert_int_equal(only(fixture, 5)->high_watermark, 3);
     assert_int_equal(only(fixture, 5)->last_stable_offset, 0);
@@ -263,7 +285,7 @@ static void a_new_subscription_reports_what_an_earlier_one_has_reported(void **s
     produce(fixture, 5);
     assert_true(answered(fixture));
     name(fixture, 5, 1);
-    fixture->request.min_bytes = 2; /* such a fetch ends the subscription */
+    fixture->request.min_bytes = 0; /* such a fetch ends the subscription */
     send_fetch(fixture);
     world_sleep(&fixture->box.world, 500 * NS_PER_MS);
     assert_true(answered(fixture));
@@ -292,7 +314,12 @@ static void a_seek_makes_reports_void(void **state)
     name(fixture, 5, 2);
     send_fetch(fixture);
     assert_true(answered(fixture));
-    (void)only(fixture, 6);
+    for (int32_t i = 0; i < fixture->answer.responses[0].partitions_count; i++) {
+        const struct fetch_response_responses_partitions *entry = &fixture->answer.responses[0].partitions[i];
+
+        assert_int_equal(entry->records.size > 0, entry->partition_index == 6); /* 5 has a new high watermark */
+    }
+    assert_int_equal(fixture->answer.responses_count, 1);
 }
 
 static void an_error_is_told_once(void **state)
@@ -382,8 +409,7 @@ static void an_offset_that_is_not_there_is_told(void **state)
     assert_int_not_equal(only(fixture, 3)->records.size, 0);
 }
 
-/* A client that waits for much at once is served as ever, and changes its mind. */
-static void a_session_may_ask_in_both_ways(void **state)
+static void a_session_may_change_min_bytes(void **state)
 {
     struct fixture *fixture = *state;
 
@@ -404,6 +430,254 @@ static void a_session_may_ask_in_both_ways(void **state)
     produce(fixture, 4);
     assert_true(answered(fixture));
     (void)only(fixture, 4);
+}
+
+/* Lets the waiting fetch time out. */
+static void expire(struct fixture *fixture)
+{
+    assert_false(answered(fixture));
+    world_sleep(&fixture->box.world, 500 * NS_PER_MS);
+    assert_true(answered(fixture));
+}
+
+static bool is_subscribed(const struct fixture *fixture)
+{
+    return LIST_ENTRY(fixture->box.shards[0].sessions->recency.next, struct fetch_session, link)->news != NULL;
+}
+
+/* Producer 7 has offsets 0 to 2, and producer 8 has 3 to 5. The later transaction ends first. */
+static void a_marker_wakes_a_read_committed_session(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->isolation = 1;
+    open_session(fixture, 13);
+    assert_true(is_subscribed(fixture));
+    begin_transaction(fixture, 7);
+    begin_transaction(fixture, 8);
+    end_transaction(fixture, 8, false);
+    assert_false(answered(fixture));
+    end_transaction(fixture, 7, true);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 5)->records.size, 0);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 8);
+    assert_int_equal(only(fixture, 5)->aborted_transactions_count, 1);
+    assert_int_equal(only(fixture, 5)->aborted_transactions[0].producer_id, 8);
+    assert_int_equal(only(fixture, 5)->aborted_transactions[0].first_offset, 3);
+}
+
+static void a_high_watermark_alone_is_sent_when_the_wait_ends(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->isolation = 1;
+    open_session(fixture, 13);
+    begin_transaction(fixture, 7);
+    produce(fixture, 5);
+    expire(fixture);
+    assert_int_equal(only(fixture, 5)->records.size, 0);
+    assert_int_equal(only(fixture, 5)->high_watermark, 4);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 0);
+    send_fetch(fixture);
+    expire(fixture);
+    assert_int_equal(fixture->answer.responses_count, 0);
+}
+
+static void results_of_another_isolation_level_are_discarded(void **state)
+{
+    struct fixture *fixture = *state;
+
+    open_session(fixture, 13);
+    expire(fixture);
+    begin_transaction(fixture, 7); /* its records are queued for the next fetch */
+    fixture->request.isolation_level = 1;
+    send_fetch(fixture);
+    expire(fixture);
+    assert_int_equal(only(fixture, 5)->records.size, 0);
+    fixture->request.isolation_level = 0;
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 5)->records.size, 0);
+    assert_int_equal(only(fixture, 5)->aborted_transactions_count, -1);
+}
+
+static void a_log_start_offset_alone_is_sent_when_the_wait_ends(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition = box_partition(&fixture->box, 1, 5);
+
+    open_session(fixture, 13);
+    produce(fixture, 5);
+    assert_true(answered(fixture));
+    name(fixture, 5, 1);
+    send_fetch(fixture);
+    assert_int_equal(partition_log_delete_before(partition->log, 1, partition->high_watermark), STATUS_OK);
+    partition_advance(partition);
+    world_run(&fixture->box.world);
+    expire(fixture);
+    assert_int_equal(only(fixture, 5)->log_start_offset, 1);
+}
+
+static size_t response_bytes(const struct fixture *fixture)
+{
+    size_t bytes = 0;
+
+    for (int32_t i = 0; i < fixture->answer.responses_count; i++) {
+        for (int32_t j = 0; j < fixture->answer.responses[i].partitions_count; j++) {
+            bytes += fixture->answer.responses[i].partitions[j].records.size;
+        }
+    }
+    return bytes;
+}
+
+static void min_bytes_counts_each_record_once(void **state)
+{
+    static const int32_t partitions[] = {3, 3, 4, 3, 9, 4};
+    struct fixture *fixture = *state;
+    size_t size;
+
+    open_session(fixture, 13);
+    produce(fixture, 0);
+    assert_true(answered(fixture));
+    size = only(fixture, 0)->records.size;
+    name(fixture, 0, 1);
+    fixture->request.min_bytes = (int32_t)(ARRAY_COUNT(partitions) * size);
+    send_fetch(fixture);
+    assert_true(is_subscribed(fixture));
+    for (size_t i = 0; i < ARRAY_COUNT(partitions); i++) {
+        assert_false(answered(fixture));
+        produce(fixture, partitions[i]);
+    }
+    assert_true(answered(fixture));
+    assert_int_equal(fixture->answer.responses[0].partitions_count, 3);
+    assert_int_equal(response_bytes(fixture), ARRAY_COUNT(partitions) * size);
+
+    /* Partition 3 is not named, so its records come again, and at the end of the wait with the newest one. */
+    name(fixture, 4, 2);
+    name(fixture, 9, 1);
+    send_fetch(fixture);
+    produce(fixture, 3);
+    expire(fixture);
+    assert_int_equal(only(fixture, 3)->records.size, 4 * size);
+}
+
+static void a_growing_slice_brings_its_aborted_transactions(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->isolation = 1;
+    create_session(fixture, 13);
+    fixture->request.min_bytes = 10000;
+    send_fetch(fixture);
+    for (int64_t producer_id = 7; producer_id <= 8; producer_id++) {
+        begin_transaction(fixture, producer_id);
+        end_transaction(fixture, producer_id, false);
+    }
+    expire(fixture);
+    assert_int_equal(only(fixture, 5)->last_stable_offset, 8);
+    assert_int_equal(only(fixture, 5)->aborted_transactions_count, 2);
+}
+
+static void an_error_or_a_full_slice_ends_the_wait_for_min_bytes(void **state)
+{
+    struct fixture *fixture = *state;
+
+    create_session(fixture, 13);
+    fixture->request.min_bytes = 10000;
+    name(fixture, 3, 0);
+    fixture->rows[0].partition_max_bytes = 1;
+    send_fetch(fixture);
+    produce(fixture, 3);
+    assert_false(answered(fixture));
+    produce(fixture, 3);
+    assert_true(answered(fixture));
+    assert_int_not_equal(only(fixture, 3)->records.size, 0);
+    name(fixture, 3, 100);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 3)->error_code, ERROR_OFFSET_OUT_OF_RANGE);
+}
+
+/* Gives partition 7 a second replica on node 3, which is in rack "far". The ISR is node 1 alone, or both. */
+static void replicate(struct fixture *fixture, int32_t leader, int32_t isr_count)
+{
+    static int32_t both[] = {1, 3};
+    struct partition_change_record *change =
+        record_list_add(&fixture->box.maker.records, METADATA_PARTITION_CHANGE_RECORD);
+
+    change->topic_id = maker_topic_id(1);
+    change->partition_id = 7;
+    change->replicas = both;
+    change->replicas_count = 2;
+    change->directories_count = 0;
+    change->isr = both;
+    change->isr_count = isr_count;
+    if (leader != 1) {
+        change->leader = leader;
+    }
+    box_tell(&fixture->box);
+}
+
+static void create_session_in_rack(struct fixture *fixture, struct string rack)
+{
+    struct register_broker_record *record =
+        record_list_add(&fixture->box.maker.records, METADATA_REGISTER_BROKER_RECORD);
+
+    record->broker_id = 3;
+    record->broker_epoch = -1;
+    record->incarnation_id = maker_topic_id(53);
+    record->fenced = false;
+    record->rack = STRING("far");
+    fixture->box.service.nearest = true;
+    replicate(fixture, 1, 1);
+    create_session(fixture, 13);
+    fixture->request.rack_id = rack;
+    send_fetch(fixture);
+    assert_true(is_subscribed(fixture));
+    expire(fixture);
+    assert_int_equal(fixture->answer.responses_count, 0);
+}
+
+static void the_preferred_replica_follows_the_metadata(void **state)
+{
+    struct fixture *fixture = *state;
+
+    create_session_in_rack(fixture, STRING("far"));
+    replicate(fixture, 1, 2);
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 7)->preferred_read_replica, 3);
+    fixture->request.rack_id = STRING("near");
+    send_fetch(fixture);
+    assert_true(answered(fixture));
+    assert_int_equal(only(fixture, 7)->preferred_read_replica, -1);
+    assert_int_equal(only(fixture, 7)->high_watermark, 0);
+}
+
+static void a_follower_serves_a_session_with_a_rack(void **state)
+{
+    static const int32_t both[] = {1, 3};
+    struct fixture *fixture = *state;
+
+    create_session_in_rack(fixture, STRING("near"));
+    produce(fixture, 7);
+    replicate(fixture, 3, 2);
+    partition_set_role(box_partition(&fixture->box, 1, 7), &(struct partition_role){.leader_id = 3,
+                                                                                    .leader_epoch = 1,
+                                                                                    .partition_epoch = 2,
+                                                                                    .replica_count = 2,
+                                                                                    .isr_count = 2,
+                                                                                    .replicas = both,
+                                                                                    .isr = both});
+    for (int i = 0; i < 2; i++) { /* the second response was read after the leader change */
+        send_fetch(fixture);
+        assert_true(answered(fixture));
+        assert_int_not_equal(only(fixture, 7)->records.size, 0);
+    }
+    name(fixture, 7, 50); /* the leader may have that offset */
+    send_fetch(fixture);
+    expire(fixture);
+    assert_int_equal(fixture->answer.responses_count, 0);
 }
 
 /* Looks at a session at the moment when its news are freed. */
@@ -481,7 +755,16 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_error_is_repeated_after_max_wait, setup, teardown),
         cmocka_unit_test_setup_teardown(an_added_partition_without_records_is_reported_once, setup, teardown),
         cmocka_unit_test_setup_teardown(an_offset_that_is_not_there_is_told, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_session_may_ask_in_both_ways, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_session_may_change_min_bytes, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_marker_wakes_a_read_committed_session, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_high_watermark_alone_is_sent_when_the_wait_ends, setup, teardown),
+        cmocka_unit_test_setup_teardown(results_of_another_isolation_level_are_discarded, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_log_start_offset_alone_is_sent_when_the_wait_ends, setup, teardown),
+        cmocka_unit_test_setup_teardown(min_bytes_counts_each_record_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_growing_slice_brings_its_aborted_transactions, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_error_or_a_full_slice_ends_the_wait_for_min_bytes, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_preferred_replica_follows_the_metadata, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_follower_serves_a_session_with_a_rack, setup, teardown),
         cmocka_unit_test_setup_teardown(a_session_ends_on_a_node_that_leads_none_of_its_partitions, setup, teardown),
     };
 
