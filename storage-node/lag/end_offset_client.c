@@ -213,14 +213,14 @@ static void lookup_add(struct lag_lookup *lookup, int32_t pass)
     }
 }
 
-static int32_t leader_of(const struct image *image, const struct lag_row *row)
+/* Prepares the rows of one partition. Returns its leader, or -1 if it has none or there is nothing to ask. */
+static int32_t round_prepare(const struct end_offset_client *asker, struct lag_row *rows, size_t count)
 {
-    const struct topic_image *topic = image_topic_by_name(image, row->topic);
+    const struct topic_image *topic = image_topic_by_name(asker->image, rows->topic);
     struct partition_image partition;
 
-    /* Another topic has the name now: the group has read nothing of it. */
-    if (topic == NULL || (!uuid_is_zero(row->topic_id) && !uuid_equal(topic_image_id(topic), row->topic_id)) ||
-        !topic_image_partition(topic, row->partition, &partition)) {
+    if (!lag_rows_prepare(rows, count, topic != NULL ? topic_image_id(topic) : UUID_ZERO, asker->table->now_ms) ||
+        topic == NULL || !topic_image_partition(topic, rows->partition, &partition)) {
         return -1;
     }
     return partition.leader;
@@ -250,8 +250,8 @@ static size_t round_pass(struct end_offset_client *asker, int32_t pass, struct l
 
 void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table)
 {
-    struct lag_lookup *lookups = memory_alloc_zero(table->count + 1, sizeof(*lookups));
-    int64_t *offsets = memory_alloc_zero(table->count + 1, sizeof(*offsets));
+    struct lag_lookup *lookups = memory_resize(NULL, table->count + 1, sizeof(*lookups));
+    int64_t *offsets = memory_resize(NULL, table->count + 1, sizeof(*offsets));
     size_t lookup_count = 0;
     size_t count;
 
@@ -260,8 +260,9 @@ void end_offset_client_request(struct end_offset_client *asker, const struct ima
     asker->round++;
     asker->pending = 0;
     for (size_t i = 0; i < table->count; i += count) {
-        struct lag_row *rows = lag_table_find(table, table->rows[i].topic, table->rows[i].partition, &count);
-        const int32_t leader = leader_of(image, rows);
+        count = lag_table_partition_size(table, i);
+        struct lag_row *rows = &table->rows[i];
+        const int32_t leader = round_prepare(asker, rows, count);
         struct lag_peer *peer = leader >= 0 ? find_peer(asker, leader) : NULL;
 
         if (peer != NULL && rpc_channel_is_open(&peer->channel) && peer->in_flight == 0) {

@@ -32,7 +32,8 @@ struct end_offset_client {
 
 /* The caller must have set `env`, `node_id`, `way`, `answered` and `context`. */
 void end_offset_client_init(struct end_offset_client *asker);
-/* Starts a round that fills each row's `end`, and its `time_ms` if unknown. Borrows the table until `answered`. */
+/* Starts a round that sets each row's `hidden` and `end`, and its `time_ms` if that is unknown or too old. Borrows the
+ * table until `answered`. */
 void end_offset_client_request(struct end_offset_client *asker, const struct image *image, struct lag_table *table);
 /* Closes all connections. `answered` is not called afterwards. */
 void end_offset_client_stop(struct end_offset_client *asker);

@@ -16,7 +16,7 @@ static void lag_answered(void *context)
 }
 
 /* The table takes over the names, because it outlives the shards' next scan. */
-static void lag_collect(struct lag_service *lag)
+static struct lag_table *lag_collect(const struct lag_service *lag)
 {
     struct lag_table *table = lag_table_create();
     size_t count = 0;
@@ -42,8 +42,27 @@ static void lag_collect(struct lag_service *lag)
                              : arena_copy_string(&table->arena, from->topic);
         }
     }
-    lag_table_order(table, lag->last);
-    lag->draft = table;
+    lag_table_order(table, lag->complete ? lag->last : NULL);
+    return table;
+}
+
+static void lag_gather(struct lag_service *lag, bool complete)
+{
+    lag->complete = complete;
+    lag->pending = lag->share_count;
+    for (uint32_t i = 0; i < lag->share_count; i++) {
+        shard_commits_gather(&lag->shares[i], complete);
+    }
+}
+
+static bool lag_has_removals(const struct lag_service *lag)
+{
+    for (uint32_t i = 0; i < lag->share_count; i++) {
+        if (lag->shares[i].removed) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static void lag_gathered(struct shard_commits *share)
@@ -51,10 +70,21 @@ static void lag_gathered(struct shard_commits *share)
     struct lag_service *lag = share->context;
 
     lag->pending--;
-    if (lag->pending == 0 && !lag->stopping) {
-        lag_collect(lag);
-        end_offset_client_request(&lag->asker, lag->shares[0].image, lag->draft);
+    if (lag->pending > 0 || lag->stopping) {
+        return;
     }
+    if (!lag->complete && lag_has_removals(lag)) {
+        lag_gather(lag, true);
+        return;
+    }
+    lag->draft = lag_collect(lag);
+    if (!lag->complete) {
+        struct lag_table *changes = lag->draft;
+
+        lag->draft = lag_table_merge(lag->last, changes);
+        lag_table_unref(changes);
+    }
+    end_offset_client_request(&lag->asker, lag->shares[0].image, lag->draft);
 }
 
 /* Starts a round, unless the previous one is still running. */
@@ -65,12 +95,8 @@ static void lag_round(void *context)
     if (!lag->stopping) {
         env_timer_start(lag->env, &lag->timer, ROUND_NS);
     }
-    if (lag->pending > 0 || lag->draft != NULL) {
-        return;
-    }
-    lag->pending = lag->share_count;
-    for (uint32_t i = 0; i < lag->share_count; i++) {
-        shard_commits_gather(&lag->shares[i]);
+    if (lag->pending == 0 && lag->draft == NULL) {
+        lag_gather(lag, lag->last == NULL);
     }
 }
 

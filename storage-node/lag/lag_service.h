@@ -1,7 +1,10 @@
 /* Computes the consumer lag of the groups that this node coordinates, once a second. It has a loop of its own that
  * serves no requests, so that a hundred thousand offsets delay no client.
  *
- *     committed offsets (shard_commits) -> sorted rows -> leaders' high watermarks (end_offset_client) -> lag_table */
+ *     committed offsets (shard_commits) -> sorted rows -> leaders' high watermarks (end_offset_client) -> lag_table
+ *
+ * A round collects only the groups that have committed, and copies the other rows from the previous table. Removals are
+ * rare and are not tracked: after one, all offsets are collected and sorted again. */
 #ifndef LAG_LAG_SERVICE_H
 #define LAG_LAG_SERVICE_H
 
@@ -25,6 +28,7 @@ struct lag_service {
     struct env_message stop;
     void (*stopped)(void *context);
     void *stopped_context;
+    bool complete; /* the shards are collecting all of their offsets */
     bool stopping;
 };
 

@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 struct lag_table *lag_table_create(void)
 {
@@ -22,22 +23,25 @@ struct lag_table *lag_table_ref(struct lag_table *table)
 
 void lag_table_unref(struct lag_table *table)
 {
-    if (table != NULL && atomic_fetch_sub(&table->references, 1) == 1) {
+    while (table != NULL && atomic_fetch_sub(&table->references, 1) == 1) {
+        struct lag_table *names = table->names;
+
         arena_deinit(&table->arena);
         memory_free(table);
+        table = names;
     }
 }
 
-static int compare_partitions(const struct lag_row *x, struct string topic, int32_t partition)
+static int compare_partitions(const struct lag_row *x, const struct lag_row *y)
 {
-    const int order = string_compare(x->topic, topic);
+    const int order = string_compare(x->topic, y->topic);
 
-    return order != 0 ? order : (x->partition > partition) - (x->partition < partition);
+    return order != 0 ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
 static int compare_names(const struct lag_row *x, const struct lag_row *y)
 {
-    const int order = compare_partitions(x, y->topic, y->partition);
+    const int order = compare_partitions(x, y);
 
     return order != 0 ? order : string_compare(x->group, y->group);
 }
@@ -51,7 +55,7 @@ static int compare_rows(const void *a, const void *b)
     return order != 0 ? order : (x->committed > y->committed) - (x->committed < y->committed);
 }
 
-/* A scan can visit a group twice if the group table changes meanwhile. The highest committed offset counts. */
+/* Two coordinators have the same group if __consumer_offsets was given more partitions. The highest offset counts. */
 static void drop_repeated(struct lag_table *table)
 {
     size_t count = 0;
@@ -62,6 +66,15 @@ static void drop_repeated(struct lag_table *table)
         }
     }
     table->count = count;
+}
+
+/* Keeps the cached timestamp if both rows stand at the same record. */
+static void take_time(struct lag_row *row, const struct lag_row *old)
+{
+    if (old->committed == row->committed && uuid_equal(old->topic_id, row->topic_id)) {
+        row->time_ms = old->time_ms;
+        row->timed_ms = old->timed_ms;
+    }
 }
 
 /* Both are in the same order. */
@@ -77,10 +90,8 @@ static void take_times(struct lag_table *table, const struct lag_table *before)
             at++;
         }
         old = &before->rows[at];
-        if (at < before->count && compare_names(old, row) == 0 && old->committed == row->committed &&
-            uuid_equal(old->topic_id, row->topic_id) && table->now_ms - old->timed_ms < LAG_TIME_KNOWN_MS) {
-            row->time_ms = old->time_ms;
-            row->timed_ms = old->timed_ms;
+        if (at < before->count && compare_names(old, row) == 0) {
+            take_time(row, old);
         }
     }
 }
@@ -96,27 +107,100 @@ void lag_table_order(struct lag_table *table, const struct lag_table *before)
     }
 }
 
-struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count)
+/* The index of the first row from `low` on for which `compare` with `key` gives at least `least`. The steps double at
+ * first, so the cost is logarithmic in the distance. */
+static size_t search(const struct lag_table *table, size_t low, const struct lag_row *key,
+                     int (*compare)(const struct lag_row *x, const struct lag_row *y), int least)
 {
-    size_t low = 0;
-    size_t high = table->count;
-    size_t end;
+    size_t high = low;
 
+    for (size_t step = 1; high < table->count && compare(&table->rows[high], key) < least; step *= 2) {
+        low = high + 1;
+        high += step;
+    }
+    high = high < table->count ? high : table->count;
     while (low < high) {
-        const size_t middle = low + (high - low) / 2;
+        const size_t middle = low + ((high - low) / 2);
 
-        if (compare_partitions(&table->rows[middle], topic, partition) < 0) {
+        if (compare(&table->rows[middle], key) < least) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    end = low;
-    while (end < table->count && compare_partitions(&table->rows[end], topic, partition) == 0) {
-        end++;
+    return low;
+}
+
+static void append_rows(struct lag_table *table, const struct lag_table *from, size_t begin, size_t end)
+{
+    if (end > begin) {
+        memcpy(&table->rows[table->count], &from->rows[begin], (end - begin) * sizeof(*table->rows));
+        table->count += end - begin;
     }
-    *count = end - low;
-    return end > low ? &table->rows[low] : NULL;
+}
+
+struct lag_table *lag_table_merge(struct lag_table *before, const struct lag_table *changes)
+{
+    struct lag_table *table = lag_table_create();
+    size_t room = LAG_ROWS_MAX - before->count;
+    size_t at = 0;
+
+    table->names = lag_table_ref(before->names != NULL ? before->names : before);
+    table->now_ms = changes->now_ms;
+    table->rows = arena_need(&table->arena, before->count + changes->count, sizeof(*table->rows));
+    for (size_t i = 0; i < changes->count; i++) {
+        struct lag_row row = changes->rows[i];
+        const size_t next = search(before, at, &row, compare_names, 0);
+
+        append_rows(table, before, at, next);
+        at = next;
+        if (at < before->count && compare_names(&before->rows[at], &row) == 0) {
+            row.group = before->rows[at].group;
+            row.topic = before->rows[at].topic;
+            take_time(&row, &before->rows[at++]);
+            table->rows[table->count++] = row;
+        } else if (room > 0) {
+            room--;
+            row.group = arena_copy_string(&table->names->arena, row.group);
+            row.topic = arena_copy_string(&table->names->arena, row.topic);
+            table->rows[table->count++] = row;
+        }
+    }
+    append_rows(table, before, at, before->count);
+    return table;
+}
+
+size_t lag_table_partition_size(const struct lag_table *table, size_t first)
+{
+    return search(table, first + 1, &table->rows[first], compare_partitions, 1) - first;
+}
+
+struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count)
+{
+    const struct lag_row key = {.topic = topic, .partition = partition};
+    const size_t first = search(table, 0, &key, compare_partitions, 0);
+
+    *count = search(table, first, &key, compare_partitions, 1) - first;
+    return *count > 0 ? &table->rows[first] : NULL;
+}
+
+bool lag_rows_prepare(struct lag_row *rows, size_t count, struct uuid topic_id, int64_t now_ms)
+{
+    const bool present = !uuid_is_zero(topic_id);
+    bool visible = false;
+
+    for (size_t i = 0; i < count; i++) {
+        struct lag_row *row = &rows[i];
+
+        row->hidden =
+            row->committed < 0 || (present && !uuid_equal(row->topic_id, topic_id) && !uuid_is_zero(row->topic_id));
+        row->end = -1;
+        if (row->hidden || now_ms - row->timed_ms >= LAG_TIME_KNOWN_MS) {
+            row->time_ms = -1;
+        }
+        visible = visible || !row->hidden;
+    }
+    return visible;
 }
 
 static int compare_offsets(const void *a, const void *b)
@@ -133,7 +217,8 @@ size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int6
     size_t wanted = 0;
 
     for (size_t i = 0; i < count; i++) {
-        if (rows[i].time_ms < 0) {
+        /* The groups that have caught up all have the same offset, so most repetitions need no sorting. */
+        if (rows[i].time_ms < 0 && !rows[i].hidden && (unknown == 0 || offsets[unknown - 1] != rows[i].committed)) {
             offsets[unknown++] = rows[i].committed;
         }
     }
@@ -144,7 +229,9 @@ size_t lag_rows_plan(struct lag_row *rows, size_t count, size_t wanted_max, int6
         }
     }
     for (size_t i = 0; i < count; i++) {
-        const int64_t *found = bsearch(&rows[i].committed, offsets, wanted, sizeof(*offsets), compare_offsets);
+        const int64_t *found = rows[i].time_ms < 0
+                                   ? bsearch(&rows[i].committed, offsets, wanted, sizeof(*offsets), compare_offsets)
+                                   : NULL;
 
         rows[i].asked = found != NULL ? (int32_t)(found - offsets) + 1 : 0;
     }

@@ -26,11 +26,13 @@ struct lag_row {
     int64_t end;       /* the high watermark; -1: unknown */
     int64_t time_ms;   /* timestamp of the first unconsumed record; -1: unknown */
     int64_t timed_ms;  /* wall clock when `time_ms` was looked up */
+    bool hidden;       /* not to be reported: see lag_rows_prepare */
 };
 
 struct lag_table {
     atomic_uint references;
     struct arena arena;
+    struct lag_table *names; /* a reference to the table whose arena has the rows' names; NULL: this one's has */
     struct lag_row *rows; /* sorted by topic, partition and group */
     size_t count;
     int64_t now_ms; /* wall clock when the high watermarks were requested */
@@ -43,8 +45,18 @@ void lag_table_unref(struct lag_table *table); /* NULL is allowed */
 /* Call once the rows are filled in. Sorts them, removes duplicates, and copies the timestamps that the previous table
  * `before` (may be NULL) has cached for the same records. */
 void lag_table_order(struct lag_table *table, const struct lag_table *before);
+/* Returns a new table with the rows of `before`, replaced and extended by those of `changes`, and with the latter's
+ * `now_ms`. Both must be in order. Unchanged rows are copied in blocks and share their names with `before`. New names
+ * are added to the same arena, so only one thread may merge; others may read `before` meanwhile. */
+struct lag_table *lag_table_merge(struct lag_table *before, const struct lag_table *changes);
+/* The number of rows of the partition whose first row has the index `first`. */
+size_t lag_table_partition_size(const struct lag_table *table, size_t first);
 /* Returns the first row of a partition and sets `*count` to the number of its rows; NULL if there are none. */
 struct lag_row *lag_table_find(const struct lag_table *table, struct string topic, int32_t partition, size_t *count);
+/* Prepares the `count` rows of one partition for a round at `now_ms`: forgets their `end`, and timestamps older than
+ * LAG_TIME_KNOWN_MS. `topic_id` is that of the topic which has the name now, or zero. Hides rows with a negative
+ * offset, and those of a deleted topic, which say nothing about its successor. Returns whether any row is visible. */
+bool lag_rows_prepare(struct lag_row *rows, size_t count, struct uuid topic_id, int64_t now_ms);
 /* Selects, from the `count` rows of one partition, the committed offsets whose timestamps must be looked up. They are
  * distinct, ascending and at most `wanted_max`, so the groups that lag most come first. `offsets` must have capacity
  * for `count`. Sets each row's `asked` and returns the number of offsets. */

@@ -19,12 +19,9 @@ static void scan_add(void *context, struct string group, const struct committed_
                      const struct committed_offset *offset)
 {
     struct shard_commits *share = context;
-    const struct topic_image *present = image_topic_by_name(share->shard->image, topic->name);
     const struct lag_row *last;
 
-    /* An offset of a deleted topic says nothing about the topic that has its name now. */
-    if (share->count == LAG_ROWS_MAX || offset->offset < 0 ||
-        (present != NULL && !committed_offset_is_for(offset, topic_image_id(present)))) {
+    if (share->count == LAG_ROWS_MAX) {
         return;
     }
     if (share->count == share->capacity) {
@@ -50,38 +47,26 @@ static void scan_resume(struct env_step *step)
     struct shard_commits *share = CONTAINER_OF(step, struct shard_commits, step);
     const struct offset_scan scan = {.offset = scan_add, .context = share};
     struct group_service *groups = &share->shard->groups;
-    bool loading;
 
-    if (share->groups != NULL && !group_service_has(groups, share->groups)) {
-        share->groups = NULL; /* the coordinator has ended since the last iteration */
-    }
-    for (;;) {
-        if (share->groups == NULL) {
-            share->groups = group_service_next(groups, &share->coordinator, &loading);
-            share->group = 0;
-        }
-        if (share->groups == NULL) {
-            share->image = image_ref(share->shard->image);
-            share->message = (struct env_message){.deliver = scan_returned};
-            env_post(share->asker, &share->message);
+    while (group_service_scan_offsets(groups, &scan, OFFSETS_PER_TURN)) {
+        if (env_step_spend(share->shard->env, step, OFFSETS_PER_TURN / OFFSETS_PER_COST)) {
             return;
         }
-        if (group_coordinator_scan_offsets(share->groups, &scan, &share->group, OFFSETS_PER_TURN)) {
-            if (env_step_spend(share->shard->env, step, OFFSETS_PER_TURN / OFFSETS_PER_COST)) {
-                return;
-            }
-        } else {
-            share->groups = NULL;
-        }
     }
+    share->removed = groups->offset_removals != share->removals;
+    share->image = image_ref(share->shard->image);
+    share->message = (struct env_message){.deliver = scan_returned};
+    env_post(share->asker, &share->message);
 }
 
 static void scan_begin(struct env_message *message)
 {
     struct shard_commits *share = CONTAINER_OF(message, struct shard_commits, message);
 
-    share->groups = NULL;
-    share->coordinator = 0;
+    if (share->complete) {
+        share->removals = share->shard->groups.offset_removals;
+    }
+    group_service_begin_scan(&share->shard->groups, share->complete);
     scan_resume(&share->step);
 }
 
@@ -99,11 +84,15 @@ void shard_commits_deinit(struct shard_commits *share)
     arena_deinit(&share->arena);
 }
 
-void shard_commits_gather(struct shard_commits *share)
+void shard_commits_gather(struct shard_commits *share, bool complete)
 {
     image_unref(share->image);
     share->image = NULL;
+    memory_free(share->rows);
+    share->rows = NULL;
+    share->capacity = 0;
     share->count = 0;
+    share->complete = complete;
     arena_reset(&share->arena);
     share->message = (struct env_message){.deliver = scan_begin};
     env_post(share->shard->env, &share->message);

@@ -1,5 +1,6 @@
-/* Collects the committed offsets of one shard's groups for the lag service. The scan runs on the shard's loop, a part
- * in each loop iteration, so that it does not delay requests. */
+/* Collects the committed offsets of one shard's groups for the lag service: all of them, or those of the groups that
+ * have committed since the previous scan. The scan runs on the shard's loop, a part in each loop iteration, so that it
+ * does not delay requests. */
 #ifndef LAG_SHARD_COMMITS_H
 #define LAG_SHARD_COMMITS_H
 
@@ -16,13 +17,13 @@ struct shard_commits {
     struct lag_row *rows;
     size_t count;
     struct image *image; /* a reference to the shard's metadata image */
+    bool removed;        /* offsets may have been removed since the last complete scan began */
     /* Private. */
     size_t capacity;
     struct env_message message;
     struct env_step step;
-    struct group_coordinator *groups; /* the coordinator being scanned; NULL: take the next one */
-    size_t coordinator;
-    size_t group;
+    bool complete;
+    uint64_t removals; /* the group service's `offset_removals` when the last complete scan began */
 };
 
 /* Borrows the shard. The caller sets `gathered` and `context` afterwards. */
@@ -30,6 +31,6 @@ void shard_commits_init(struct shard_commits *share, struct shard *shard, struct
 /* No scan may be in flight. */
 void shard_commits_deinit(struct shard_commits *share);
 /* Starts a scan and discards the previous result. Call on the loop `asker`, and not again before `gathered`. */
-void shard_commits_gather(struct shard_commits *share);
+void shard_commits_gather(struct shard_commits *share, bool complete);
 
 #endif

@@ -9,6 +9,7 @@ import subprocess
 import tempfile
 import urllib.request
 
+import topics
 import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
@@ -80,6 +81,60 @@ class GroupCommands:
 
         wait_until('as many lags in seconds as in records', SECONDS, complete)
 
+    def await_lags(self, group, expected):
+        """Waits until node 1 exports exactly these {partition: lag} for the group and the topic `moving`."""
+        pattern = rf'\nkafka_consumergroup_lag{{consumergroup="{group}",topic="moving",partition="(\d+)"}} (\d+)'
+
+        def exported():
+            url = f'http://127.0.0.1:{self.http_port}/metrics/partitions'
+            with urllib.request.urlopen(url, timeout=SECONDS) as page:
+                return {int(index): int(lag) for index, lag in re.findall(pattern, page.read().decode())} == expected
+
+        wait_until(f'lags {expected} of {group}', SECONDS, exported)
+
+    def lag_follows_every_change(self):
+        """The lag service collects only what has changed, so each step must reach the metrics by itself."""
+        def commit(group, partition, offset):
+            response = node.ask('OffsetCommit', 8, group_id=group, generation_id_or_member_epoch=-1, topics=[
+                {'name': 'moving', 'partitions': [{'partition_index': partition, 'committed_offset': offset}]}])
+            return response['topics'][0]['partitions'][0]['error_code'] == 0
+
+        def step(partition, offset, expected):
+            wait_until('the commit', SECONDS, lambda: commit(group, partition, offset))
+            self.await_lags(group, expected)
+
+        def move(broker):
+            response = node.ask('AlterPartitionReassignments', 0, timeout_ms=1000 * SECONDS, topics=[
+                {'name': 'moving', 'partitions': [{'partition_index': 0, 'replicas': [broker]}]}])
+            expect('error of the reassignment', 0, response['responses'][0]['partitions'][0]['error_code'])
+            wait_until('the new leader', SECONDS,
+                       lambda: topics.describe(self.cluster, 'moving')['partitions'][0]['leader_id'] == broker)
+
+        topics.create(self.cluster, 'moving')
+        self.call('produce', 'moving', text='a\n' * 10)
+        with wire.Connection(topics.first(self.cluster.bootstrap)) as node:
+            group = next(name for name in ('m0', 'm1') if commit(name, 0, 4))  # one is coordinated by each node
+            self.await_lags(group, {0: 6})
+            step(0, 9, {0: 1})
+            step(0, 2, {0: 8})
+            move(3 - topics.describe(self.cluster, 'moving')['partitions'][0]['leader_id'])
+            self.call('produce', 'moving', text='a\n' * 5)
+            self.await_lags(group, {0: 13})
+            node.ask('CreatePartitions', timeout_ms=1000 * SECONDS, topics=[
+                {'name': 'moving', 'count': 2, 'assignments': None}])
+            step(1, 0, {0: 13, 1: 0})
+            step(1, -1, {0: 13})
+            node.ask('OffsetDelete', group_id=group, topics=[
+                {'name': 'moving', 'partitions': [{'partition_index': 0}]}])
+            self.await_lags(group, {})
+            step(0, 1, {0: 14})
+            self.call('topic', 'delete', 'moving', '--yes')
+            topics.create(self.cluster, 'moving')
+            self.await_lags(group, {})
+            step(0, 0, {0: 0})
+            self.call('group', 'delete', group, '--yes')
+            self.await_lags(group, {})
+
     def delete_prints_json(self):
         result = json.loads(self.call('group', 'delete', 'g0', 'missing', '--yes', code=1).stdout)
         expect('results', [('g0', None), ('missing', 'GROUP_ID_NOT_FOUND')],
@@ -129,9 +184,9 @@ def run(suite):
         try:
             commands.start()
             for test in (commands.lag_is_asked_for_in_batches, commands.every_group_has_a_lag_in_seconds,
-                         commands.groups_are_sorted, commands.errors_name_the_item, commands.refused_seek_has_no_result,
-                         commands.delete_prints_json, commands.settings_come_from_a_node,
-                         commands.missing_coordinator_fails):
+                         commands.lag_follows_every_change, commands.groups_are_sorted, commands.errors_name_the_item,
+                         commands.refused_seek_has_no_result, commands.delete_prints_json,
+                         commands.settings_come_from_a_node, commands.missing_coordinator_fails):
                 suite.test(test.__name__, test)
         finally:
             commands.cluster.dev('down')

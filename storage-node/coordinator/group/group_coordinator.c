@@ -26,9 +26,13 @@ static void *groups_create(void *context)
 static void groups_replay(void *machine, const struct record *record, bool live)
 {
     struct group_coordinator *groups = machine;
+    const uint64_t removed = groups->table.offsets_removed;
 
     pending_offsets_apply_tombstone(&groups->pending, record);
     group_table_replay(&groups->table, record, live);
+    if (live && groups->table.offsets_removed != removed) {
+        groups->service->offset_removals++;
+    }
 }
 
 /* Offsets committed in a transaction wait in pending_offsets.h until a commit marker moves them to the group table or
@@ -142,6 +146,7 @@ static void groups_leave(void *machine)
     size_t at = 0;
 
     groups->left = true;
+    groups->service->offset_removals++;
     group_expiry_stop(groups);
     env_timer_stop(groups->service->env, &groups->timer);
     group_step_begin(groups, &step);
@@ -382,16 +387,4 @@ int16_t group_coordinator_find(struct group_service *service, struct uuid topic_
 struct group_coordinator *group_service_next(const struct group_service *service, size_t *at, bool *loading)
 {
     return coordinators_next(&service->coordinators, at, loading);
-}
-
-bool group_service_has(const struct group_service *service, const struct group_coordinator *groups)
-{
-    const struct group_coordinator *other;
-    bool loading = false;
-    size_t at = 0;
-
-    do {
-        other = group_service_next(service, &at, &loading);
-    } while (other != NULL && other != groups);
-    return other != NULL;
 }

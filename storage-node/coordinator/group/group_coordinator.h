@@ -81,6 +81,8 @@ struct group_service {
     struct list answered; /* of struct group_wait: completed at the end of the loop iteration */
     size_t pattern_jobs;  /* regular expression jobs in flight */
     uint64_t serials;     /* the last serial number given to a coordinator */
+    /* Advances when an offset is deleted or a coordinator stops serving, which only a complete scan reveals. */
+    uint64_t offset_removals;
     struct env_hook response_hook;
     struct coordinators coordinators;
 };
@@ -187,12 +189,12 @@ struct offset_scan {
                    const struct committed_offset *offset);
     void *context;
 };
-/* Visits whole groups from the cursor `*at`, initially 0, until about `count` offsets have been visited. Returns false
- * when no groups remain. If groups are created or deleted between two calls, a group may be visited twice or missed. */
-bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *scan,
-                                    size_t *at, size_t count);
-/* Whether a coordinator that was found in an earlier loop iteration still serves. Does not dereference `groups`. */
-bool group_service_has(const struct group_service *service, const struct group_coordinator *groups);
+/* Begins a scan of the groups that have committed or were loaded since a scan last visited them or, if `complete` is
+ * set, of all groups of the serving coordinators. A service supports one series of scans: each visit is consumed. */
+void group_service_begin_scan(struct group_service *service, bool complete);
+/* Visits whole groups of the current scan, each once, until about `count` offsets have been visited. Returns false when
+ * no groups remain. */
+bool group_service_scan_offsets(struct group_service *service, const struct offset_scan *scan, size_t count);
 /* Iterates over the loop's serving coordinators; see coordinators_next. */
 struct group_coordinator *group_service_next(const struct group_service *service, size_t *at, bool *loading);
 

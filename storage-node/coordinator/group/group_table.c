@@ -17,9 +17,12 @@ static const struct group_ops *const EPOCH_KINDS[] = {&CONSUMER_GROUP_OPS, &STRE
 
 void group_table_init(struct group_table *table, const struct classic_limits *limits)
 {
-    *table = (struct group_table){.limits = limits};
+    *table = (struct group_table){.limits = limits, .scan_generation = 1};
     map_init(&table->groups);
     heap_init(&table->due);
+    list_init(&table->changed);
+    list_init(&table->scanning);
+    list_init(&table->scanned);
 }
 
 static void group_free(struct group *group)
@@ -67,6 +70,7 @@ struct group *group_table_make(struct group_table *table, struct string id, int6
         group->state = classic_group_create(table->limits, wall_ms);
         map_init(&group->owed_tombstones);
         group_offsets_init(&group->offsets);
+        list_init(&group->scan_link);
         map_insert(&table->groups, name_hash(id), group);
     }
     return group;
@@ -77,6 +81,7 @@ void group_table_remove(struct group_table *table, struct group *group)
     if (group->due.place != HEAP_NOWHERE) {
         heap_remove(&table->due, &group->due);
     }
+    list_remove(&group->scan_link);
     map_remove(&table->groups, name_hash(group->id), group);
     group_free(group);
 }
@@ -162,6 +167,16 @@ bool group_offset_expired(const struct group *group, const struct committed_offs
 
 /* --- replay --- */
 
+/* A group that the current scan has yet to visit stays in that scan, which may be a complete one. */
+static void group_note_commit(struct group_table *table, struct group *group)
+{
+    if (group->scanned_in == table->scan_generation || list_empty(&group->scan_link)) {
+        group->scanned_in = 0;
+        list_remove(&group->scan_link);
+        list_append(&table->changed, &group->scan_link);
+    }
+}
+
 /* Returns false if the record is damaged or from a later release. */
 static bool replay_offset(struct group_table *table, struct reader *key, struct bytes value, int64_t place)
 {
@@ -178,7 +193,10 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
     if (value.data == NULL) {
         group = group_table_find(table, name.group);
         if (group != NULL) {
+            const size_t before = group->offsets.count;
+
             group_offsets_remove(&group->offsets, name.topic, name.partition);
+            table->offsets_removed += before - group->offsets.count;
         }
         return true;
     }
@@ -201,6 +219,7 @@ static bool replay_offset(struct group_table *table, struct reader *key, struct 
                                                  .place = place,
                                                  .expire_ms = body.expire_timestamp},
                       body.metadata);
+    group_note_commit(table, group);
     return true;
 }
 

@@ -1,4 +1,4 @@
-/* An incremental scan of all committed offsets, from which consumer lag is computed. */
+/* Scans of the committed offsets, in parts, from which consumer lag is computed. */
 #include "storage-node/coordinator/group/group_coordinator_private.h"
 
 static size_t scan_group(const struct group *group, const struct offset_scan *scan)
@@ -17,14 +17,41 @@ static size_t scan_group(const struct group *group, const struct offset_scan *sc
     return 1 + group->offsets.count;
 }
 
-bool group_coordinator_scan_offsets(const struct group_coordinator *groups, const struct offset_scan *scan,
-                                    size_t *at, size_t count)
+void group_service_begin_scan(struct group_service *service, bool complete)
 {
-    const struct group *group;
-    size_t done = 0;
+    struct group_coordinator *groups;
+    bool loading = false;
+    size_t at = 0;
 
-    while (done < count && (group = map_next(&groups->table.groups, at)) != NULL) {
-        done += scan_group(group, scan);
+    while ((groups = group_service_next(service, &at, &loading)) != NULL) {
+        struct group_table *table = &groups->table;
+
+        list_move_all(&table->scanning, &table->changed);
+        if (complete) {
+            list_move_all(&table->scanning, &table->scanned);
+            table->scan_generation++;
+        }
+    }
+}
+
+/* Starts at the first coordinator each time, because coordinators may come and go between two calls. */
+bool group_service_scan_offsets(struct group_service *service, const struct offset_scan *scan, size_t count)
+{
+    struct group_coordinator *groups;
+    bool loading = false;
+    size_t done = 0;
+    size_t at = 0;
+
+    while (done < count && (groups = group_service_next(service, &at, &loading)) != NULL) {
+        struct group_table *table = &groups->table;
+
+        while (done < count && !list_empty(&table->scanning)) {
+            struct group *group = LIST_ENTRY(list_take_first(&table->scanning), struct group, scan_link);
+
+            list_append(&table->scanned, &group->scan_link);
+            group->scanned_in = table->scan_generation;
+            done += scan_group(group, scan);
+        }
     }
     return done >= count;
 }

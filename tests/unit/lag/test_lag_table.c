@@ -82,10 +82,71 @@ static void known_times_are_kept_for_a_while(void **state)
     assert_int_equal(soon->rows[1].time_ms, -1); /* it has read on */
     add(late, "a", "t", 0, 7);
     lag_table_order(late, soon);
+    assert_true(lag_rows_prepare(late->rows, 1, UUID_ZERO, late->now_ms - 1));
+    assert_int_equal(late->rows[0].time_ms, 900);
+    assert_true(lag_rows_prepare(late->rows, 1, UUID_ZERO, late->now_ms));
     assert_int_equal(late->rows[0].time_ms, -1);
     lag_table_unref(before);
     lag_table_unref(soon);
     lag_table_unref(late);
+}
+
+static void changes_replace_and_extend_the_rows(void **state)
+{
+    static const char groups[] = "abcdefghijk";
+    struct lag_table *table = make(1000);
+    struct lag_table *changes = make(2000);
+    struct lag_table *merged;
+    char name[] = "e";
+
+    (void)state;
+    for (size_t i = 1; i < sizeof(groups) - 2; i++) {
+        add(table, "", "t", 0, 7);
+        table->rows[table->count - 1].group = (struct string){&groups[i], 1};
+        table->rows[table->count - 1].time_ms = 900;
+    }
+    add(changes, "a", "t", 0, 1);
+    add(changes, name, "t", 0, 3); /* an offset may go back */
+    add(changes, "f", "t", 0, 7);
+    add(changes, name, "t", 1, 9);
+    merged = lag_table_merge(table, changes);
+    name[0] = 'x'; /* the new table needs neither the changes nor a reference of the caller's to the old one */
+    assert_int_equal(table->rows[3].committed, 7);
+    lag_table_unref(changes);
+    lag_table_unref(table);
+    assert_int_equal(merged->count, 11);
+    assert_int_equal(merged->now_ms, 2000);
+    for (size_t i = 0; i < 10; i++) {
+        assert_int_equal(merged->rows[i].group.data[0], groups[i]);
+        assert_int_equal(merged->rows[i].committed, i == 0 ? 1 : i == 4 ? 3 : 7);
+        assert_int_equal(merged->rows[i].time_ms, i == 0 || i == 4 ? -1 : 900);
+    }
+    assert_true(string_equal(merged->rows[10].group, STRING("e")));
+    assert_int_equal(lag_table_partition_size(merged, 0), 10);
+    assert_int_equal(lag_table_partition_size(merged, 10), 1);
+    lag_table_unref(merged);
+}
+
+static void offsets_of_a_deleted_topic_are_hidden_once_it_has_a_successor(void **state)
+{
+    const struct uuid old_id = {{1}};
+    const struct uuid new_id = {{2}};
+    struct lag_table *table = make(0);
+
+    (void)state;
+    add(table, "a", "t", 0, 5);
+    add(table, "b", "t", 0, -1);
+    add(table, "c", "t", 0, 5);
+    table->rows[0].topic_id = old_id;
+    table->rows[0].end = 9;
+    assert_true(lag_rows_prepare(table->rows, 3, UUID_ZERO, 0));
+    assert_false(table->rows[0].hidden);
+    assert_int_equal(table->rows[0].end, -1);
+    assert_false(lag_rows_prepare(table->rows, 2, new_id, 0));
+    assert_true(lag_rows_prepare(table->rows, 3, new_id, 0)); /* an offset without a topic id counts for any */
+    assert_true(lag_rows_prepare(table->rows, 2, old_id, 0));
+    assert_true(table->rows[1].hidden);
+    lag_table_unref(table);
 }
 
 static void what_is_not_known_is_not_zero(void **state)
@@ -138,6 +199,8 @@ int main(void)
         cmocka_unit_test(rows_are_found_by_partition),
         cmocka_unit_test(who_is_told_of_twice_counts_once),
         cmocka_unit_test(known_times_are_kept_for_a_while),
+        cmocka_unit_test(changes_replace_and_extend_the_rows),
+        cmocka_unit_test(offsets_of_a_deleted_topic_are_hidden_once_it_has_a_successor),
         cmocka_unit_test(what_is_not_known_is_not_zero),
         cmocka_unit_test(each_unknown_offset_is_asked_for_once_and_the_oldest_first),
     };

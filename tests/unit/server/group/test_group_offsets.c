@@ -628,6 +628,54 @@ static void a_coordinator_loads_while_its_log_moves_to_another_directory(void **
     assert_committed(fixture, 0, 5);
 }
 
+static void add_offset(void *context, struct string group, const struct committed_topic *topic,
+                       const struct committed_offset *offset)
+{
+    (void)group;
+    (void)topic;
+    *(int64_t *)context += offset->offset;
+}
+
+/* The sum of the offsets that the rest of the current scan visits. */
+static int64_t finish_scan(struct fixture *fixture)
+{
+    int64_t sum = 0;
+
+    assert_false(group_service_scan_offsets(service(fixture), &(struct offset_scan){add_offset, &sum}, SIZE_MAX));
+    return sum;
+}
+
+static int64_t scan(struct fixture *fixture, bool complete)
+{
+    group_service_begin_scan(service(fixture), complete);
+    return finish_scan(fixture);
+}
+
+static void a_scan_visits_what_has_changed_and_removals_are_counted(void **state)
+{
+    struct fixture *fixture = *state;
+    const uint64_t removals = service(fixture)->offset_removals;
+
+    commit(fixture, 0, 1);
+    assert_int_equal(scan(fixture, false), 1);
+    assert_int_equal(scan(fixture, false), 0);
+    group_service_begin_scan(service(fixture), true);
+    commit(fixture, 1, 10); /* does not take the group out of the complete scan */
+    assert_int_equal(finish_scan(fixture), 11);
+    hold(fixture, 1, 1, 100);
+    assert_int_equal(scan(fixture, false), 0);
+    end_transaction(fixture, true);
+    assert_int_equal(scan(fixture, false), 101);
+    assert_int_equal(service(fixture)->offset_removals, removals);
+
+    change_coordinator(fixture);
+    assert_int_equal(service(fixture)->offset_removals, removals + 1);
+    assert_int_equal(scan(fixture, false), 101);
+    world_sleep(&fixture->box.world, LONG_NS);
+    assert_int_equal(service(fixture)->offset_removals, removals + 3); /* both offsets have expired */
+    assert_int_equal(scan(fixture, true), 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -653,6 +701,7 @@ int main(void)
         TEST(list_offsets_sees_the_produce_before_it),
         TEST(an_invalid_session_timeout_creates_no_group_and_joins_none),
         TEST(a_coordinator_loads_while_its_log_moves_to_another_directory),
+        TEST(a_scan_visits_what_has_changed_and_removals_are_counted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
