@@ -61,16 +61,19 @@ struct lag_sums {
 static void sum_rows(const struct lag_table *table, int64_t now_ms, struct arena *arena, struct lag_sums *sums)
 {
     const struct lag_row **rows = arena_need(arena, table->count, sizeof(struct lag_row *));
+    size_t count = 0;
 
     sums->groups = arena_need(arena, table->count, sizeof(*sums->groups));
     sums->topics = arena_need(arena, table->count, sizeof(*sums->topics));
     for (size_t i = 0; i < table->count; i++) {
-        rows[i] = &table->rows[i];
+        if (!table->rows[i].hidden) {
+            rows[count++] = &table->rows[i];
+        }
     }
-    if (table->count > 1) {
-        qsort(rows, table->count, sizeof(struct lag_row *), compare_by_group);
+    if (count > 1) {
+        qsort(rows, count, sizeof(struct lag_row *), compare_by_group);
     }
-    for (size_t i = 0; i < table->count; i++) {
+    for (size_t i = 0; i < count; i++) {
         const bool new_group = i == 0 || !string_equal(rows[i]->group, rows[i - 1]->group);
 
         if (new_group) {
@@ -175,6 +178,9 @@ static void write_rows(const struct lag_table *table, const char *label, int64_t
         const struct metric_label labels[] = {
             {label, row->group}, {"topic", row->topic}, {"partition", {number, (size_t)size}}};
 
+        if (row->hidden) {
+            continue;
+        }
         if (value == ROW_COMMITTED) {
             exposition_integer(out, labels, 3, row->committed);
         } else if (value == ROW_LAG) {
