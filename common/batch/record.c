@@ -5,7 +5,10 @@
 #include "common/base/assert.h"
 #include "common/base/varint.h"
 
-static bool take_varint(struct bytes *rest, unsigned bits_max, int64_t *value)
+/* Every produced record passes through these functions. Inlined, they keep the cursor in registers. */
+#define READER static inline __attribute__((always_inline))
+
+READER bool take_varint(struct bytes *rest, unsigned bits_max, int64_t *value)
 {
     uint64_t raw = 0;
     size_t size;
@@ -20,6 +23,12 @@ static bool take_varint(struct bytes *rest, unsigned bits_max, int64_t *value)
         rest->size--;
         return true;
     }
+    if (rest->size >= 2 && rest->data[1] < 0x80) { /* the sizes of most records and values */
+        *value = zigzag_decode((rest->data[0] & 0x7fU) | (uint64_t)rest->data[1] << 7);
+        rest->data += 2;
+        rest->size -= 2;
+        return true;
+    }
     size = varint_read(rest->data, rest->data + rest->size, bits_max, &raw);
     if (size == 0) {
         return false;
@@ -30,7 +39,7 @@ static bool take_varint(struct bytes *rest, unsigned bits_max, int64_t *value)
     return true;
 }
 
-static bool take_bytes(struct bytes *rest, int64_t size, struct bytes *value)
+READER bool take_bytes(struct bytes *rest, int64_t size, struct bytes *value)
 {
     if (size < 0 || (uint64_t)size > rest->size) {
         return false;
@@ -42,7 +51,7 @@ static bool take_bytes(struct bytes *rest, int64_t size, struct bytes *value)
 }
 
 /* A size and that many bytes; -1 is null. */
-static bool take_nullable(struct bytes *rest, struct bytes *value)
+READER bool take_nullable(struct bytes *rest, struct bytes *value)
 {
     int64_t size;
 
@@ -56,7 +65,7 @@ static bool take_nullable(struct bytes *rest, struct bytes *value)
     return take_bytes(rest, size, value);
 }
 
-static bool take_header(struct bytes *rest, struct record_header *header)
+READER bool take_header(struct bytes *rest, struct record_header *header)
 {
     struct bytes key;
 
@@ -121,7 +130,7 @@ void record_iterator_init(struct record_iterator *iterator, const struct batch_h
 }
 
 /* Decodes `body`, a record behind its length, which must fill it exactly. */
-static bool record_decode(struct bytes body, struct record *record, int64_t *timestamp_delta, int64_t *offset_delta)
+READER bool record_decode(struct bytes body, struct record *record, int64_t *timestamp_delta, int64_t *offset_delta)
 {
     struct bytes attributes;
     struct record_header header;
@@ -143,7 +152,7 @@ static bool record_decode(struct bytes body, struct record *record, int64_t *tim
     return body.size == 0;
 }
 
-enum status record_next(struct record_iterator *iterator, struct record *record)
+READER enum status record_take(struct record_iterator *iterator, struct record *record)
 {
     const struct batch_header *batch = iterator->batch;
     int64_t length;
@@ -170,7 +179,12 @@ enum status record_next(struct record_iterator *iterator, struct record *record)
     return STATUS_OK;
 }
 
-static enum batch_error record_error(const struct record *record, const struct batch_header *header,
+enum status record_next(struct record_iterator *iterator, struct record *record)
+{
+    return record_take(iterator, record);
+}
+
+READER enum batch_error record_error(const struct record *record, const struct batch_header *header,
                                      const struct batch_limits *limits, int32_t index)
 {
     if (limits->origin == BATCH_FROM_LOG) {
@@ -189,14 +203,16 @@ static enum batch_error record_error(const struct record *record, const struct b
     return BATCH_ERROR_NONE;
 }
 
-static enum batch_error records_validate(struct record_iterator *iterator, const struct batch_limits *limits,
-                                         struct records_summary *summary)
+static enum batch_error records_validate(const struct batch_header *header, struct bytes records,
+                                         const struct batch_limits *limits, struct records_summary *summary)
 {
+    struct record_iterator iterator;
     struct record record;
     enum status status;
 
-    for (int32_t index = 0; (status = record_next(iterator, &record)) == STATUS_OK; index++) {
-        const enum batch_error error = record_error(&record, iterator->batch, limits, index);
+    record_iterator_init(&iterator, header, records);
+    for (int32_t index = 0; (status = record_take(&iterator, &record)) == STATUS_OK; index++) {
+        const enum batch_error error = record_error(&record, header, limits, index);
 
         if (error != BATCH_ERROR_NONE) {
             return error;
@@ -214,7 +230,6 @@ enum batch_error batch_validate_records(struct bytes batch, const struct batch_h
                                         struct buffer *scratch, struct records_summary *summary)
 {
     struct records_summary found = {.max_timestamp = TIMESTAMP_NONE, .max_timestamp_offset = -1};
-    struct record_iterator iterator;
     struct bytes records;
     enum batch_error error;
 
@@ -229,8 +244,7 @@ enum batch_error batch_validate_records(struct bytes batch, const struct batch_h
         return BATCH_ERROR_COMPRESSED_DATA;
     }
     found.size = records.size;
-    record_iterator_init(&iterator, header, records);
-    error = records_validate(&iterator, limits, &found);
+    error = records_validate(header, records, limits, &found);
     if (error == BATCH_ERROR_NONE && summary != NULL) {
         *summary = found;
     }
