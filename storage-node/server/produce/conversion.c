@@ -10,6 +10,11 @@
 /* More workers than there are would not help, and each may be about to add a copy. */
 #define CONVERSIONS_WORKING_MAX THRESHOLD("conversion.workers", 16, 1, 2)
 #define CONVERSIONS_COPIED_MAX THRESHOLD("conversion.copied_bytes", (size_t)32 * 1024 * 1024, 1, 2000)
+/* Microseconds per turn after which compressed batches go to workers. Handing a batch over costs about as much as
+ * decompressing 100 KB of lz4, so the budget covers all the lz4 that a loop receives in an ordinary turn. */
+#define CONVERSIONS_TURN_BUDGET (5 * ENV_TURN_PART)
+/* A spare lens keeps room for the largest batches that clients send by default. */
+#define SPARE_SCRATCH_MAX THRESHOLD("conversion.spare_bytes", (size_t)4 * 1024 * 1024, 1, 10000)
 
 struct conversion_queue {
     struct conversions *conversions;
@@ -36,6 +41,37 @@ static struct conversion_queue *queue_find(const struct conversions *conversions
                : map_find(&conversions->queues, topic_partition_hash(topic_id, partition), queue_is, &key);
 }
 
+static void lens_destroy(struct batch_lens *lens)
+{
+    if (lens != NULL) {
+        batch_lens_deinit(lens);
+        memory_free(lens);
+    }
+}
+
+static struct batch_lens *lens_take(struct conversions *conversions)
+{
+    for (size_t i = 0; i < CONVERSION_SPARE_LENSES; i++) {
+        struct batch_lens *lens = atomic_exchange(&conversions->spare_lenses[i], NULL);
+
+        if (lens != NULL) {
+            return lens;
+        }
+    }
+    return memory_alloc_zero(1, sizeof(struct batch_lens));
+}
+
+static void lens_put_back(struct conversions *conversions, struct batch_lens *lens)
+{
+    if (lens->scratch.capacity > SPARE_SCRATCH_MAX) {
+        batch_lens_deinit(lens);
+    }
+    for (size_t i = 0; i < CONVERSION_SPARE_LENSES && lens != NULL; i++) {
+        lens = atomic_exchange(&conversions->spare_lenses[i], lens);
+    }
+    lens_destroy(lens);
+}
+
 void conversions_init(struct conversions *conversions, struct env *env)
 {
     *conversions = (struct conversions){.env = env};
@@ -49,11 +85,43 @@ void conversions_deinit(struct conversions *conversions)
     ASSERT(conversions->copied == 0);
     map_deinit(&conversions->queues);
     batch_lens_deinit(&conversions->lens);
+    for (size_t i = 0; i < CONVERSION_SPARE_LENSES; i++) {
+        lens_destroy(atomic_exchange(&conversions->spare_lenses[i], NULL));
+    }
 }
 
 bool conversion_under_way(const struct conversions *conversions, struct uuid topic_id, int32_t partition)
 {
     return queue_find(conversions, topic_id, partition) != NULL;
+}
+
+bool conversion_try_on_loop(struct conversions *conversions, const struct topic_config *config, int64_t now_ms,
+                            const struct batch_header *header, struct space batch, enum batch_error *error)
+{
+    struct batch_lens *lens = &conversions->lens;
+
+    if (header->compression == COMPRESSION_NONE) {
+        return batch_convert_quickly(config, now_ms, header, batch, lens, error);
+    }
+    const size_t size_max = batch_quick_size_max((enum compression)header->compression);
+
+    /* A batch that turns out too large is decompressed twice, so the last one that a worker saw serves as a forecast.
+     * If that is too high, this batch corrects it. */
+    if (env_spent(conversions->env, &conversions->budget) >= CONVERSIONS_TURN_BUDGET ||
+        batch.size * conversions->expansion > size_max) {
+        return false;
+    }
+    *error = BATCH_ERROR_NONE;
+    const bool done = batch_convert_quickly(config, now_ms, header, batch, lens, error);
+
+    if (*error != BATCH_ERROR_NONE) {
+        env_spend(conversions->env, &conversions->budget, ENV_TURN_PART); /* the most that it can have taken */
+    } else if (done) {
+        const size_t size = lens->scratch.size > batch.size ? lens->scratch.size : batch.size;
+
+        env_spend(conversions->env, &conversions->budget, (uint32_t)(size * ENV_TURN_PART / size_max));
+    }
+    return done;
 }
 
 static size_t invalid_size(const struct conversion *conversion)
@@ -94,8 +162,12 @@ static void conversion_work(struct env_job *job)
     struct conversion *conversion = CONTAINER_OF(job, struct conversion, job);
 
     if (conversion->error == BATCH_ERROR_NONE) {
+        struct batch_lens *lens = lens_take(conversion->conversions);
+
         conversion->error = batch_convert(&conversion->config, conversion->now_ms, &conversion->header,
-                                          conversion->batch, &conversion->copy);
+                                          conversion->batch, lens, &conversion->copy);
+        conversion->decompressed_size = lens->scratch.size;
+        lens_put_back(conversion->conversions, lens);
     }
     if (batch_error_is_of_records(conversion->error)) {
         conversion->invalid =
@@ -127,6 +199,9 @@ static void conversion_done(struct env_job *job)
 
     conversions->working--;
     conversions->copied += conversion->copy.size + invalid_size(conversion);
+    if (conversion->header.compression != COMPRESSION_NONE) {
+        conversions->expansion = conversion->decompressed_size / conversion->batch.size;
+    }
     conversion->ready = true;
     if (list_empty(&conversion->queue->step.link)) {
         queue_drain(&conversion->queue->step);
@@ -156,6 +231,7 @@ void conversion_start(struct conversions *conversions, struct conversion *conver
     }
     conversion->conversions = conversions;
     conversion->queue = queue;
+    conversion->decompressed_size = 0;
     conversion->ready = false;
     list_append(&queue->batches, &conversion->link);
     list_append(&conversions->waiting, &conversion->turn);

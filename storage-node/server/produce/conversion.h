@@ -13,12 +13,21 @@
 #include "common/env/env.h"
 #include "storage-node/server/produce/convert.h"
 
+#include <stdatomic.h>
+
+/* As many as there are compute workers. */
+#define CONVERSION_SPARE_LENSES 2
+
 struct conversion_queue;
 
 /* Of the partitions of one loop. */
 struct conversions {
     struct env *env;
     struct batch_lens lens; /* for what the loop looks into itself */
+    struct env_budget budget; /* microseconds of decompression on the loop */
+    size_t expansion;         /* decompressed size / size of the last compressed batch that a worker validated */
+    /* A worker takes one for a batch and puts it back, so that its memory is mapped and cached already. Or NULL. */
+    _Atomic(struct batch_lens *) spare_lenses[CONVERSION_SPARE_LENSES];
     struct map queues; /* of struct conversion_queue; only those with batches */
     struct list waiting; /* for a worker, in the order in which they came */
     size_t working;      /* that workers have */
@@ -47,6 +56,7 @@ struct conversion {
     struct conversions *conversions;
     struct conversion_queue *queue;
     struct env_job job;
+    size_t decompressed_size;
     bool ready;
 };
 
@@ -55,6 +65,9 @@ void conversions_init(struct conversions *conversions, struct env *env);
 void conversions_deinit(struct conversions *conversions);
 /* Whether others for this partition are on their way: then a batch must go this way however little there is to do. */
 bool conversion_under_way(const struct conversions *conversions, struct uuid topic_id, int32_t partition);
+/* As batch_convert_quickly, within the loop's budget for this turn. False: the batch is one for conversion_start. */
+MUST_USE bool conversion_try_on_loop(struct conversions *conversions, const struct topic_config *config, int64_t now_ms,
+                                     const struct batch_header *header, struct space batch, enum batch_error *error);
 void conversion_start(struct conversions *conversions, struct conversion *conversion);
 /* After `done`, as soon as the copy is not needed, on the loop. There may be none. */
 void conversion_drop_copy(struct conversion *conversion);

@@ -7,9 +7,9 @@
 #include "common/batch/compression.h"
 #include "common/env/env.h"
 
-/* Measured: a record takes some forty nanoseconds to look at, a kilobyte of gzip four microseconds. */
+/* Measured: a record takes up to forty nanoseconds to validate, and a kilobyte of gzip four microseconds. */
 #define QUICK_RECORDS_MAX THRESHOLD("conversion.quick_records", 2048, 0, 4)
-#define QUICK_BYTES_MAX THRESHOLD("conversion.quick_bytes", 16384, 1, 400)
+#define QUICK_BYTES_MAX THRESHOLD("conversion.quick_bytes", 40 * 1024, 1, 400)
 
 struct batch_limits topic_batch_limits(const struct topic_config *config, int64_t now_ms)
 {
@@ -92,45 +92,63 @@ static void batch_stamp(const struct topic_config *config, int64_t now_ms, int64
     }
 }
 
+static enum batch_error lens_validate(struct batch_lens *lens, struct bytes batch, const struct batch_header *header,
+                                      const struct batch_limits *limits, struct records_summary *summary)
+{
+    if (header->compression != COMPRESSION_NONE && lens->context == NULL) {
+        lens->context = compression_context_create();
+    }
+    return batch_validate_records(batch, header, limits, lens->context, &lens->scratch, summary);
+}
+
 enum batch_error batch_convert(const struct topic_config *config, int64_t now_ms, const struct batch_header *header,
-                               struct space batch, struct space *copy)
+                               struct space batch, struct batch_lens *lens, struct space *copy)
 {
     const struct batch_limits limits = topic_batch_limits(config, now_ms);
     const struct bytes bytes = bytes_of(batch.data, batch.size);
-    struct buffer scratch = {0};
     struct records_summary summary;
-    enum batch_error error = batch_validate_records(bytes, header, &limits, NULL, &scratch, &summary);
+    enum batch_error error = lens_validate(lens, bytes, header, &limits, &summary);
 
     *copy = (struct space){NULL, 0};
     if (error == BATCH_ERROR_NONE && batch_is_recompressed(config, header)) {
-        error = batch_recompress(config, header, bytes, &scratch, copy);
+        error = batch_recompress(config, header, bytes, &lens->scratch, copy);
     }
-    buffer_deinit(&scratch);
     if (error == BATCH_ERROR_NONE) {
         batch_stamp(config, now_ms, summary.max_timestamp, copy->data != NULL ? *copy : batch);
     }
     return error;
 }
 
+size_t batch_quick_size_max(enum compression codec)
+{
+    /* How many times as fast as gzip each codec decompresses text. */
+    static const size_t speeds[COMPRESSION_COUNT] = {
+        [COMPRESSION_GZIP] = 1, [COMPRESSION_SNAPPY] = 5, [COMPRESSION_LZ4] = 12, [COMPRESSION_ZSTD] = 4};
+
+    return (size_t)QUICK_BYTES_MAX * speeds[codec];
+}
+
 bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms, const struct batch_header *header,
                            struct space batch, struct batch_lens *lens, enum batch_error *error)
 {
     struct batch_limits limits = topic_batch_limits(config, now_ms);
-    const bool compressed = header->compression != COMPRESSION_NONE;
     struct records_summary summary;
 
-    if (batch_is_recompressed(config, header) || header->record_count > QUICK_RECORDS_MAX ||
-        (compressed && batch.size > QUICK_BYTES_MAX)) {
+    if (batch_is_recompressed(config, header) || header->record_count > QUICK_RECORDS_MAX) {
         return false;
     }
-    if (compressed && lens->context == NULL) {
-        lens->context = compression_context_create();
+    if (header->compression != COMPRESSION_NONE) {
+        const size_t size_max = batch_quick_size_max((enum compression)header->compression);
+
+        /* Input takes time even if it yields no output, as empty blocks do. */
+        if (batch.size > size_max / 2) {
+            return false;
+        }
+        if (limits.decompressed_size_max > size_max) {
+            limits.decompressed_size_max = size_max;
+        }
     }
-    if (limits.decompressed_size_max > QUICK_BYTES_MAX) {
-        limits.decompressed_size_max = QUICK_BYTES_MAX;
-    }
-    *error = batch_validate_records(bytes_of(batch.data, batch.size), header, &limits, lens->context, &lens->scratch,
-                                    &summary);
+    *error = lens_validate(lens, bytes_of(batch.data, batch.size), header, &limits, &summary);
     if (*error == BATCH_ERROR_DECOMPRESSED_SIZE) {
         return false;
     }

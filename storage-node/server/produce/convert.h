@@ -20,7 +20,7 @@ struct invalid_records {
 /* Memory for looking into batches, of one thread. Zero at first. */
 struct batch_lens {
     struct compression_context *context;
-    struct buffer scratch;
+    struct buffer scratch; /* the records of the last compressed batch */
 };
 
 /* For batch_validate of a client's batch at wall clock `now_ms`. */
@@ -29,9 +29,13 @@ struct batch_limits topic_batch_limits(const struct topic_config *config, int64_
  * another codec. The stored form gets its greatest time, in place. The caller frees the copy (data NULL: none). May
  * take long. */
 MUST_USE enum batch_error batch_convert(const struct topic_config *config, int64_t now_ms,
-                                        const struct batch_header *header, struct space batch, struct space *copy);
+                                        const struct batch_header *header, struct space batch, struct batch_lens *lens,
+                                        struct space *copy);
 void batch_copy_free(struct space *copy);
-/* The same if it takes a tenth of a millisecond at most; else false, and nothing is done. */
+/* The most bytes that `codec`, which is not COMPRESSION_NONE, decompresses in about ENV_TURN_PART. */
+size_t batch_quick_size_max(enum compression codec);
+/* As batch_convert, if the batch keeps its codec, has few enough records and decompresses to batch_quick_size_max at
+ * most. Else it returns false and leaves the batch unchanged. */
 MUST_USE bool batch_convert_quickly(const struct topic_config *config, int64_t now_ms,
                                     const struct batch_header *header, struct space batch, struct batch_lens *lens,
                                     enum batch_error *error);

@@ -138,11 +138,99 @@ static void many_behind_a_slow_batch_are_not_done_all_at_once(void **state)
     memory_free(fixture);
 }
 
+static const struct topic_config KEEPS_CODEC = {.max_message_bytes = 2 * VALUE_SIZE,
+                                                .max_decompressed_message_bytes = 2 * VALUE_SIZE,
+                                                .compression_type = TOPIC_COMPRESSION_PRODUCER};
+
+static bool try_on_loop(struct fixture *fixture, struct space batch)
+{
+    struct batch_header header;
+    enum batch_error error = BATCH_ERROR_NONE;
+
+    assert_int_equal(batch_header_read(bytes_of(batch.data, batch.size), &header), STATUS_OK);
+    const bool done = conversion_try_on_loop(&fixture->conversions, &KEEPS_CODEC, 1000, &header, batch, &error);
+
+    assert_true(!done || error == BATCH_ERROR_NONE);
+    return done;
+}
+
+static void convert_on_worker(struct fixture *fixture, struct space batch)
+{
+    struct conversion *conversion = &fixture->batches[fixture->done_count];
+
+    *conversion =
+        (struct conversion){.config = KEEPS_CODEC, .now_ms = 1000, .batch = batch, .done = on_next, .owner = fixture};
+    assert_int_equal(batch_header_read(bytes_of(batch.data, batch.size), &conversion->header), STATUS_OK);
+    conversion_start(&fixture->conversions, conversion);
+    world_run(&fixture->world);
+}
+
+static struct space lz4_batch(size_t value_size)
+{
+    return batch_make(
+        &(struct batch_recipe){.timestamp = 1000, .value_size = value_size, .compression = COMPRESSION_LZ4});
+}
+
+static void the_loop_decompresses_a_bounded_amount_in_each_turn(void **state)
+{
+    const struct space batch = lz4_batch(100000);
+    const struct space plain = batch_make(&(struct batch_recipe){.timestamp = 1000});
+    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+
+    (void)state;
+    world_init(&fixture->world);
+    conversions_init(&fixture->conversions, world_env(&fixture->world, 0));
+    for (int turn = 0; turn < 3; turn++) {
+        int count = 0;
+
+        while (count < BATCHES && try_on_loop(fixture, batch)) {
+            count++;
+        }
+        assert_in_range(count, 16, 32);
+        assert_true(try_on_loop(fixture, plain));
+        world_turn(&fixture->world, 0);
+    }
+    conversions_deinit(&fixture->conversions);
+    world_deinit(&fixture->world);
+    memory_free(batch.data);
+    memory_free(plain.data);
+    memory_free(fixture);
+}
+
+static void the_loop_does_not_keep_trying_batches_that_are_too_large(void **state)
+{
+    const struct space large = lz4_batch(VALUE_SIZE);
+    const struct space small = lz4_batch(100);
+    struct fixture *fixture = memory_alloc_zero(1, sizeof(*fixture));
+    const struct conversions *conversions = &fixture->conversions;
+
+    (void)state;
+    world_init(&fixture->world);
+    conversions_init(&fixture->conversions, world_env(&fixture->world, 0));
+    assert_false(try_on_loop(fixture, large));
+    assert_int_equal(env_spent(conversions->env, &conversions->budget), ENV_TURN_PART);
+    convert_on_worker(fixture, large);
+    assert_false(try_on_loop(fixture, large));
+    assert_int_equal(env_spent(conversions->env, &conversions->budget), 0);
+    assert_true(try_on_loop(fixture, small));
+    /* The next batch at a worker gets the memory of the last one. */
+    convert_on_worker(fixture, small);
+    assert_int_equal(fixture->done_count, 2);
+    assert_true(atomic_load(&conversions->spare_lenses[0])->scratch.capacity > VALUE_SIZE);
+    conversions_deinit(&fixture->conversions);
+    world_deinit(&fixture->world);
+    memory_free(large.data);
+    memory_free(small.data);
+    memory_free(fixture);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_batches_that_become_large_are_not_all_in_memory_at_once),
         cmocka_unit_test(many_behind_a_slow_batch_are_not_done_all_at_once),
+        cmocka_unit_test(the_loop_decompresses_a_bounded_amount_in_each_turn),
+        cmocka_unit_test(the_loop_does_not_keep_trying_batches_that_are_too_large),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,10 +31,15 @@ static enum batch_error convert(const struct topic_config *config, struct space 
 {
     const struct batch_limits limits = topic_batch_limits(config, NOW);
     struct batch_header header;
-    const enum batch_error error = batch_validate(bytes_of(batch.data, batch.size), &limits, &header);
+    struct batch_lens lens = {0};
+    enum batch_error error = batch_validate(bytes_of(batch.data, batch.size), &limits, &header);
 
     *copy = (struct space){NULL, 0};
-    return error != BATCH_ERROR_NONE ? error : batch_convert(config, NOW, &header, batch, copy);
+    if (error == BATCH_ERROR_NONE) {
+        error = batch_convert(config, NOW, &header, batch, &lens, copy);
+    }
+    batch_lens_deinit(&lens);
+    return error;
 }
 
 /* What is stored is whole, has this codec and `records` records with their keys. */
