@@ -468,7 +468,7 @@ void produce_item_start(struct produce_item *item)
         return;
     }
     if (conversion_under_way(shard->conversions, item->topic_id, answer->index) ||
-        !batch_convert_quickly(config, now_ms, &header, item->batch, &shard->conversions->lens, &error) ||
+        !conversion_try_on_loop(shard->conversions, config, now_ms, &header, item->batch, &error) ||
         batch_error_is_of_records(error)) {
         produce_item_convert(item, config, now_ms, &header, BATCH_ERROR_NONE);
         return;
