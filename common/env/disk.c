@@ -19,6 +19,7 @@ struct file *file_ref(struct file *file)
 void file_unref(struct file *file)
 {
     if (file != NULL && __atomic_sub_fetch(&file->references, 1, __ATOMIC_ACQ_REL) == 0) {
+        memory_free(file->backfill);
         file->ops->destroy(file);
     }
 }

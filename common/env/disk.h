@@ -76,6 +76,8 @@ struct file_ops {
      * first byte is missing. NULL: as `read`. */
     enum status (*read_cached)(struct file *file, uint64_t offset, void *into, size_t size, size_t *got);
     bool (*cached)(struct file *file, uint64_t offset, uint64_t size); /* NULL: always */
+    bool (*resident)(struct file *file, uint64_t offset);              /* NULL: always */
+    void (*evict)(struct file *file, uint64_t offset, uint64_t size);  /* NULL: there is no page cache */
     enum status (*sync_below)(struct file *directory);
     void (*destroy)(struct file *file);
 };
@@ -89,6 +91,7 @@ struct file {
     const struct file_ops *ops;
     int references;
     uint16_t drive; /* for env_submit_to; 0 unless who has opened it says otherwise, before he shares it */
+    void *backfill; /* one allocation, freed with the file, for whoever tracks its cached pages; NULL at first */
 };
 
 /* Opens with one reference. Parent directories must exist. */
@@ -204,6 +207,22 @@ MUST_USE static inline enum status file_write(struct file *file, uint64_t offset
 static inline bool file_is_cached(struct file *file, uint64_t offset, uint64_t size)
 {
     return file->ops->cached == NULL || size == 0 || file->ops->cached(file, offset, size);
+}
+
+/* Whether the byte at `offset` is in the page cache. Unlike file_is_cached it starts no read, but it is slower: for
+ * workers. True beyond the end of the file, and where the system does not tell. */
+static inline bool file_is_resident(struct file *file, uint64_t offset)
+{
+    return file->ops->resident == NULL || file->ops->resident(file, offset);
+}
+
+/* On a worker: removes the range from the page cache. Pages that a socket still holds stay. So do dirty pages, whose
+ * writeback begins; a later call removes them. Contents and durability are unaffected. */
+static inline void file_evict(struct file *file, uint64_t offset, uint64_t size)
+{
+    if (file->ops->evict != NULL && size > 0) {
+        file->ops->evict(file, offset, size);
+    }
 }
 
 /* Reads up to `size` bytes; `*got` is less only at the end of the file (0: nothing there). */

@@ -104,6 +104,14 @@ enum status page_cache_read(int descriptor, _Atomic(enum page_source) *source, u
     return page_cache_pread(descriptor, offset, into, size, got);
 }
 
+bool page_cache_is_resident(int descriptor, uint64_t offset)
+{
+    _Atomic(enum page_source) source = PAGES_MAPPED; /* a failure here says nothing about how the file can be read */
+    size_t size = 1;
+
+    return !page_cache_probe(descriptor, &source, offset, &size) || size > 0;
+}
+
 bool page_cache_has(int descriptor, _Atomic(enum page_source) *source, uint64_t offset)
 {
     size_t size = 1;

@@ -25,5 +25,7 @@ MUST_USE enum status page_cache_read(int descriptor, _Atomic(enum page_source) *
                                      size_t size, size_t *got);
 /* Whether the byte at `offset` can be read without the disk. */
 bool page_cache_has(int descriptor, _Atomic(enum page_source) *source, uint64_t offset);
+/* As file_is_resident. */
+bool page_cache_is_resident(int descriptor, uint64_t offset);
 
 #endif

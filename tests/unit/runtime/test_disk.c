@@ -262,6 +262,35 @@ static void what_is_in_memory_is_known_although_reads_that_do_not_wait_are_refus
     file_unref(file);
 }
 
+static void an_evicted_range_is_not_resident_and_keeps_its_contents(void **state)
+{
+    enum { BLOCK = 2 << 20 };
+    struct place *place = *state;
+    static uint8_t bytes[2 * BLOCK];
+    static uint8_t back[sizeof(bytes)];
+    const struct bytes part = bytes_of(bytes, sizeof(bytes));
+    struct file *file = place_create_file(place, "data");
+    struct statfs facts;
+    size_t got;
+
+    memset(bytes, 7, sizeof(bytes));
+    assert_int_equal(statfs(place->path, &facts), 0);
+    assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
+    file_evict(file, 0, BLOCK); /* still dirty */
+    assert_int_equal(file_sync(file), STATUS_OK);
+    file_evict(file, 0, BLOCK);
+    file_evict(file, BLOCK, 0); /* to the system, a size of 0 means the rest of the file */
+    for (int look = 0; look < 2; look++) {
+        assert_int_equal(file_is_resident(file, BLOCK - 1), facts.f_type == TMPFS_MAGIC);
+    }
+    assert_true(file_is_resident(file, BLOCK));
+    assert_true(file_is_resident(file, sizeof(bytes)));
+    assert_int_equal(file_read(file, 0, back, sizeof(back), &got), STATUS_OK);
+    assert_memory_equal(back, bytes, sizeof(bytes));
+    assert_true(file_is_resident(file, BLOCK - 1));
+    file_unref(file);
+}
+
 static void reads_succeed_where_mincore_is_filtered(void **state)
 {
     struct place *place = *state;
@@ -596,6 +625,8 @@ int main(void)
                                         place_close),
         cmocka_unit_test_setup_teardown(what_is_in_memory_is_known_although_reads_that_do_not_wait_are_refused,
                                         place_open, place_close),
+        cmocka_unit_test_setup_teardown(an_evicted_range_is_not_resident_and_keeps_its_contents, place_open,
+                                        place_close),
         cmocka_unit_test_setup_teardown(reads_succeed_where_mincore_is_filtered, place_open,
                                         place_close),
         cmocka_unit_test_setup_teardown(directories_that_cannot_be_synced_are_used_all_the_same, place_open,
