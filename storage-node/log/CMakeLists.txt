@@ -8,7 +8,7 @@ millrace_library(partition_log
         directory/join_file.c directory/log_directory.c directory/log_journal.c directory/offset_list.c
         directory/partition_directory.c directory/partition_metadata.c producers/producer_snapshot.c
         producers/producer_state.c recovery/recovery.c recovery/recovery_identity.c recovery/recovery_join.c
-        recovery/recovery_kept.c recovery/wal_replay.c segment/batch_cursor.c segment/cold_read.c segment/file_cache.c
-        segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c segment/time_index.c
-        segment/txn_index.c wal/shared_wal.c wal/wal_format.c
+        recovery/recovery_kept.c recovery/wal_replay.c segment/backfill.c segment/batch_cursor.c segment/cold_read.c
+        segment/file_cache.c segment/index_file.c segment/offset_index.c segment/segment.c segment/segment_name.c
+        segment/time_index.c segment/txn_index.c wal/shared_wal.c wal/wal_format.c
     LINK metadata env batch base)

@@ -3,6 +3,7 @@
 
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "storage-node/log/segment/backfill.h"
 
 /* The allocation of prefetch_slice, whose `next` is NULL. */
 struct single_prefetch {
@@ -23,7 +24,7 @@ static void prefetch_work(struct env_job *job)
                                         : &CONTAINER_OF(prefetch, struct single_prefetch, prefetch)->slice;
 
     while (slice != NULL) {
-        file_warm(slice->file, slice->position, slice->size);
+        backfill_load(slice->file, slice->position, slice->size);
         slice = prefetch->next != NULL ? prefetch->next(prefetch->context) : NULL;
     }
 }

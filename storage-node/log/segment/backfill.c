@@ -1,0 +1,253 @@
+/* See backfill.h. */
+#include "storage-node/log/segment/backfill.h"
+
+#include "common/base/memory.h"
+#include "common/base/threshold.h"
+#include "common/env/disk.h"
+#include "common/env/env.h"
+
+#include <stdatomic.h>
+
+/* The largest folio of the page cache. The kernel does not evict a part of a folio. */
+#define BLOCK_BYTES THRESHOLD("backfill.block_bytes", (uint64_t)2 << 20, 16, 1000)
+/* Enough for the largest segment. */
+#define BLOCKS_MAX 1024
+/* Blocks are marked this far ahead, before the kernel's own read-ahead can make them look as if they were cached. */
+#define SURVEY_BLOCKS 16
+/* Blocks stay cached for a reader that is at most this far behind, and a follower keeps this much of its log's end. */
+#define NEAR_BYTES (16 * BLOCK_BYTES)
+/* Evicting a dirty block only starts its writeback, so a follower tries each block this many times. */
+#define COPY_ATTEMPTS 32
+#define READERS_MAX 8
+/* A reader that has not fetched for this long is taken to be gone. */
+#define READER_TIMEOUT_NS (5 * NS_PER_SECOND)
+
+/* Fetches do not identify their reader: a slice that begins within the last one of a reader, or at its end, is taken
+ * to be that reader's. All fields but the time are file positions. */
+struct reader_position {
+    uint64_t start; /* of its last slice */
+    uint64_t end;   /* 0: unused */
+    uint64_t passed; /* eviction has been decided below this */
+    uint64_t ahead;  /* read-ahead has been started below this */
+    uint64_t seen_ns;
+};
+
+struct backfill {
+    atomic_bool cold[BLOCKS_MAX]; /* set and cleared by workers, too */
+    struct reader_position readers[READERS_MAX];
+    uint64_t copied; /* the block that a follower was writing when its last job started */
+    bool working;
+    /* The remaining fields belong to the worker while `working` is set. */
+    struct env_job job;
+    struct file *file;
+    uint64_t evict_from; /* in blocks */
+    uint64_t evict_to;
+    uint64_t ahead_from; /* in bytes */
+    uint64_t ahead_to;
+};
+
+static struct backfill *backfill_find(struct file *file)
+{
+    return __atomic_load_n(&file->backfill, __ATOMIC_ACQUIRE);
+}
+
+/* The loop and several workers may ask at the same time. */
+static struct backfill *backfill_need(struct file *file)
+{
+    void *found = backfill_find(file);
+
+    if (found == NULL) {
+        void *made = memory_alloc_zero(1, sizeof(struct backfill));
+
+        if (__atomic_compare_exchange_n(&file->backfill, &found, made, false, __ATOMIC_ACQ_REL, __ATOMIC_ACQUIRE)) {
+            return made;
+        }
+        memory_free(made);
+    }
+    return found;
+}
+
+static bool block_is_cold(const struct backfill *backfill, uint64_t block)
+{
+    return backfill != NULL && block < BLOCKS_MAX && atomic_load(&backfill->cold[block]);
+}
+
+/* Returns whether the block was marked. */
+static bool block_unmark(struct backfill *backfill, uint64_t block)
+{
+    return block_is_cold(backfill, block) && atomic_exchange(&backfill->cold[block], false);
+}
+
+void backfill_load(struct file *file, uint64_t position, uint64_t size)
+{
+    const uint64_t end = (position + size) / BLOCK_BYTES + SURVEY_BLOCKS;
+
+    /* A block's last byte decides, so the block in which the cached end of a log begins is not marked. */
+    for (uint64_t block = position / BLOCK_BYTES; block < end && block < BLOCKS_MAX; block++) {
+        if (!block_is_cold(backfill_find(file), block) && !file_is_resident(file, (block + 1) * BLOCK_BYTES - 1)) {
+            atomic_store(&backfill_need(file)->cold[block], true);
+        }
+    }
+    file_warm(file, position, size);
+}
+
+static void backfill_done(struct env_job *job)
+{
+    struct backfill *backfill = CONTAINER_OF(job, struct backfill, job);
+
+    backfill->working = false;
+    file_unref(backfill->file); /* may free `backfill` */
+}
+
+static void backfill_submit(struct env *env, struct file *file, void (*work)(struct env_job *job))
+{
+    struct backfill *backfill = backfill_find(file);
+
+    backfill->working = true;
+    backfill->file = file_ref(file);
+    backfill->job.work = work;
+    backfill->job.done = backfill_done;
+    env_submit_to(env, ENV_LANE_READ, file->drive, &backfill->job);
+}
+
+/* --- readers --- */
+
+static void reader_work(struct env_job *job)
+{
+    struct backfill *backfill = CONTAINER_OF(job, struct backfill, job);
+
+    /* Eviction goes first, so that the read finds free memory. */
+    for (uint64_t block = backfill->evict_from; block < backfill->evict_to; block++) {
+        if (block_unmark(backfill, block)) {
+            file_evict(backfill->file, block * BLOCK_BYTES, BLOCK_BYTES);
+        }
+    }
+    if (backfill->ahead_to > backfill->ahead_from) {
+        backfill_load(backfill->file, backfill->ahead_from, backfill->ahead_to - backfill->ahead_from);
+    }
+}
+
+/* The reader whose slice begins at `position`; a new one replaces the one that has been silent for longest. */
+static struct reader_position *reader_at(struct backfill *backfill, uint64_t position)
+{
+    struct reader_position *oldest = &backfill->readers[0];
+    struct reader_position *repeating = NULL;
+
+    for (size_t i = 0; i < READERS_MAX; i++) {
+        struct reader_position *reader = &backfill->readers[i];
+
+        if (reader->end > 0 && reader->end == position) {
+            return reader;
+        }
+        repeating = reader->start <= position && position < reader->end ? reader : repeating;
+        oldest = reader->end == 0 || (oldest->end > 0 && reader->seen_ns < oldest->seen_ns) ? reader : oldest;
+    }
+    if (repeating != NULL) {
+        return repeating;
+    }
+    *oldest = (struct reader_position){.start = position, .passed = position};
+    return oldest;
+}
+
+/* Chooses the blocks that `reader` has passed and that no other reader is about to need; the last reader of a group
+ * evicts for all. Returns whether one of them is cold. */
+static bool reader_plan_eviction(struct backfill *backfill, struct reader_position *reader)
+{
+    /* The reader has received everything before its slice, but the kernel may release the socket's pages late. */
+    const uint64_t margin = BLOCK_BYTES / 4;
+    const uint64_t from = reader->passed / BLOCK_BYTES;
+    bool cold = false;
+
+    if (reader->start > reader->passed + margin) {
+        reader->passed = reader->start - margin;
+    }
+    uint64_t to = reader->passed / BLOCK_BYTES;
+
+    for (size_t i = 0; i < READERS_MAX; i++) {
+        const struct reader_position *other = &backfill->readers[i];
+
+        if (other->end > 0 && reader->seen_ns - other->seen_ns < READER_TIMEOUT_NS &&
+            other->start / BLOCK_BYTES < to && other->start + NEAR_BYTES > from * BLOCK_BYTES) {
+            to = other->start / BLOCK_BYTES;
+        }
+    }
+    for (uint64_t block = from; block < to && !cold; block++) {
+        cold = block_is_cold(backfill, block);
+    }
+    backfill->evict_from = from;
+    backfill->evict_to = to;
+    return cold;
+}
+
+/* Chooses the range to read ahead: two slices, but one block at most. Returns whether there is one. */
+static bool reader_plan_ahead(struct backfill *backfill, struct reader_position *reader)
+{
+    const uint64_t wanted = 2 * (reader->end - reader->start);
+
+    backfill->ahead_from = reader->ahead > reader->end ? reader->ahead : reader->end;
+    backfill->ahead_to = reader->end + (wanted < BLOCK_BYTES ? wanted : BLOCK_BYTES);
+    if (backfill->ahead_to <= backfill->ahead_from || !block_is_cold(backfill, backfill->ahead_from / BLOCK_BYTES)) {
+        backfill->ahead_to = backfill->ahead_from;
+        return false;
+    }
+    reader->ahead = backfill->ahead_to;
+    return true;
+}
+
+void backfill_note_read(struct env *env, const struct log_slice *slice, bool has_more)
+{
+    struct backfill *backfill = slice->size > 0 ? backfill_find(slice->file) : NULL;
+
+    if (backfill == NULL) {
+        return;
+    }
+    if (!has_more) {
+        /* This is the end of the log. It may be marked if the file is a recycled one, and longer than the log. */
+        (void)block_unmark(backfill, (slice->position + slice->size - 1) / BLOCK_BYTES);
+        return;
+    }
+    struct reader_position *reader = reader_at(backfill, slice->position);
+    const bool advanced = slice->position > reader->start;
+
+    reader->start = slice->position;
+    reader->end = slice->position + slice->size;
+    reader->seen_ns = env_now_ns(env);
+    /* While a job is in flight, `passed` and `ahead` stay, so the reader's next fetch makes up for this one. */
+    if (advanced && !backfill->working) {
+        const bool evicts = reader_plan_eviction(backfill, reader);
+
+        if (reader_plan_ahead(backfill, reader) || evicts) {
+            backfill_submit(env, slice->file, reader_work);
+        }
+    }
+}
+
+/* --- followers --- */
+
+static void copy_work(struct env_job *job)
+{
+    const struct backfill *backfill = CONTAINER_OF(job, struct backfill, job);
+
+    file_evict(backfill->file, backfill->evict_from * BLOCK_BYTES,
+               (backfill->evict_to - backfill->evict_from) * BLOCK_BYTES);
+}
+
+bool backfill_note_copy(struct env *env, struct file *file, uint64_t size, double lag)
+{
+    const uint64_t block = size / BLOCK_BYTES;
+
+    if (lag <= (double)NEAR_BYTES) {
+        return false;
+    }
+    struct backfill *backfill = backfill_need(file);
+
+    if (!backfill->working && block != backfill->copied) {
+        const uint64_t from = backfill->copied < block ? backfill->copied : block;
+
+        backfill->evict_from = from > COPY_ATTEMPTS ? from - COPY_ATTEMPTS : 0;
+        backfill->evict_to = block;
+        backfill->copied = block;
+        backfill_submit(env, file, copy_work);
+    }
+    return true;
+}
