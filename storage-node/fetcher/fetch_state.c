@@ -425,11 +425,16 @@ void fetch_state_on_response(struct fetch_state *follow, const struct fetch_resp
         return;
     }
     if (result->records.size > 0) {
+        const int64_t end = partition_log_end_offset(partition->log);
+
         if (fetch_state_is_throttled(follow)) {
             throttle_take(follow->fetchers->options.throttle, result->records.size,
                           env_now_ns(follow->fetchers->options.env));
         }
         fetch_state_append(follow, bytes_of(result->records.data, result->records.size), result->first_batch_epoch);
+        follow->backfilling =
+            partition->state == PARTITION_ONLINE &&
+            partition_log_note_copied(partition->log, end, result->records.size, result->high_watermark);
     }
     /* A response without records only updates the high watermark, and the partition's fetch stays pending at the
      * leader. If the leader's log start offset has advanced, the partition is requested again anyway: DeleteRecords

@@ -27,6 +27,9 @@
 #define FETCHER_BYTES_AT_ONCE THRESHOLD("fetcher.bytes_per_turn", (size_t)1024 * 1024, 1, 1000)
 /* Fetching for a log directory pauses while more than this many responses of maximum size are not yet durable. */
 #define FETCHERS_UNPERSISTED_MAX THRESHOLD("fetcher.unsynced_responses", 4, 0, 1)
+/* Other partitions' syncs wait at the disk for what a replica has just copied, so one that is far behind fetches only
+ * this fraction of replica.fetch.max.bytes at a time. */
+#define FETCHER_BACKFILL_DIVISOR 4
 
 /* A fetch request, and then its response until all of that is stored. */
 struct fetcher_call {
@@ -246,7 +249,8 @@ static void fetch_add_partition(struct fetch_state *follow, struct fetch_request
         follow->sent_start = partition->fetch_offset; /* an empty log starts at its fetch offset */
     }
     partition->log_start_offset = follow->sent_start;
-    partition->partition_max_bytes = options->partition_bytes_max;
+    partition->partition_max_bytes =
+        follow->backfilling ? options->partition_bytes_max / FETCHER_BACKFILL_DIVISOR : options->partition_bytes_max;
 }
 
 /* Adds an entry to the request, whose arrays have room for it; *next is the first unused one. */

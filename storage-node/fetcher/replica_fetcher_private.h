@@ -51,6 +51,7 @@ struct fetch_state {
     uint32_t pause_ms;        /* the last back-off; 0: no error since the last success */
     uint32_t rejections;      /* consecutive responses by which the node denied being the leader in this epoch */
     enum fetch_state_phase state;
+    bool backfilling;         /* the last records left the replica far behind the high watermark */
     bool rejected_batch;      /* a batch of the response was rejected: back off once the earlier ones are durable */
 };
 

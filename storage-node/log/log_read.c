@@ -12,6 +12,7 @@
 #include "common/base/memory.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
+#include "storage-node/log/segment/backfill.h"
 
 /* Where one of the last batches of the active segment lies; offsets relative to its base. */
 struct tail_batch {
@@ -429,6 +430,19 @@ void partition_log_take_back(struct partition_log *log, int64_t first_offset)
     if (segment->base_offset <= first_offset && segment->lent > 0) {
         segment->lent--;
     }
+}
+
+bool partition_log_note_copied(struct partition_log *log, int64_t from, size_t size, int64_t high_watermark)
+{
+    const struct segment *active = log_active(log);
+
+    if (log->log_end <= from || high_watermark <= log->log_end || active->slot.file == NULL) {
+        return false;
+    }
+    const double bytes_per_offset = (double)size / (double)(log->log_end - from);
+
+    return backfill_note_copy(log->env, active->slot.file, active->size,
+                              (double)(high_watermark - log->log_end) * bytes_per_offset);
 }
 
 /* The position at or before `offset` in its segment that is known without reading. */

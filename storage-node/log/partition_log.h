@@ -181,6 +181,9 @@ MUST_USE enum status partition_log_lend(struct partition_log *log, int64_t offse
 /* The slice that began at `first_offset` is in nobody's hands any more, no socket's either. Only in the leader
  * epoch in which it was lent: later the offset may be that of other records. */
 void partition_log_take_back(struct partition_log *log, int64_t first_offset);
+/* For a follower that has just appended `size` bytes from offset `from` on. Returns whether it is far behind the
+ * leader's `high_watermark`; what it has copied then leaves the page cache (segment/backfill.h). */
+bool partition_log_note_copied(struct partition_log *log, int64_t from, size_t size, int64_t high_watermark);
 /* Bytes readable between two offsets, an upper estimate good enough for min_bytes. */
 uint64_t partition_log_bytes_between(const struct partition_log *log, int64_t from, int64_t to);
 

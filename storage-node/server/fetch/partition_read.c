@@ -4,6 +4,7 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/wire/error.h"
+#include "storage-node/log/segment/backfill.h"
 #include "storage-node/replica/followers.h"
 #include "wire/fetch.h"
 
@@ -215,6 +216,7 @@ enum read_status partition_read_records(const struct partition_read *read, struc
     }
     result->error = shard_error_of(status);
     result->has_more = result->slice.next_offset < end;
+    backfill_note_read(read->shard->env, &result->slice, result->has_more);
     return status == STATUS_OK ? READ_OK : READ_REJECTED;
 }
 
