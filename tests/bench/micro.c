@@ -1,22 +1,32 @@
 /* Micro-benchmarks of the data path's pure parts, on hot memory: what one call costs, the least of several rounds.
  *
- *     millrace-micro            all, one line each: name, ns per call, GB/s where bytes are gone over */
+ *     millrace-micro            all, one line each: name, ns per call, GB/s where bytes are gone over
+ *     millrace-micro CODEC RECORDS RECORD_SIZE
+ *                               JSON: CPU seconds per GB of the load generator's batches, for the codec's library alone
+ *                               and for the node's whole validation */
 #include "tests/bench/deal.h"
 #include "tests/bench/load.h"
 
 #include "common/base/crc32c.h"
+#include "common/base/endian.h"
 #include "common/base/memory.h"
 #include "common/batch/record.h"
 #include "common/batch/record_batch.h"
 #include "common/wire/api.h"
 #include "wire/produce.h"
 
+#include <isa-l/igzip_lib.h>
+#include <lz4frame.h>
+#include <snappy-c.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <zstd.h>
 
 #define ROUNDS 7
 #define ROUND_NS 20000000u
+#define LIBRARY_NS 300000000u
+#define SNAPPY_FRAME_HEADER 16
 #define SIZES 4
 #define MEMBERS 5000
 
@@ -30,6 +40,9 @@ struct micro {
     struct arena arena;
     struct writer writer;
     struct deal *deal;
+    LZ4F_dctx *lz4;
+    ZSTD_DCtx *zstd;
+    struct inflate_state gzip;
     uint64_t sum; /* of results, so that no call can be left out */
 };
 
@@ -226,7 +239,92 @@ static void measure_codec(struct micro *micro, enum compression codec)
     measure(name, micro->batch.bytes.size, micro, call_decompress);
 }
 
-int main(void)
+/* The blocks of snappy-java's framing; returns their decompressed size. */
+static size_t library_snappy(struct bytes in, struct space out)
+{
+    size_t size = 0;
+
+    for (size_t at = SNAPPY_FRAME_HEADER; at < in.size; at += 4 + (size_t)load_u32(in.data + at)) {
+        size_t block = out.size - size;
+
+        ASSERT(snappy_uncompress((const char *)in.data + at + 4, load_u32(in.data + at), (char *)out.data + size,
+                                 &block) == SNAPPY_OK);
+        size += block;
+    }
+    return size;
+}
+
+/* Decompresses the batch with no code of ours, into the scratch space that call_look has sized. */
+static void call_library(struct micro *micro)
+{
+    uint8_t *in = micro->batch.bytes.data + RECORD_BATCH_HEADER_SIZE;
+    size_t in_size = micro->batch.bytes.size - RECORD_BATCH_HEADER_SIZE;
+    const struct space out = {micro->scratch.data, micro->scratch.capacity};
+    size_t size = out.size;
+
+    if (micro->codec == COMPRESSION_LZ4) {
+        ASSERT(LZ4F_decompress(micro->lz4, out.data, &size, in, &in_size, NULL) == 0);
+    } else if (micro->codec == COMPRESSION_ZSTD) {
+        size = ZSTD_decompressDCtx(micro->zstd, out.data, out.size, in, in_size);
+    } else if (micro->codec == COMPRESSION_SNAPPY) {
+        size = library_snappy(bytes_of(in, in_size), out);
+    } else {
+        isal_inflate_init(&micro->gzip);
+        micro->gzip.crc_flag = ISAL_GZIP;
+        micro->gzip.next_in = in;
+        micro->gzip.avail_in = (uint32_t)in_size;
+        micro->gzip.next_out = out.data;
+        micro->gzip.avail_out = (uint32_t)out.size;
+        ASSERT(isal_inflate(&micro->gzip) == ISAL_DECOMP_OK);
+        size = micro->gzip.total_out;
+    }
+    ASSERT(size == micro->scratch.size);
+}
+
+static uint64_t cpu_ns(void)
+{
+    struct timespec now;
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+    return (uint64_t)now.tv_sec * 1000000000U + (uint64_t)now.tv_nsec;
+}
+
+/* The mean and not the least, because it is compared with a broker's mean. */
+static double cpu_s_per_gb(struct micro *micro, void (*call)(struct micro *micro))
+{
+    const uint64_t begin = cpu_ns();
+    uint64_t bytes = 0;
+
+    while (cpu_ns() - begin < LIBRARY_NS) {
+        for (int i = 0; i < 64; i++) {
+            call(micro);
+            bytes += micro->batch.bytes.size;
+        }
+    }
+    return (double)(cpu_ns() - begin) / (double)bytes;
+}
+
+static void measure_library(struct micro *micro, char **arguments)
+{
+    struct load_options options = {.records = (uint32_t)strtoul(arguments[1], NULL, 10),
+                                   .record_size = (uint32_t)strtoul(arguments[2], NULL, 10)};
+
+    if (compression_parse(string_of(arguments[0]), &options.codec) != STATUS_OK || options.codec == COMPRESSION_NONE ||
+        options.records == 0 || options.record_size < 16) {
+        load_fail("usage: millrace-micro [gzip|snappy|lz4|zstd RECORDS RECORD_SIZE]");
+    }
+    micro->codec = options.codec;
+    micro->zstd = ZSTD_createDCtx();
+    ASSERT(!LZ4F_isError(LZ4F_createDecompressionContext(&micro->lz4, LZ4F_VERSION)));
+    batch_make(&micro->batch, &options);
+    /* With room for a whole block to spare, lz4 decompresses in place instead of copying. */
+    (void)buffer_reserve(&micro->scratch, (size_t)options.records * options.record_size * 2 + 65536);
+    const double validation = cpu_s_per_gb(micro, call_look);
+
+    printf("{\"validation_s_per_gb\":%.4f,\"library_s_per_gb\":%.4f}\n", validation, cpu_s_per_gb(micro, call_library));
+}
+
+int main(int argc, char **argv)
 {
     static const uint32_t sizes[SIZES] = {1, 15, 60, 900};
     const struct load_options options = {.records = 60, .record_size = 1024};
@@ -238,6 +336,10 @@ int main(void)
     arena_init(&micro->arena, 1u << 20);
     writer_init(&micro->writer);
     micro->context = compression_context_create();
+    if (argc == 4) {
+        measure_library(micro, argv + 1);
+        return 0;
+    }
     for (size_t i = 0; i < SIZES; i++) {
         measure_size(micro, sizes[i]);
     }

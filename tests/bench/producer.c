@@ -276,8 +276,9 @@ static void producer_assign(const struct load *load, struct producer *producer, 
 
 static void producer_open(struct load *load, uint32_t index)
 {
-    const uint32_t brokers = load->view.broker_count;
-    const uint32_t broker = index % brokers;
+    const bool single = load->options.partitions == 1; /* then all connections go to its leader */
+    const uint32_t brokers = single ? 1 : load->view.broker_count;
+    const uint32_t broker = single ? (uint32_t)load->view.leaders[0] : index % brokers;
     const uint32_t total = load->options.connections;
     struct producer *producer = &load->producers[index];
 
@@ -285,7 +286,8 @@ static void producer_open(struct load *load, uint32_t index)
     producer->index = index;
     producer->link = client_connect(load->view.brokers[broker].host, load->view.brokers[broker].port, 0);
     link_hurry(producer->link);
-    producer_assign(load, producer, broker, index / brokers, total / brokers + (broker < total % brokers ? 1 : 0));
+    producer_assign(load, producer, broker, index / brokers,
+                    total / brokers + (index % brokers < total % brokers ? 1 : 0));
     producer->slots = memory_alloc_zero(load->options.depth, sizeof(*producer->slots));
     for (uint32_t i = 0; i < load->options.depth; i++) {
         producer->slots[i].batch = load->batch.bytes.data;

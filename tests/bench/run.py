@@ -16,6 +16,7 @@ that the generator said, and the summary. Needs nothing but Python, and root for
 the choice of cubic; it says so if it cannot.
 """
 import argparse
+import contextlib
 import importlib
 import json
 import os
@@ -43,9 +44,11 @@ OTHERS = {"lives": ("W9", "W10", "W11", "W15", "W16", "W20"), "replicas": ("W14"
 
 class Workload:
     """What the generator is told, and what the result is held against: `metric`, ours : null, at most `goal`, or at
-    least -`goal` if it is negative."""
+    least -`goal` if it is negative. With `library` (codec, records, record size), the CPU time that the codec's library
+    takes to decompress the same batches is added to the null broker's."""
 
-    def __init__(self, name, mode, arguments, metric, goal, configs=None, fsync=False, fill=None, also=()):
+    def __init__(self, name, mode, arguments, metric, goal, configs=None, fsync=False, fill=None, also=(),
+                 library=None):
         self.name = name
         self.mode = mode
         self.arguments = [str(argument) for argument in arguments]
@@ -55,6 +58,7 @@ class Workload:
         self.fsync = fsync
         self.fill = fill
         self.also = also  # more (metric, goal)
+        self.library = library
 
 
 def produce(name, size, records, connections, depth, metric, goal, **more):
@@ -85,7 +89,10 @@ WORKLOADS = [
     for writers, partitions, metric, goal in ((1, 1, P50, 1.3), (64, 1, RATE, -0.75), (64, 8, RATE, -0.75))
 ] + [
     # So many records that the batches are on the wire as large as those of W2-62k: that is what they are held against.
-    produce(f"W13-{codec}", 1024, 118, 8, 5, GB, 1.4, extra=["--codec", codec]) for codec in ("lz4", "zstd")
+    # The fill lasts until both brokers write over old files, because new pages cost several times as much as the rest.
+    produce(f"W13-{codec}", 1024, 118, 8, 5, GB, 1.2, extra=["--codec", codec], library=(codec, 118, 1024),
+            fill=["--bytes", str(16 * KEPT), "--codec", codec, "--records", "118", "--timeout", "150"])
+    for codec in ("lz4", "zstd", "snappy", "gzip")
 ]
 
 
@@ -228,6 +235,7 @@ class Bench:
         self.scratch = os.path.join(options.scratch or self.out, f"scratch-{os.getpid()}")
         self.runs = []
         os.makedirs(self.scratch)
+        os.makedirs(self.out, exist_ok=True)
 
     def program(self, name):
         path = os.path.join(self.options.build, "bin", name)
@@ -257,6 +265,23 @@ class Bench:
             self.runs.append(result)
         return result
 
+    def library_cost(self, workload):
+        """CPU seconds per GB on the wire, measured on the brokers' core."""
+        done = subprocess.run([self.program("millrace-micro"), *map(str, workload.library)], stdout=subprocess.PIPE,
+                              check=True, preexec_fn=lambda: os.sched_setaffinity(0, {0}))
+        return json.loads(done.stdout)["library_s_per_gb"]
+
+    @contextlib.contextmanager
+    def kept_open(self, side, workload):
+        """A log closes its files after a second without writes, and cannot recycle them then. A trickle prevents that
+        while the other side is measured."""
+        trickle = spawn([self.program("millrace-load"), "produce", *side.arguments(workload.configs), "--records", "1",
+                         "--rate", "32", "--sleep", "--seconds", "3600"], subprocess.DEVNULL, 1 % os.cpu_count())
+        try:
+            yield
+        finally:
+            stop(trickle)
+
     def run_workload(self, workload, sides):
         for side in sides:
             if workload.fill and self.load("fill", side.arguments(workload.configs) + workload.fill + [
@@ -266,6 +291,8 @@ class Bench:
         for pair in range(self.options.pairs):
             order = sides if pair % 2 == 0 else sides[::-1]
             results = {side.name: self.run_side(side, workload, pair) for side in order}
+            if workload.library and results["null"]:
+                results["null"]["library_s_per_gb"] = self.library_cost(workload)
             pairs.append((results["null"], results["ours"]))
         return summary(workload, [pair for pair in pairs if None not in pair])
 
@@ -277,7 +304,8 @@ class Bench:
             for side in sides:
                 side.start()
             for workload in workloads:
-                rows.append(self.run_workload(workload, sides))
+                with self.kept_open(sides[1], workload) if workload.library else contextlib.nullcontext():
+                    rows.append(self.run_workload(workload, sides))
                 workload.fill = None
                 for other in workloads:
                     other.fill = None
@@ -295,14 +323,15 @@ def summary(workload, pairs):
     if not pairs:
         return row
     for metric, goal in ((workload.metric, workload.goal),) + tuple(workload.also):
-        null = [pair[0][metric] for pair in pairs]
+        library = [pair[0].get("library_s_per_gb", 0) for pair in pairs]
+        null = [pair[0][metric] + more for pair, more in zip(pairs, library)]
         ours = [pair[1][metric] for pair in pairs]
         ratios = [b / a for a, b in zip(null, ours) if a > 0]
         ratio = statistics.median(ratios) if ratios else 0
         row["checks"].append({
             "metric": metric, "null": statistics.median(null), "ours": statistics.median(ours), "ratio": ratio,
             "ratio_least": min(ratios, default=0), "ratio_most": max(ratios, default=0), "goal": goal,
-            "met": ratio >= -goal if goal < 0 else ratio <= goal})
+            "library": statistics.median(library), "met": ratio >= -goal if goal < 0 else ratio <= goal})
     for key in ("mb_per_s", "records_per_s", "us_per_request", "ack_p50_ms", "ack_p99_ms", "ack_p999_ms", "rss_bytes",
                 "foreign_cores", "cpu_s_per_gb"):
         row[key] = [statistics.median(pair[side][key] for pair in pairs) for side in (0, 1)]
@@ -318,7 +347,8 @@ def print_table(rows):
             print(f"| {row['workload']} | failed |")
         for check in row["checks"]:
             goal = f">= {-check['goal']}" if check["goal"] < 0 else f"<= {check['goal']}"
-            cells = [row["workload"], check["metric"], f"{check['null']:.4g}", f"{check['ours']:.4g}",
+            null = f"{check['null']:.4g}" + (f" (library: {check['library']:.3g})" if check["library"] else "")
+            cells = [row["workload"], check["metric"], null, f"{check['ours']:.4g}",
                      f"**{check['ratio']:.2f}** [{check['ratio_least']:.2f} - {check['ratio_most']:.2f}]", goal,
                      "yes" if check["met"] else "no", f"{row['mb_per_s'][0]:.0f}, {row['mb_per_s'][1]:.0f}",
                      f"{row['ack_p50_ms'][1]:.3f} / {row['ack_p99_ms'][1]:.2f} / {row['ack_p999_ms'][1]:.2f}",
