@@ -26,9 +26,8 @@
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/log_journal.h"
 #include "storage-node/log/directory/partition_directory.h"
-#include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/partition_log.h"
-#include "storage-node/log/recovery/wal_replay.h"
+#include "storage-node/log_dirs/directory_start.h"
 #include "storage-node/log_dirs/future_logs.h"
 #include "storage-node/log_dirs/missing_logs.h"
 #include "storage-node/log_dirs/partition_paths.h"
@@ -617,23 +616,6 @@ void directories_drop_journal(struct directories *directories, size_t index)
     directory->journal = NULL;
 }
 
-/* The owner of what Kafka's checkpoints say is the topic whose records lie there now: a later one of the name must not
- * begin where it ended. */
-static void place_find_owner(struct disk *disk, const struct directory *directory, struct place *place)
-{
-    struct partition_identity identity;
-    char path[DISK_PATH_MAX];
-
-    if (snprintf(path, sizeof(path), "%s/%s/%s", directory->path, place->name, PARTITION_METADATA_NAME) <
-            (int)sizeof(path) &&
-        partition_metadata_read(disk, path, UUID_ZERO, &identity) == STATUS_OK &&
-        (identity.owner == OWNER_PROVEN || identity.owner == OWNER_CLAIMED)) {
-        place->owner = identity.topic_id;
-        /* What nobody owns is set aside: the next start must not hold its offsets against who comes after it. */
-        place->owned = !uuid_is_zero(identity.topic_id);
-    }
-}
-
 /* Writes down of which topics the checkpoints speak that were found. Of those that do not lie there it says no more
  * than that they did: they may begin again with nothing, and the next start must not hold the old offsets against their
  * new records. */
@@ -642,14 +624,16 @@ static void directory_begin_owners(struct directories *directories, struct direc
     struct checkpoint_draft owners;
     char path[DISK_PATH_MAX];
     const struct missing_log *missing;
+    struct uuid owner;
     struct place *place;
     size_t at = 0;
 
     checkpoint_draft_init(&owners);
     while ((place = map_next(&directories->places, &at)) != NULL) {
         if (&directories->items[place->directory] == directory) {
-            if (directory->unowned) {
-                place_find_owner(directories->disk, directory, place);
+            if (directory->unowned && partition_owner_read(directories->disk, directory->path, place->name, &owner)) {
+                place->owner = owner;
+                place->owned = !uuid_is_zero(owner); /* else it is set aside, and its offsets apply to nothing */
             }
             if (place->owned) {
                 checkpoint_owners_add(&owners, place->name, place->owner, place->recovery_point,
@@ -668,31 +652,15 @@ static void directory_begin_owners(struct directories *directories, struct direc
     checkpoint_draft_deinit(&owners);
 }
 
-/* After a process crash the page cache still has every write, and a checkpoint retires the write-ahead log later. */
-static enum status directory_replay_wal(const struct directories *directories, const struct directory *directory)
-{
-    struct wal_replay_result result = {0};
-    const enum status status = directory->kept ? STATUS_OK : wal_replay(directories->disk, directory->path, &result);
-
-    if (status == STATUS_OK && result.files > 0) {
-        trace_info("wal_replayed", T_TEXT("path", directory->path), T_UINT("bytes", result.bytes));
-    }
-    if (result.damaged) {
-        trace_error("wal_damaged", T_TEXT("path", directory->path),
-                    T_TEXT("why", "part of the write-ahead log is unreadable, so the newest records of some partitions "
-                                  "may be missing on this node: check the disk"));
-    }
-    return status;
-}
-
 enum status directories_begin(struct directories *directories)
 {
     for (size_t i = 0; i < directories->count; i++) {
         struct directory *directory = &directories->items[i];
         enum status status = log_directory_clean_remove(directories->disk, directory->path);
 
-        if (status == STATUS_OK) {
-            status = directory_replay_wal(directories, directory);
+        /* After a process crash the page cache has every write, and a checkpoint retires the write-ahead log. */
+        if (status == STATUS_OK && !directory->kept) {
+            status = wal_replay_and_report(directories->disk, directory->path);
         }
         if (status == STATUS_OK) {
             status = directory_begin_journal(directories, directory);

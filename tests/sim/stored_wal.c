@@ -48,8 +48,9 @@ static struct wal_index *index_add_entries(struct wal_index *index, const uint8_
 {
     while (at < end) {
         const size_t name_size = load_u16(at + 24);
-        struct indexed_batch indexed = {
-            .segment = load_i64(at), .permit = load_u64(at + 8), .partition = crc32c(at + ENTRY_HEADER_SIZE, name_size)};
+        struct indexed_batch indexed = {.segment = load_i64(at),
+                                        .permit = load_u64(at + 8),
+                                        .partition = crc32c(at + ENTRY_HEADER_SIZE, name_size)};
         struct bytes data = bytes_of(at + ENTRY_HEADER_SIZE + name_size, load_u32(at + 20));
         struct bytes batch;
 

@@ -1,4 +1,4 @@
-/* The files of the write-ahead log (docs/decisions/0022-write-ahead-log.md). All numbers are big-endian.
+/* The files of the write-ahead log (docs/decisions/0007-write-ahead-log.md). All numbers are big-endian.
  *
  * LOG_DIR/.millrace_wal.ID is a run of blocks of WAL_BLOCK bytes. The first block is the file header:
  *

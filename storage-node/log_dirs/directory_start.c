@@ -1,0 +1,38 @@
+/* See directory_start.h. */
+#include "storage-node/log_dirs/directory_start.h"
+
+#include "common/trace/trace.h"
+#include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/recovery/wal_replay.h"
+
+#include <stdio.h>
+
+enum status wal_replay_and_report(struct disk *disk, const char *directory)
+{
+    struct wal_replay_result result;
+    const enum status status = wal_replay(disk, directory, &result);
+
+    if (status == STATUS_OK && result.files > 0) {
+        trace_info("wal_replayed", T_TEXT("path", directory), T_UINT("bytes", result.bytes));
+    }
+    if (result.damaged) {
+        trace_error("wal_damaged", T_TEXT("path", directory),
+                    T_TEXT("why", "part of the write-ahead log is unreadable, so the newest records of some partitions "
+                                  "may be missing on this node: check the disk"));
+    }
+    return status;
+}
+
+bool partition_owner_read(struct disk *disk, const char *directory, const char *name, struct uuid *owner)
+{
+    struct partition_identity identity;
+    char path[DISK_PATH_MAX];
+
+    if (snprintf(path, sizeof(path), "%s/%s/%s", directory, name, PARTITION_METADATA_NAME) >= (int)sizeof(path) ||
+        partition_metadata_read(disk, path, UUID_ZERO, &identity) != STATUS_OK ||
+        (identity.owner != OWNER_PROVEN && identity.owner != OWNER_CLAIMED)) {
+        return false;
+    }
+    *owner = identity.topic_id;
+    return true;
+}
