@@ -222,6 +222,18 @@ void backfill_note_read(struct env *env, const struct log_slice *slice, bool has
     }
 }
 
+bool backfill_has_reader(struct env *env, struct file *file)
+{
+    const struct backfill *backfill = backfill_find(file);
+
+    for (size_t i = 0; backfill != NULL && i < READERS_MAX; i++) {
+        if (backfill->readers[i].end > 0 && env_now_ns(env) - backfill->readers[i].seen_ns < READER_TIMEOUT_NS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* --- followers --- */
 
 static void copy_work(struct env_job *job)

@@ -21,6 +21,9 @@ void backfill_load(struct file *file, uint64_t position, uint64_t size);
 /* On the log's loop: a consumer or follower is about to be sent `slice`, which may be empty. `has_more`: the reader has
  * not reached the end of the log with it. */
 void backfill_note_read(struct env *env, const struct log_slice *slice, bool has_more);
+/* On the log's loop: whether `file` was cold and has been read in the last few seconds. It should stay open then: a
+ * reader that the kernel's read-ahead keeps supplied would never be found to be cold again. */
+bool backfill_has_reader(struct env *env, struct file *file);
 /* On the log's loop: a follower has written `size` bytes of `file`, and has about `lag` bytes left to copy. Returns
  * whether that is much; if so, the blocks are written back and evicted. */
 bool backfill_note_copy(struct env *env, struct file *file, uint64_t size, double lag);

@@ -226,7 +226,9 @@ static void a_reader_that_is_gone_holds_nothing(void **state)
 
     fetch(model, 0, 3);
     fetch(model, 0, 1);
+    assert_true(backfill_has_reader(&model->env, &model->file));
     model->now_ns += 10 * NS_PER_SECOND;
+    assert_false(backfill_has_reader(&model->env, &model->file));
     fetch(model, 3, 100);
     assert_int_equal(count_cached(model, 0, 96), 0);
 }
