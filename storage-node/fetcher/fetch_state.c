@@ -264,12 +264,20 @@ static bool fetch_state_begins_earlier(const struct fetch_state *follow, struct 
     return true;
 }
 
+/* Whether the next fetch is to overlap the sync of the `size` bytes just fetched. A move between log directories needs
+ * a moment without a sync, and one partition must not fill the backlog that stops its directory's fetchers. */
+static bool fetch_state_overlaps(const struct fetch_state *follow, size_t size)
+{
+    return follow->fetcher->pipelined && size > 0 && !follow->partition->held &&
+           follow->unpersisted < (size_t)follow->fetchers->options.partition_bytes_max &&
+           (size >= PIPELINE_BYTES_MIN || follow->fetcher->sync_ns >= PIPELINE_SYNC_MIN_NS);
+}
+
 /* Continues once the whole log is written, and durable unless the next fetch is to overlap the sync. `size` is the
  * number of bytes that were just fetched. */
 static void fetch_state_persist(struct fetch_state *follow, size_t size)
 {
-    const bool pipelined = follow->fetcher->pipelined && size > 0 &&
-                           (size >= PIPELINE_BYTES_MIN || follow->fetcher->sync_ns >= PIPELINE_SYNC_MIN_NS);
+    const bool pipelined = fetch_state_overlaps(follow, size);
 
     follow->state = FETCH_STATE_PERSISTING;
     if (follow->unpersisted == 0) {

@@ -295,7 +295,9 @@ static void fetch_add_partitions(struct replica_fetcher *fetcher, struct arena *
         struct fetch_state *follow = LIST_ENTRY(list_take_first(&fetcher->reports), struct fetch_state, report_link);
 
         /* In any other state the partition will be listed again, with its durable end. */
-        if (follow->state == FETCH_STATE_REQUESTED && follow->partition->log != NULL) {
+        if (follow->partition->log == NULL) {
+            fetch_state_on_disconnect(follow); /* a worker has the log: list it when it returns */
+        } else if (follow->state == FETCH_STATE_REQUESTED) {
             struct fetch_request_topics_partitions *entry = fetch_add_entry(request, &next, follow->partition);
 
             entry->fetch_offset = follow->sent_offset;
