@@ -155,3 +155,17 @@ void log_set_permit(struct partition_log *log, struct wal_permit permit)
 {
     log->wal.permit = permit;
 }
+
+bool partition_log_may_lack_records(const struct partition_log *log)
+{
+    return log->may_lack;
+}
+
+void partition_log_accept_loss(struct partition_log *log)
+{
+    if (log->may_lack) {
+        log->may_lack = false;
+        (void)!log_file_remove(&log->files, LOST_FILE_NAME); /* otherwise the next start reports the loss again */
+        log_mark_dirty(log, DIRTY_NAMES);
+    }
+}

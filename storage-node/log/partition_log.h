@@ -221,6 +221,10 @@ int64_t partition_log_start_offset(const struct partition_log *log);
  * a later file alone. It looks the same when retention had deleted them. A follower asks its leader. */
 bool partition_log_head_is_doubtful(const struct partition_log *log);
 void partition_log_trust_head(struct partition_log *log);
+/* Whether a damaged write-ahead log may have taken records that were durable. Every open says so, until the second
+ * call, which blocks to remove a file. */
+bool partition_log_may_lack_records(const struct partition_log *log);
+void partition_log_accept_loss(struct partition_log *log);
 int64_t partition_log_end_offset(const struct partition_log *log);     /* next offset to be assigned */
 int64_t partition_log_written_end(const struct partition_log *log);    /* below: in the page cache, readable */
 int64_t partition_log_durable_end(const struct partition_log *log);    /* below: survives a power failure */

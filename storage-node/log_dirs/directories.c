@@ -1,17 +1,4 @@
-/* The log directories of a node.
- *
- *     DIR/.lock                             held while the node runs
- *     DIR/meta.properties                   version=1, cluster.id, node.id, directory.id
- *     DIR/.kafka_cleanshutdown              {"version":0,"brokerEpoch":N}; between a clean stop and the next start
- *     DIR/.millrace_life                    what a killed process has written is there
- *     DIR/.millrace_epoch                   ... in this broker epoch
- *     DIR/.millrace_journal*                ... and it knew these producers
- *     DIR/.millrace_wal.*                   writes of class fsync that may not be synced in their segments
- *     DIR/recovery-point-offset-checkpoint  below these offsets partitions are synced
- *     DIR/log-start-offset-checkpoint       below these offsets records were deleted
- *     DIR/replication-offset-checkpoint     below these offsets records are committed, of partitions with followers
- *     DIR/.millrace_checkpoint_owners       topics that these speak of; the first two once more, with a checksum
- *     DIR/TOPIC-N/                          a partition
+/* The log directories of a node. docs/on-disk-format.md lists their files.
  *
  * A missing or damaged checkpoint costs time, never data: recovery then reads the whole log. */
 #include "storage-node/log_dirs/directories.h"
@@ -68,6 +55,7 @@ struct directory {
     bool stale;   /* they speak of partitions that do not lie there */
     struct log_journal *journal; /* NULL: nobody needs it, or none can be trusted */
     size_t partitions;
+    enum status wal; /* of directory_recover_wal */
 };
 
 struct directories {
@@ -656,12 +644,13 @@ enum status directories_begin(struct directories *directories)
 {
     for (size_t i = 0; i < directories->count; i++) {
         struct directory *directory = &directories->items[i];
+
+        directory->wal = directory_recover_wal(directories->disk, directory->path, directory->clean, directory->kept);
+        if (directory->wal != STATUS_OK) {
+            continue;
+        }
         enum status status = log_directory_clean_remove(directories->disk, directory->path);
 
-        /* After a process crash the page cache has every write, and a checkpoint retires the write-ahead log. */
-        if (status == STATUS_OK && !directory->kept) {
-            status = wal_replay_and_report(directories->disk, directory->path);
-        }
         if (status == STATUS_OK) {
             status = directory_begin_journal(directories, directory);
         }
@@ -677,6 +666,11 @@ enum status directories_begin(struct directories *directories)
         }
     }
     return STATUS_OK;
+}
+
+enum status directories_wal_status(const struct directories *directories, size_t index)
+{
+    return directories->items[index].wal;
 }
 
 bool directories_may_be_clean(const struct directories *directories, size_t index)

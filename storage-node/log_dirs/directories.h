@@ -74,6 +74,8 @@ void directories_set_epoch(struct directories *directories, int64_t broker_epoch
 /* Removes the marks of the clean stop, from now on a crash is a crash, and log journals that no partition will be
  * opened with. Replays the write-ahead log of each directory that may have lost its page cache. */
 MUST_USE enum status directories_begin(struct directories *directories);
+/* Not OK: that replay has failed, and the directory must be taken out of service before a partition is placed. */
+enum status directories_wal_status(const struct directories *directories, size_t index);
 
 /* Every partition of the directory is in order: a process that is killed from now on leaves nothing that needs more
  * than a look at its end, as long as the disk's cache lives. Does nothing where that was said before. */

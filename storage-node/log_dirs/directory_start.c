@@ -7,11 +7,15 @@
 
 #include <stdio.h>
 
-enum status wal_replay_and_report(struct disk *disk, const char *directory)
+enum status directory_recover_wal(struct disk *disk, const char *directory, bool clean, bool kept)
 {
     struct wal_replay_result result;
-    const enum status status = wal_replay(disk, directory, &result);
+    enum status status;
 
+    if (clean || kept) {
+        return clean ? wal_discard(disk, directory) : STATUS_OK;
+    }
+    status = wal_replay(disk, directory, &result);
     if (status == STATUS_OK && result.files > 0) {
         trace_info("wal_replayed", T_TEXT("path", directory), T_UINT("bytes", result.bytes));
     }

@@ -5,8 +5,10 @@
 #include "common/base/uuid.h"
 #include "common/env/disk.h"
 
-/* Calls wal_replay, and logs what it found. */
-MUST_USE enum status wal_replay_and_report(struct disk *disk, const char *directory);
+/* Deals with the write-ahead log of the previous process, and logs what it found. After a `clean` shutdown the log is
+ * discarded. If the page cache was `kept`, it has every write, and the log stays until a checkpoint. Otherwise it is
+ * replayed. After a failure the directory must not be used. */
+MUST_USE enum status directory_recover_wal(struct disk *disk, const char *directory, bool clean, bool kept);
 /* The topic whose records lie in the partition directory `name`. Kafka's checkpoints name no topic id, so their offsets
  * are taken to be this topic's, and not a later one's of the same name. False: the directory does not say. */
 bool partition_owner_read(struct disk *disk, const char *directory, const char *name, struct uuid *owner);

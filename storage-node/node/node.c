@@ -645,6 +645,22 @@ static void node_describe_controllers(struct node *node)
     node->link_options.controller_count = count;
 }
 
+/* The failure of a directory is delivered in the next turn, and so before any metadata. */
+static void node_begin_wals(struct node *node)
+{
+    struct shard *first = &node->service.shards[0];
+
+    for (size_t i = 0; i < directories_count(node->service.directories); i++) {
+        const enum status status = directories_wal_status(node->service.directories, i);
+
+        if (status == STATUS_OK) {
+            shared_wal_inherit(first->replicas.wals[i]);
+        } else {
+            shard_directory_failed(first, (uint16_t)i, status);
+        }
+    }
+}
+
 enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
 {
     const struct config *config = node->options.config;
@@ -676,7 +692,7 @@ enum status node_start(struct node *node, char problem[NODE_PROBLEM_MAX])
         snprintf(problem, NODE_PROBLEM_MAX, "cannot write to a log directory: %s", status_text(status));
         return status;
     }
-    replica_set_each_wal(&node->service.shards[0].replicas, shared_wal_inherit);
+    node_begin_wals(node);
     node->state = NODE_STARTING;
     env_timer_start(node->env, &node->registration_timer,
                     (uint64_t)config_int64(config, "initial.broker.registration.timeout.ms") * NS_PER_MS);

@@ -482,7 +482,8 @@ static bool name_is_partitions(const char *name)
     return segment_name_parse(start, &offset, &part) || strcmp(start, EPOCH_FILE_NAME) == 0 ||
            strcmp(start, CUT_FILE_NAME) == 0 || strcmp(start, COMPACTED_FILE_NAME) == 0 ||
            strcmp(start, JOINED_FILE_NAME) == 0 || strcmp(start, TRIMMED_FILE_NAME) == 0 ||
-           strcmp(start, PARTITION_METADATA_NAME) == 0 || wal_permit_name_parse(name, &permit);
+           strcmp(start, PARTITION_METADATA_NAME) == 0 || strcmp(start, LOST_FILE_NAME) == 0 ||
+           wal_permit_name_parse(name, &permit);
 }
 
 static void partition_file(void *context, const char *name, enum disk_kind kind)

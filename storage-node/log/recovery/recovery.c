@@ -59,6 +59,7 @@ static void recovery_name(void *context, const char *name, enum disk_kind kind)
         recovery->compacted = recovery->compacted || strcmp(name, COMPACTED_FILE_NAME) == 0;
         recovery->joined = recovery->joined || strcmp(name, JOINED_FILE_NAME) == 0;
         recovery->deleted = recovery->deleted || name_ends(name, ".log" SEGMENT_DELETED);
+        recovery->log->may_lack = recovery->log->may_lack || strcmp(name, LOST_FILE_NAME) == 0;
         recovery->trimmed = recovery->trimmed || strcmp(name, TRIMMED_FILE_NAME) == 0;
         if (name_ends(name, ".deleted") || name_ends(name, ".tmp") || name_ends(name, ".cleaned") ||
             name_ends(name, SEGMENT_JOINED) || strcmp(name, LOG_MOVED_NAME) == 0) {
@@ -269,6 +270,7 @@ static enum status recovery_repair(struct recovery *recovery, struct segment *se
     }
     if (extent.sound < segment->size) {
         *cut = true;
+        recovery->shortened = true;
         if (!segment_is_marked(&log->files, segment, extent.sound)) {
             log->cut_bytes += segment->size - extent.sound;
         }
@@ -582,7 +584,7 @@ static enum status recovery_take_permit(struct recovery *recovery)
     enum status status = STATUS_OK;
 
     for (size_t i = 0; i < recovery->permits.size / sizeof(*permits) && status == STATUS_OK; i++) {
-        if (log->wal.permit.id == 0 && permits[i].segment == log_active(log)->base_offset && log->cut_bytes == 0) {
+        if (log->wal.permit.id == 0 && permits[i].segment == log_active(log)->base_offset && !recovery->shortened) {
             log_set_permit(log, permits[i]);
         } else {
             status = log_remove_permit(&log->files, permits[i]);

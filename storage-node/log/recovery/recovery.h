@@ -21,6 +21,7 @@ struct recovery {
     bool repaired;           /* something has to be synced */
     int64_t last_aborted;    /* base offset of the last index of aborted transactions; OFFSET_NONE: there is none */
     bool resumed;            /* recovery_resume has done it */
+    bool shortened;          /* a segment was cut, if only by zeros */
     bool cutting;            /* the process was killed while it cut the log */
     bool epochs_there;       /* the file of epochs */
     bool compacted;          /* the file that says up to where */

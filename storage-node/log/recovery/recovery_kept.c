@@ -131,6 +131,7 @@ static enum status resume_cut(struct recovery *recovery, struct segment *segment
     const enum status status = segment_cut(&log->files, segment);
 
     if (status == STATUS_OK) {
+        recovery->shortened = true;
         log->cut_bytes += marked ? 0 : size - segment->size;
     }
     return status;

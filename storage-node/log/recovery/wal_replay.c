@@ -137,6 +137,22 @@ static enum status replay_frames(struct replay *replay, uint64_t salt)
     return status == STATUS_END ? STATUS_OK : status;
 }
 
+/* The first frame always has the file's newest salt. CORRUPT: it is damaged too. */
+static enum status replay_recover_salt(struct replay *replay, uint64_t *salt)
+{
+    const uint8_t *bytes;
+    struct bytes entries;
+    size_t size = 0;
+    enum status status = replay_read(replay, WAL_BLOCK, WAL_BLOCK, &bytes);
+
+    if (status == STATUS_OK) {
+        *salt = wal_frame_salt(bytes);
+        size = wal_frame_size(bytes, *salt);
+        status = replay_read(replay, WAL_BLOCK, size, &bytes);
+    }
+    return status != STATUS_OK || (size > 0 && wal_frame_entries(bytes, &entries)) ? status : STATUS_CORRUPT;
+}
+
 static enum status replay_file(struct replay *replay, const char *path)
 {
     const uint8_t *header;
@@ -151,6 +167,9 @@ static enum status replay_file(struct replay *replay, const char *path)
     status = replay_read(replay, 0, WAL_BLOCK, &header);
     if (status == STATUS_OK) {
         status = wal_header_read(header, &salt);
+    }
+    if (status == STATUS_CORRUPT) {
+        status = replay_recover_salt(replay, &salt);
     }
     if (status == STATUS_OK) {
         status = replay_frames(replay, salt);
@@ -214,6 +233,17 @@ static void distrust_partition(void *context, const struct log_directory_entry *
     if (replay->status == STATUS_OK && first < INT64_MAX && first < log_cut_point(&files)) {
         replay->status = log_write_cut_point(&files, first);
     }
+    if (replay->status == STATUS_OK && first < INT64_MAX) {
+        replay->status = log_file_write(&files, LOST_FILE_NAME, "");
+    }
+}
+
+/* Durably: recovery may cut bytes that these files have. */
+static enum status remove_all(struct replay *replay)
+{
+    const enum status status = each_file(replay, remove_file);
+
+    return status == STATUS_OK ? disk_sync_directory(replay->disk, replay->directory) : status;
 }
 
 static enum status replay_all(struct replay *replay)
@@ -238,10 +268,11 @@ static enum status replay_all(struct replay *replay)
         status = file_sync_below(held);
     }
     file_unref(held);
-    return status == STATUS_OK ? each_file(replay, remove_file) : status;
+    return status == STATUS_OK ? remove_all(replay) : status;
 }
 
-enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result)
+static enum status with_files(struct disk *disk, const char *directory, struct wal_replay_result *result,
+                              enum status (*action)(struct replay *replay))
 {
     struct replay replay = {.disk = disk, .directory = directory, .result = result};
     enum status status;
@@ -251,9 +282,21 @@ enum status wal_replay(struct disk *disk, const char *directory, struct wal_repl
     buffer_init(&replay.window);
     status = disk_list(disk, directory, note_file, &replay.names);
     if (status == STATUS_OK && replay.names.size > 0) {
-        status = replay_all(&replay);
+        status = action(&replay);
     }
     buffer_deinit(&replay.names);
     buffer_deinit(&replay.window);
     return status;
+}
+
+enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result)
+{
+    return with_files(disk, directory, result, replay_all);
+}
+
+enum status wal_discard(struct disk *disk, const char *directory)
+{
+    struct wal_replay_result unused;
+
+    return with_files(disk, directory, &unused, remove_all);
 }

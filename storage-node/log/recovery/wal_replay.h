@@ -8,12 +8,16 @@ struct wal_replay_result {
     uint32_t files;
     uint64_t bytes; /* written to segments */
     /* Frames that had been synced are unreadable, so acknowledged records may be missing. Every partition that used the
-     * log has been marked, so that its recovery verifies all of the affected segment. */
+     * log has been marked, so that its recovery verifies the affected segment and reports a possible loss. */
     bool damaged;
 };
 
 /* Writes all entries that have a permit to their segments, syncs those, and removes the log's files. Blocks. After a
  * failure, such as IO or NO_SPACE, no partition may be opened; the files are still there for the next attempt. */
 MUST_USE enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result);
+
+/* Removes the log's files, durably and without a replay: for a directory that was shut down cleanly. It has any only if
+ * an earlier release has used it since they were written, and has not honoured their permits. Blocks. */
+MUST_USE enum status wal_discard(struct disk *disk, const char *directory);
 
 #endif

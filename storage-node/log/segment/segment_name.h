@@ -32,6 +32,8 @@ enum segment_part {
 #define CUT_FILE_NAME ".millrace_cut"
 /* Empty. Segments of this log have been deleted on purpose: log_note_trimmed. */
 #define TRIMMED_FILE_NAME ".millrace_trimmed"
+/* Empty. A damaged write-ahead log may have had records of this log, and the controllers do not know that yet. */
+#define LOST_FILE_NAME ".millrace_lost"
 /* How far the log is compacted and purged: compaction_file.h. */
 #define COMPACTED_FILE_NAME ".millrace_compacted"
 

@@ -100,13 +100,13 @@ static enum status wal_path(const struct shared_wal *wal, uint64_t id, char path
     return path_join(wal->directory, name, path);
 }
 
-/* A file that remains, or returns after a power failure, does no harm: see wal_format.h. */
+/* A file that remains does no harm (wal_format.h), unless an earlier release uses the directory next. */
 static void wal_remove(const struct shared_wal *wal, uint64_t id)
 {
     char path[DISK_PATH_MAX];
 
-    if (wal_path(wal, id, path) == STATUS_OK) {
-        (void)!path_remove(wal->options.env->disk, path);
+    if (wal_path(wal, id, path) == STATUS_OK && disk_remove(wal->options.env->disk, path) == STATUS_OK) {
+        (void)!disk_sync_directory(wal->options.env->disk, wal->directory);
     }
 }
 
@@ -351,7 +351,7 @@ static void checkpoint_start(struct shared_wal *wal)
     wal->overdue = false;
     wal->options.counts->checkpoints += idle ? 0 : 1;
     wal->checkpoint.file = file;
-    wal->checkpoint.salt = idle || wal->paused ? 0 : wal_random(wal);
+    wal->checkpoint.salt = idle || wal->paused || !wal->enabled ? 0 : wal_random(wal);
     if (wal->files[wal->current].file != NULL) {
         wal_start_timer(wal);
     }
@@ -425,6 +425,9 @@ void shared_wal_destroy(struct shared_wal *wal)
 
 void shared_wal_enable(struct shared_wal *wal, bool enabled)
 {
+    if (wal->enabled && !enabled) {
+        wal_on_timer(wal); /* an earlier release may follow, which would not replay the log */
+    }
     wal->enabled = enabled && wal->held != NULL && wal->options.file_bytes > 0;
 }
 

@@ -56,6 +56,7 @@ struct shared_wal_options {
 struct shared_wal *shared_wal_create(const struct shared_wal_options *options);
 /* It must be idle, and have no clients that wait. */
 void shared_wal_destroy(struct shared_wal *wal);
+/* Disabling it starts a checkpoint. */
 void shared_wal_enable(struct shared_wal *wal, bool enabled);
 /* Takes over the files that a killed process has left in the directory: a checkpoint starts now, and removes them. Call
  * for one log of the directory, before any has an entry. Blocks to list the directory. */

@@ -83,11 +83,16 @@ size_t wal_frame_seal(uint8_t *frame, size_t size, uint64_t salt)
     return wal_padded(end);
 }
 
+uint64_t wal_frame_salt(const uint8_t block[WAL_BLOCK])
+{
+    return load_u64(block + 4);
+}
+
 size_t wal_frame_size(const uint8_t block[WAL_BLOCK], uint64_t salt)
 {
     const size_t size = load_u32(block + 12);
 
-    return load_u64(block + 4) == salt && size > 0 && size <= WAL_FRAME_SIZE_MAX
+    return wal_frame_salt(block) == salt && size > 0 && size <= WAL_FRAME_SIZE_MAX
                ? wal_padded(WAL_FRAME_HEADER_SIZE + size)
                : 0;
 }

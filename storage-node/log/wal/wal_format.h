@@ -68,6 +68,8 @@ MUST_USE enum status wal_header_read(const uint8_t block[WAL_BLOCK], uint64_t *s
 
 /* Completes the frame whose `size` bytes of entries follow its header, and returns its padded size. */
 size_t wal_frame_seal(uint8_t *frame, size_t size, uint64_t salt);
+/* The salt that `block` has if it begins a frame. */
+uint64_t wal_frame_salt(const uint8_t block[WAL_BLOCK]);
 /* The padded size of the frame that begins with `block`; 0 if no frame with this salt does. */
 size_t wal_frame_size(const uint8_t block[WAL_BLOCK], uint64_t salt);
 /* The entries of a frame of wal_frame_size bytes, borrowed. False: its checksum does not match. */
