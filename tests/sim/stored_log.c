@@ -110,7 +110,9 @@ void stored_log_walk(const struct cluster *cluster, int32_t node_id, const struc
                               .with_records = with_records,
                               .visit = visit,
                               .context = context};
-    const struct sim_inode *log = directory_find(walk.node, replica->log->files.directory);
+    /* Until its first write a log has no directory, and one of its name belongs to a deleted topic. */
+    const struct sim_inode *log =
+        partition_log_made(replica->log) ? directory_find(walk.node, replica->log->files.directory) : NULL;
     const struct sim_inode *segment;
     int64_t base = -1;
 
