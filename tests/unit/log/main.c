@@ -4,6 +4,6 @@
 int main(void)
 {
     return test_append() + test_cut() + test_writer() + test_read() + test_producers() + test_journal() +
-           test_recovery() + test_recycle() + test_room() + test_retention() + test_compaction() + test_epochs() +
+           test_recovery() + test_recycle() + test_padding() + test_retention() + test_compaction() + test_epochs() +
            test_checkpoints() + test_faults() + test_exhaustion() + test_move();
 }

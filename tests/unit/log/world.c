@@ -27,8 +27,7 @@ static int64_t world_wall_ms(struct env *env)
 
 static uint64_t world_random(struct env *env)
 {
-    (void)env;
-    return 4; /* chosen by a fair roll of dice */
+    return prng_next(&world_of(env)->prng);
 }
 
 static void world_submit(struct env *env, enum env_lane lane, struct env_job *job)
@@ -55,6 +54,7 @@ int world_setup(void **state)
     struct world *world = memory_alloc_zero(1, sizeof(*world));
 
     memory_disk_init(&world->memory, 1);
+    prng_init(&world->prng, 1);
     world->memory.wall_ms = &world->wall_ms;
     fault_disk_init(&world->faults, &world->memory.disk);
     env_init(&world->env, &world_ops, &world->faults.disk, NULL);

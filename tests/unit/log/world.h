@@ -41,6 +41,7 @@ struct world {
     struct log_config config;
     struct list jobs;     /* of struct env_job, waiting for world_work */
     struct list messages; /* of struct env_message, likewise */
+    struct prng prng;     /* for env_random */
     int64_t wall_ms;
     uint64_t now_ns;
     enum status failed; /* what the log reported; STATUS_OK: nothing */
@@ -122,7 +123,7 @@ int test_writer(void);
 int test_read(void);
 int test_recovery(void);
 int test_recycle(void);
-int test_room(void);
+int test_padding(void);
 int test_retention(void);
 int test_compaction(void);
 int test_producers(void);

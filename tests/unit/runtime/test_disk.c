@@ -30,6 +30,9 @@ static unsigned stingy_calls;
 static bool unwilling;
 static bool mincore_filtered;
 static unsigned synced; /* directories */
+static bool wrote_directly; /* the last write's descriptor had O_DIRECT */
+static bool direct_refused; /* as by a device whose blocks are larger than FILE_DIRECT_ALIGNMENT */
+static off_t written_back;  /* the size of the last range that sync_file_range was given */
 
 ssize_t __real_pread(int descriptor, void *into, size_t size, off_t offset);
 ssize_t __wrap_pread(int descriptor, void *into, size_t size, off_t offset);
@@ -43,6 +46,15 @@ ssize_t __real_pwrite(int descriptor, const void *from, size_t size, off_t offse
 ssize_t __wrap_pwrite(int descriptor, const void *from, size_t size, off_t offset);
 ssize_t __real_pwritev(int descriptor, const struct iovec *parts, int count, off_t offset);
 ssize_t __wrap_pwritev(int descriptor, const struct iovec *parts, int count, off_t offset);
+int __real_sync_file_range(int descriptor, off_t offset, off_t size, unsigned flags);
+int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned flags);
+
+int __wrap_sync_file_range(int descriptor, off_t offset, off_t size, unsigned flags)
+{
+    assert_int_equal(flags, SYNC_FILE_RANGE_WRITE); /* a flag that waits would consume the file's write errors */
+    written_back = size;
+    return __real_sync_file_range(descriptor, offset, size, flags);
+}
 
 /* How much of `size` is done; 0: a signal came. */
 static size_t stingy_size(size_t size)
@@ -110,6 +122,11 @@ ssize_t __wrap_pwritev(int descriptor, const struct iovec *parts, int count, off
 {
     size_t some;
 
+    wrote_directly = (fcntl(descriptor, F_GETFL) & O_DIRECT) != 0;
+    if (wrote_directly && direct_refused) {
+        errno = EINVAL;
+        return -1;
+    }
     if (stingy_bytes == 0) {
         return __real_pwritev(descriptor, parts, count, offset);
     }
@@ -617,6 +634,69 @@ static void a_disk_lives_until_it_is_mounted_again(void **state)
     assert_string_not_equal(lives[0], lives[1]);
 }
 
+/* Writes two aligned blocks to a new file with FILE_DIRECT, and reads them back through the page cache. */
+static void write_directly(struct place *place, const char *name)
+{
+    static _Alignas(FILE_DIRECT_ALIGNMENT) uint8_t blocks[2][FILE_DIRECT_ALIGNMENT];
+    const struct bytes parts[] = {{blocks[0], sizeof(blocks[0])}, {blocks[1], sizeof(blocks[1])}};
+    uint8_t back[sizeof(blocks) + 1];
+    struct file *file;
+    size_t got;
+
+    memset(blocks[0], 'a', sizeof(blocks[0]));
+    memset(blocks[1], 'b', sizeof(blocks[1]));
+    assert_int_equal(disk_open(place->disk, place_path(place, name), FILE_WRITE | FILE_CREATE | FILE_DIRECT, &file),
+                     STATUS_OK);
+    assert_int_equal(file_write(file, FILE_DIRECT_ALIGNMENT, parts, ARRAY_COUNT(parts)), STATUS_OK);
+    assert_int_equal(file_sync(file), STATUS_OK);
+    file_unref(file);
+    assert_int_equal(disk_open(place->disk, place->path, FILE_READ, &file), STATUS_OK);
+    assert_int_equal(file_read(file, FILE_DIRECT_ALIGNMENT, back, sizeof(back), &got), STATUS_OK);
+    assert_int_equal(got, sizeof(blocks));
+    assert_memory_equal(back, blocks, sizeof(blocks));
+    file_unref(file);
+}
+
+static void direct_writes_bypass_the_page_cache_where_the_file_system_allows(void **state)
+{
+    struct place *place = *state;
+    int descriptor;
+
+    write_directly(place, "direct");
+    descriptor = open(place->path, O_WRONLY | O_DIRECT | O_CLOEXEC);
+    assert_int_equal(wrote_directly, descriptor >= 0);
+    if (descriptor >= 0) {
+        (void)close(descriptor);
+    }
+}
+
+static void a_direct_write_that_is_refused_or_cut_short_is_completed(void **state)
+{
+    direct_refused = true;
+    write_directly(*state, "refused");
+    direct_refused = false;
+    assert_false(wrote_directly);
+    stingy_bytes = 1000;
+    write_directly(*state, "short");
+    stingy_bytes = 0;
+}
+
+static void writeback_starts_for_the_given_range_only(void **state)
+{
+    struct file *file = place_create_file(*state, "dirty");
+    static uint8_t bytes[10000];
+    const struct bytes part = bytes_of(bytes, sizeof(bytes));
+
+    assert_int_equal(file_write(file, 0, &part, 1), STATUS_OK);
+    written_back = -1;
+    file_start_writeback(file, 0); /* to the system, a size of 0 means the whole file */
+    assert_int_equal(written_back, -1);
+    file_start_writeback(file, 8192);
+    assert_int_equal(written_back, 8192);
+    assert_int_equal(file_sync(file), STATUS_OK);
+    file_unref(file);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -633,6 +713,11 @@ int main(void)
                                         place_close),
         cmocka_unit_test_setup_teardown(more_parts_than_one_call_takes_are_all_written, place_open, place_close),
         cmocka_unit_test_setup_teardown(what_the_system_does_in_pieces_is_done_as_a_whole, place_open, place_close),
+        cmocka_unit_test_setup_teardown(direct_writes_bypass_the_page_cache_where_the_file_system_allows, place_open,
+                                        place_close),
+        cmocka_unit_test_setup_teardown(a_direct_write_that_is_refused_or_cut_short_is_completed, place_open,
+                                        place_close),
+        cmocka_unit_test_setup_teardown(writeback_starts_for_the_given_range_only, place_open, place_close),
         cmocka_unit_test_setup_teardown(truncate_cuts_and_extends_with_zeros, place_open, place_close),
         cmocka_unit_test_setup_teardown(allocate_keeps_the_size, place_open, place_close),
         cmocka_unit_test_setup_teardown(errors_say_what_is_wrong, place_open, place_close),

@@ -1,0 +1,524 @@
+/* The write-ahead log: what it saves, when logs do without it, the life of its files, and replay of damaged ones.
+ * Every wal_world_start checks that all acknowledged records are there. test_wal_sweeps.c has the crashes. */
+#include "tests/unit/log/wal_world.h"
+
+#define DATA "/data"
+#define PARTITION DATA "/events-0"
+#define SEGMENT PARTITION "/00000000000000000000.log"
+#define SMALL 100
+#define CHECKPOINT_MS 30001
+
+/* Appends a record to each partition in one turn, and waits for all of them to be acknowledged. */
+static void append_to_all(struct wal_world *node, size_t value_size)
+{
+    for (size_t i = 0; i < node->count; i++) {
+        wal_append(node, &node->partitions[i], value_size);
+    }
+    wal_world_work(node);
+    for (size_t i = 0; i < node->count; i++) {
+        assert_int_equal(node->partitions[i].acked, node->partitions[i].end);
+    }
+}
+
+static void append_rounds(struct wal_world *node, int rounds)
+{
+    for (int i = 0; i < rounds; i++) {
+        append_to_all(node, SMALL);
+    }
+}
+
+/* Each partition has synced one record itself, and with it its permit. */
+static struct wal_world *start(size_t count, uint32_t segment_bytes, uint64_t file_bytes)
+{
+    struct wal_world *node = wal_world_create(count, segment_bytes);
+
+    node->file_bytes = file_bytes;
+    assert_true(wal_world_start(node));
+    append_rounds(node, 1);
+    assert_int_equal(node->counts.entries, 0);
+    return node;
+}
+
+static struct wal_world *start_one(void)
+{
+    return start(1, 1 << 20, 1 << 20);
+}
+
+static void cut_power(struct wal_world *node)
+{
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    node->world->faults.fail_at = 0;
+    assert_true(wal_world_start(node));
+}
+
+static void finish(struct wal_world *node)
+{
+    cut_power(node);
+    assert_false(node->replayed.damaged);
+    wal_world_destroy(node);
+}
+
+static void wait_for_checkpoint(struct wal_world *node)
+{
+    wal_world_wait(node, CHECKPOINT_MS);
+    wal_world_work(node);
+}
+
+static size_t wal_files(struct wal_world *node)
+{
+    return wal_world_files(node, DATA, WAL_FILE_PREFIX, NULL);
+}
+
+static size_t permits(struct wal_world *node)
+{
+    return wal_world_files(node, PARTITION, WAL_PERMIT_PREFIX, NULL);
+}
+
+static struct buffer *only_wal_file(struct wal_world *node)
+{
+    char path[DISK_PATH_MAX];
+
+    assert_int_equal(wal_world_files(node, DATA, WAL_FILE_PREFIX, path), 1);
+    return memory_disk_contents(&node->world->memory, path);
+}
+
+static void fail_call(struct wal_world *node, uint64_t from_now, enum status status)
+{
+    node->world->faults.fail_at = node->world->faults.calls + from_now;
+    node->world->faults.fail_with = status;
+}
+
+/* --- sharing --- */
+
+static void one_sync_serves_many_partitions(void **state)
+{
+    struct wal_world *node = start(WAL_PARTITIONS_MAX, 1 << 20, 1 << 20);
+    const uint64_t syncs = node->world->faults.syncs;
+
+    (void)state;
+    append_rounds(node, 10);
+    assert_int_equal(node->world->faults.syncs - syncs, 10);
+    assert_int_equal(node->counts.syncs, 10);
+    assert_int_equal(node->counts.entries, 10 * WAL_PARTITIONS_MAX);
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    assert_true(memory_disk_contents(&node->world->memory, SEGMENT)->size < (size_t)2 * SMALL);
+    assert_true(wal_world_start(node));
+    assert_true(node->replayed.bytes > (uint64_t)10 * WAL_PARTITIONS_MAX * SMALL);
+    assert_int_equal(wal_files(node), 0);
+    finish(node);
+}
+
+static void a_write_during_a_sync_waits_for_the_next_one(void **state)
+{
+    struct wal_world *node = start_one();
+    struct wal_partition *partition = &node->partitions[0];
+
+    (void)state;
+    wal_append(node, partition, SMALL);
+    wal_world_step(node, 0);
+    assert_int_equal(partition->acked, 1);
+    wal_append(node, partition, SMALL);
+    wal_append(node, partition, SMALL);
+    wal_world_step(node, 0);
+    assert_int_equal(partition->acked, 2);
+    wal_world_work(node);
+    assert_int_equal(partition->acked, 4);
+    assert_int_equal(node->counts.syncs, 2);
+    finish(node);
+}
+
+/* --- own syncs --- */
+
+static void large_writes_sync_their_segment(void **state)
+{
+    struct wal_world *node = start_one();
+
+    (void)state;
+    append_rounds(node, 1);
+    append_to_all(node, 100000);
+    assert_int_equal(node->counts.entries, 1);
+    append_rounds(node, 3);
+    assert_true(node->counts.entries > 1);
+    finish(node);
+}
+
+static void a_disabled_log_leaves_no_file(void **state)
+{
+    (void)state;
+    for (int by_setting = 0; by_setting < 2; by_setting++) {
+        struct wal_world *node = wal_world_create(1, 1 << 20);
+
+        node->file_bytes = by_setting != 0 ? 0 : node->file_bytes;
+        assert_true(wal_world_start(node));
+        shared_wal_enable(node->wals[0], by_setting != 0);
+        append_rounds(node, 5);
+        assert_int_equal(wal_files(node) + permits(node), 0);
+        finish(node);
+    }
+}
+
+static void other_durability_classes_do_not_use_it(void **state)
+{
+    static const enum durability classes[] = {DURABILITY_INTERVAL, DURABILITY_MEMORY};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(classes); i++) {
+        struct wal_world *node = wal_world_create(1, 1 << 20);
+
+        node->partitions[0].config.durability = classes[i];
+        assert_true(wal_world_start(node));
+        for (int j = 0; j < 5; j++) {
+            wal_append(node, &node->partitions[0], SMALL);
+            wal_world_work(node);
+        }
+        assert_int_equal(wal_files(node) + permits(node), 0);
+        finish(node);
+    }
+}
+
+static void without_space_for_a_frame_logs_sync_themselves_for_a_while(void **state)
+{
+    static const enum status failures[] = {STATUS_NO_SPACE, STATUS_NO_DESCRIPTORS};
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(failures); i++) {
+        struct wal_world *node = start_one();
+
+        append_rounds(node, 2);
+        wal_append(node, &node->partitions[0], SMALL);
+        fail_call(node, 1, failures[i]);
+        wal_world_work(node);
+        assert_int_equal(node->partitions[0].acked, 4);
+        assert_int_equal(wal_files(node), 0);
+        append_rounds(node, 3);
+        assert_int_equal(node->counts.entries, 3);
+        wait_for_checkpoint(node);
+        append_rounds(node, 1);
+        assert_int_equal(node->counts.entries, 4);
+        assert_int_equal(node->failures, 0);
+        finish(node);
+    }
+}
+
+static void a_slow_checkpoint_bounds_the_files(void **state)
+{
+    struct wal_world *node = start(1, 1 << 20, (uint64_t)4 * WAL_BLOCK);
+    struct list *checkpoint;
+
+    (void)state;
+    append_rounds(node, 2);
+    wal_append(node, &node->partitions[0], SMALL);
+    wal_world_step(node, 0);
+    wal_world_step(node, 0);
+    assert_int_equal(node->counts.checkpoints, 1);
+    checkpoint = list_take_first(&node->world->jobs);
+    append_rounds(node, 30);
+    assert_int_equal(node->counts.syncs, 3 + 7); /* with its header the second file has twice the limit */
+    list_append(&node->world->jobs, checkpoint);
+    wal_world_work(node);
+    append_rounds(node, 1);
+    assert_int_equal(node->counts.syncs, 3 + 7 + 1);
+    finish(node);
+}
+
+/* --- failures --- */
+
+static void a_failed_sync_acknowledges_nothing_and_keeps_the_files(void **state)
+{
+    struct wal_world *node = start_one();
+
+    (void)state;
+    append_rounds(node, 2);
+    wal_append(node, &node->partitions[0], SMALL);
+    fail_call(node, 2, STATUS_NO_SPACE); /* whatever a sync reports, the pages may be gone */
+    wal_world_work(node);
+    assert_int_equal(node->failures, 1);
+    assert_int_equal(node->partitions[0].acked, 3);
+    assert_int_equal(partition_log_failure(node->partitions[0].log), STATUS_IO);
+    wait_for_checkpoint(node);
+    wal_world_stop(node);
+    assert_false(node->clean);
+    assert_int_equal(wal_files(node), 1);
+    finish(node);
+}
+
+static void a_checkpoint_that_learns_of_a_lost_write_keeps_the_files(void **state)
+{
+    struct wal_world *node = start_one();
+
+    (void)state;
+    append_rounds(node, 2);
+    node->world->memory.losses++;
+    for (int i = 0; i < 4; i++) {
+        wait_for_checkpoint(node);
+    }
+    assert_int_equal(node->failures, 1);
+    wal_world_stop(node);
+    cut_power(node);
+    assert_true(node->replayed.bytes > 0);
+    finish(node);
+}
+
+/* --- the files --- */
+
+static void two_files_take_turns(void **state)
+{
+    struct wal_world *node = start(1, 1 << 20, (uint64_t)4 * WAL_BLOCK);
+    uint64_t opened;
+
+    (void)state;
+    append_rounds(node, 6);
+    opened = node->world->faults.opened_to_write;
+    append_rounds(node, 10);
+    assert_int_equal(node->counts.checkpoints, 5);
+    assert_int_equal(wal_files(node), 2);
+    assert_true(node->world->faults.opened_to_write - opened <= 2); /* the segment's indexes at most */
+    cut_power(node);
+    assert_int_equal(node->replayed.bytes, partition_log_size(node->partitions[0].log) / 17); /* no outdated frame */
+    assert_false(node->replayed.damaged);
+    finish(node);
+}
+
+static void an_idle_log_removes_its_files(void **state)
+{
+    struct wal_world *node = start(1, 1 << 20, (uint64_t)4 * WAL_BLOCK);
+
+    (void)state;
+    append_rounds(node, 4);
+    assert_int_equal(wal_files(node), 2);
+    for (int i = 0; i < 3; i++) {
+        wait_for_checkpoint(node);
+    }
+    assert_int_equal(wal_files(node), 0);
+    append_rounds(node, 1);
+    assert_int_equal(wal_files(node), 1);
+    finish(node);
+}
+
+static void a_clean_shutdown_leaves_no_file(void **state)
+{
+    struct wal_world *node = start(3, 1 << 20, (uint64_t)4 * WAL_BLOCK);
+
+    (void)state;
+    append_rounds(node, 4);
+    assert_int_equal(wal_files(node), 2);
+    wal_world_stop(node);
+    assert_true(node->clean);
+    assert_int_equal(wal_files(node), 0);
+    finish(node);
+}
+
+static void files_of_a_killed_process_stay_until_a_checkpoint(void **state)
+{
+    (void)state;
+    for (int checkpointed = 0; checkpointed < 2; checkpointed++) {
+        struct wal_world *node = start_one();
+
+        append_rounds(node, 3);
+        wal_checkpoint_recovery_point(&node->partitions[0]); /* so the start does not sync the segment */
+        wal_world_crash(node, MEMORY_CRASH_KILLS);
+        assert_true(wal_world_start(node));
+        if (checkpointed != 0) {
+            wal_world_work(node);
+        }
+        assert_int_equal(wal_files(node), 1 - checkpointed);
+        finish(node);
+    }
+}
+
+/* --- permits --- */
+
+static void truncated_records_are_not_replayed(void **state)
+{
+    struct wal_world *node = start_one();
+
+    (void)state;
+    append_rounds(node, 6);
+    wal_truncate(node, &node->partitions[0], 3);
+    assert_int_equal(permits(node), 0);
+    append_rounds(node, 2);
+    cut_power(node);
+    assert_int_equal(partition_log_end_offset(node->partitions[0].log), 5);
+    finish(node);
+}
+
+/* Gives the partition a sealed segment that has a permit and entries, and that class memory leaves unsynced. A move
+ * then syncs it, but fails. */
+static struct wal_world *start_with_failed_move(void)
+{
+    struct wal_world *node = start(1, 1500, 1 << 20);
+    struct wal_partition *partition = &node->partitions[0];
+
+    append_rounds(node, 7);
+    partition->config.durability = DURABILITY_MEMORY;
+    partition_log_configure(partition->log, &partition->config);
+    wal_append(node, partition, SMALL);
+    wal_world_work(node);
+    assert_int_equal(partition_log_segment_count(partition->log), 2);
+    assert_int_equal(permits(node), 1);
+    wal_move(node, partition, true);
+    assert_non_null(partition->log);
+    return node;
+}
+
+static void a_log_is_written_to_after_a_failed_move(void **state)
+{
+    struct wal_world *node = start_with_failed_move();
+
+    (void)state;
+    node->partitions[0].config.durability = DURABILITY_FSYNC;
+    partition_log_configure(node->partitions[0].log, &node->partitions[0].config);
+    append_rounds(node, 3);
+    finish(node);
+}
+
+static void a_segment_that_is_compacted_after_a_failed_move_is_not_replayed(void **state)
+{
+    struct wal_world *node = start_with_failed_move();
+    struct wal_partition *partition = &node->partitions[0];
+
+    (void)state;
+    partition->config.compact = true;
+    partition->config.max_compaction_lag_ms = INT64_MAX;
+    partition_log_configure(partition->log, &partition->config);
+    wal_world_work(node);
+    wal_compact(node, partition);
+    assert_int_not_equal(partition->records[0].state, RECORD_PRESENT);
+    assert_int_equal(disk_sync_directory(&node->world->memory.disk, PARTITION), STATUS_OK);
+    cut_power(node);
+    assert_int_equal(node->replayed.bytes, 0);
+    finish(node);
+}
+
+/* An entry can be durable before an earlier write that has a sync of its own. The replay then leaves a hole, the log
+ * ends there, and other records take the entry's place under the same permit. So the file must be gone for good. */
+static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state)
+{
+    struct wal_world *node = start_one();
+    struct wal_partition *partition = &node->partitions[0];
+    struct wal_replay_result result;
+
+    (void)state;
+    append_rounds(node, 1);
+    shared_wal_enable(node->wals[0], false);
+    wal_append(node, partition, SMALL);
+    shared_wal_enable(node->wals[0], true);
+    wal_append(node, partition, SMALL);
+    wal_world_step(node, 3); /* the last job: the frame's */
+    assert_int_equal(node->counts.entries, 2);
+    assert_int_equal(partition->acked, 2);
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, &result), STATUS_OK);
+    /* This disk makes all names durable with any directory, so the power must fail before a partition is opened. */
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    assert_int_equal(wal_files(node), 0);
+    assert_true(wal_world_start(node));
+    assert_int_equal(partition->end, 2);
+    append_rounds(node, 3);
+    finish(node);
+}
+
+/* --- damage --- */
+
+/* Offset 0 is in the segment, and offsets 1 to 4 only in the frames of blocks 1 to 4. The recovery point is after
+ * them. The byte at `position` is then damaged, and the log must end at `end`. */
+static void check_damage(size_t position, int64_t end, bool reported)
+{
+    struct wal_world *node = start_one();
+
+    append_rounds(node, 4);
+    wal_checkpoint_recovery_point(&node->partitions[0]);
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    only_wal_file(node)->data[position] ^= 0x10;
+    node->partitions[0].acked = end;
+    assert_true(wal_world_start(node));
+    assert_int_equal(node->replayed.damaged, reported);
+    assert_int_equal(partition_log_end_offset(node->partitions[0].log), end);
+    assert_int_equal(wal_files(node), 0);
+    append_rounds(node, 3);
+    finish(node);
+}
+
+/* In the checksum, the salt, the size (twice), an entry's header and its data. */
+static const size_t FRAME_POSITIONS[] = {0, 4, 12, 14, WAL_FRAME_HEADER_SIZE, 150};
+
+static void a_torn_last_frame_is_the_end_of_the_log(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(FRAME_POSITIONS); i++) {
+        check_damage((size_t)4 * WAL_BLOCK + FRAME_POSITIONS[i], 4, false);
+    }
+}
+
+static void damage_before_a_valid_frame_is_reported(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(FRAME_POSITIONS); i++) {
+        check_damage((size_t)2 * WAL_BLOCK + FRAME_POSITIONS[i], 2, true);
+    }
+}
+
+static void a_damaged_header_is_reported(void **state)
+{
+    (void)state;
+    for (size_t position = 0; position < 16; position++) {
+        check_damage(position, 1, true);
+    }
+}
+
+static void damage_to_padding_costs_nothing(void **state)
+{
+    (void)state;
+    check_damage(100, 5, false);
+    check_damage((size_t)3 * WAL_BLOCK - 1, 5, false);
+}
+
+static void a_replay_that_fails_keeps_the_files(void **state)
+{
+    struct wal_world *node = start_one();
+    struct wal_replay_result result;
+    uint64_t at = 1;
+
+    (void)state;
+    append_rounds(node, 4);
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    for (; wal_files(node) > 0; at++) {
+        enum status status;
+
+        fail_call(node, at, STATUS_NO_SPACE);
+        status = wal_replay(&node->world->faults.disk, DATA, &result);
+        assert_true(status == STATUS_NO_SPACE || wal_files(node) == 0);
+    }
+    assert_true(at > 10);
+    finish(node);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(one_sync_serves_many_partitions),
+        cmocka_unit_test(a_write_during_a_sync_waits_for_the_next_one),
+        cmocka_unit_test(large_writes_sync_their_segment),
+        cmocka_unit_test(a_disabled_log_leaves_no_file),
+        cmocka_unit_test(other_durability_classes_do_not_use_it),
+        cmocka_unit_test(without_space_for_a_frame_logs_sync_themselves_for_a_while),
+        cmocka_unit_test(a_slow_checkpoint_bounds_the_files),
+        cmocka_unit_test(a_failed_sync_acknowledges_nothing_and_keeps_the_files),
+        cmocka_unit_test(a_checkpoint_that_learns_of_a_lost_write_keeps_the_files),
+        cmocka_unit_test(two_files_take_turns),
+        cmocka_unit_test(an_idle_log_removes_its_files),
+        cmocka_unit_test(a_clean_shutdown_leaves_no_file),
+        cmocka_unit_test(files_of_a_killed_process_stay_until_a_checkpoint),
+        cmocka_unit_test(truncated_records_are_not_replayed),
+        cmocka_unit_test(a_log_is_written_to_after_a_failed_move),
+        cmocka_unit_test(a_segment_that_is_compacted_after_a_failed_move_is_not_replayed),
+        cmocka_unit_test(a_file_with_an_entry_after_a_hole_is_replayed_only_once),
+        cmocka_unit_test(a_torn_last_frame_is_the_end_of_the_log),
+        cmocka_unit_test(damage_before_a_valid_frame_is_reported),
+        cmocka_unit_test(a_damaged_header_is_reported),
+        cmocka_unit_test(damage_to_padding_costs_nothing),
+        cmocka_unit_test(a_replay_that_fails_keeps_the_files),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
