@@ -434,7 +434,6 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
     log_spare_drop(log, 0);
     log_deleted_clear(log);
     log_mark_dirty(log, copy->name_unsynced ? DIRTY_IDENTITY : 0);
-    log_set_permit(log, (struct wal_permit){0}); /* it was not copied */
     log_forget_journal(log); /* the log journal belongs to the old log directory */
     memory_free(log->files.directory);
     log->files.directory = memory_copy_text(copy->directory, strlen(copy->directory));
@@ -442,8 +441,13 @@ static void copy_adopt(struct log_copy *copy, struct partition_log *log)
 
 static enum status copy_finish(struct log_copy *copy, struct partition_log *log)
 {
-    enum status status = partition_log_shutdown(log, true);
+    /* The shutdown settles all sealed segments. If the move then fails, none of them may still have a permit. */
+    enum status status = log->failure == STATUS_OK ? log_revoke_permit(log) : log->failure;
 
+    log_fail_if_fatal(log, status);
+    if (status == STATUS_OK) {
+        status = partition_log_shutdown(log, true);
+    }
     if (status == STATUS_OK) {
         copy_take_extents(copy, log);
         status = copy_make(copy);
