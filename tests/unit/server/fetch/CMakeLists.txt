@@ -3,5 +3,6 @@ millrace_test(test_server_fetch SOURCES ${box} ../talk.c test_fetch.c LINK serve
 millrace_test(test_server_fetch_many SOURCES ${box} ../../fixtures/batches.c test_fetch_many.c LINK server)
 millrace_test(test_server_fetch_news SOURCES ${box} test_subscribed_fetch.c LINK server)
 millrace_test(test_server_replica_fetch SOURCES ${box} ../../fixtures/peer.c test_replica_fetch.c LINK server)
+millrace_test(test_server_durable_offset SOURCES ${box} test_durable_offset.c LINK server)
 millrace_test(test_server_offsets SOURCES ${box} test_offsets.c LINK server)
 millrace_test(test_server_wakes SOURCES ${box} test_wakeups.c LINK server)
