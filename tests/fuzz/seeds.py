@@ -415,6 +415,22 @@ def save_damaged_indexes(into):
         save(into, 'log_index', f'many-{flags}', bytes((flags, 130, 1)) + DAMAGES)
 
 
+def save_write_ahead_logs(into):
+    def entry(name, position, data, permit=3):
+        return struct.pack('>qQIIH', 0, permit, position, len(data), len(name)) + name + data
+
+    def frame(flags, *entries):
+        return struct.pack('>BH', flags, len(b''.join(entries))) + b''.join(entries)
+
+    good = frame(0, entry(b'events-3', 0, b'first'), entry(b'events-3', 5, b'second'))
+    for number, name in enumerate((b'events-3', b'events-4', b'../events-3', b'events-3/../../events-3', b'..', b'')):
+        for flags in (0, 1, 2, 4, 8):
+            frames = good + frame(flags, entry(name, 11, b'third' * 900, permit=5)) + good
+            save(into, 'wal_replay', f'name-{number}-{flags}', bytes((0, 0)) + frames)
+    for fail in range(20):
+        save(into, 'wal_replay', f'fail-{fail}', bytes((fail % 2, fail)) + good)
+
+
 def save_stores(into):
     choices = [bytes([flags]) for flags in range(4)]
     for target, pattern, starts in (('jks', '*.jks', choices), ('pkcs12', '*.p12', choices),
@@ -435,6 +451,7 @@ def main(into):
     save_server_talks(into, requests)
     save_cluster_talks(into, requests, [request.key for request in requests])
     save_damaged_indexes(into)
+    save_write_ahead_logs(into)
     save_settings(into)
     save_stores(into)
     save_topic_configs(into)
