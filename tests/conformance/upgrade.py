@@ -1,6 +1,6 @@
-"""A rolling upgrade from release 2 under load: no record is lost, and the records of ACLs and quotas
-wait for `millrace upgrade`. The release is built from the repository's history, unless MILLRACE_PREVIOUS names its
-`millrace`."""
+"""A rolling upgrade from release 2 under load: no record is lost, and the records of ACLs and quotas and the
+files of the write-ahead log wait for `millrace upgrade`. The release is built from the repository's history, unless
+MILLRACE_PREVIOUS names its `millrace`."""
 import glob
 import os
 import random
@@ -9,7 +9,7 @@ import subprocess
 import tempfile
 import threading
 
-from cluster import MILLRACE, PORTS, UP_SECONDS
+from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
 RELEASE = '5edbf29'
@@ -18,6 +18,7 @@ AUTHORIZER = ('authorizer.class.name=org.apache.kafka.metadata.authorizer.Standa
               'super.users=User:client\n')
 QUOTA = ('quota', 'set', 'user:alice', 'produce=10MiB')
 ACL = ('acl', 'add', 'alice', 'producer', 'topic:orders')
+WAL_FILES = {'.millrace_wal', '.millrace_replay'}
 
 
 def previous_program():
@@ -58,9 +59,18 @@ class Upgrade:
         self.run('dev', 'restart', role, str(number), program=program)
         self.run('status', '--wait', '--timeout', str(UP_SECONDS))
 
+    def wal_files(self):
+        """For each node, the kinds of the write-ahead log's files that it has."""
+        return [{kind for kind in WAL_FILES if glob.glob(os.path.join(node, '**', kind + '.*'), recursive=True)}
+                for node in glob.glob(os.path.join(self.home, '.local', 'data', 'node-*'))]
+
+    def expect_no_wal(self):
+        expect('files of the write-ahead log before millrace upgrade', [set()] * 3, self.wal_files())
+
     def level_stays(self):
         expect_in('millrace upgrade beside release 2', 'metadata.version 31 31', ' '.join(self.run('upgrade').split()))
         self.refusal(*QUOTA, '--timeout', '5')
+        self.expect_no_wal()
 
     def feed(self):
         while not self.stopping.wait(0.002):
@@ -100,7 +110,9 @@ class Upgrade:
         self.run('dev', 'restart')
         for words in (QUOTA, ACL):
             expect_in(words[0], 'millrace upgrade', self.refusal(*words))
+        self.expect_no_wal()
         self.run('upgrade')
+        wait_until('write-ahead logs on all nodes', HANG_SECONDS, lambda: self.wal_files() == [WAL_FILES] * 3)
         for words in (QUOTA, ACL):
             self.run(*words)
         self.run('produce', 'orders', '-X', 'sasl.username=alice', '-X', 'sasl.password=secret', input='-1\n')

@@ -185,6 +185,11 @@ int fsync(int descriptor)
     return shim_fails(descriptor, SHIM_FAIL_SYNC) ? -1 : (int)syscall(SYS_fsync, descriptor);
 }
 
+int syncfs(int descriptor)
+{
+    return shim_fails(descriptor, SHIM_FAIL_SYNC) ? -1 : (int)syscall(SYS_syncfs, descriptor);
+}
+
 ssize_t pread(int descriptor, void *into, size_t size, off_t offset)
 {
     return shim_fails(descriptor, SHIM_FAIL_READ) ? -1 : syscall(SYS_pread64, descriptor, into, size, offset);

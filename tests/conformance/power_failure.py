@@ -1,0 +1,133 @@
+"""A power failure of the whole cluster under acks=all load. All servers are killed at once, and each segment loses the
+bytes that only a write-ahead log had made durable. After the next start every acknowledged record is there."""
+import glob
+import json
+import os
+import random
+import signal
+import struct
+import tempfile
+import threading
+
+import batch
+import topics
+import wire
+from cluster import PORTS, Cluster, wait_until
+from replicas import PARTITIONS, REPLICAS, in_sync, replicas_agree
+from suite import BUILD, HANG_SECONDS, Failure, expect
+
+TOPIC = 'power'
+RECORDS = 300  # that each partition acknowledges before the power fails
+BLOCK = 4096
+FRAME_HEADER = struct.Struct('>IQI')
+ENTRY_HEADER = struct.Struct('>qQIIH')
+
+
+def wal_entries(path):
+    """Yields (segment's path, start, end) for each entry: storage-node/log/wal/wal_format.h."""
+    with open(path, 'rb') as file:
+        data = file.read()
+    frame = BLOCK
+    while frame + BLOCK <= len(data) and data[frame + 4:frame + 12] == data[4:12]:
+        crc, _, size = FRAME_HEADER.unpack_from(data, frame)
+        at = frame + FRAME_HEADER.size
+        end = at + size
+        if batch.crc32c(data[frame + 4:end]) != crc:
+            return
+        while at < end:
+            segment, _, position, size, length = ENTRY_HEADER.unpack_from(data, at)
+            at += ENTRY_HEADER.size + length
+            partition = data[at - length:at].decode()
+            yield os.path.join(os.path.dirname(path), partition, f'{segment:020}.log'), position, position + size
+            at += size
+        frame = (end + BLOCK - 1) // BLOCK * BLOCK
+
+
+def lose_page_cache(node):
+    """Cuts each segment back to its last write that had a sync of its own. Returns the bytes lost, by partition."""
+    os.unlink(os.path.join(node, '.millrace_life'))
+    runs = {}
+    for segment, start, end in sorted(entry for path in glob.glob(os.path.join(node, '.millrace_wal.*'))
+                                      for entry in wal_entries(path)):
+        first, last = runs.get(segment, (start, start))
+        runs[segment] = (first if last == start else start, end)
+    for segment, (first, _) in runs.items():
+        os.truncate(segment, first)
+    return {os.path.basename(os.path.dirname(segment)): last - first for segment, (first, last) in runs.items()}
+
+
+def produce(address, topic_id, partition, acknowledged):
+    """Writes one record at a time until the leader is gone; `acknowledged` gets the batches by their offsets."""
+    try:
+        with wire.Connection(address) as connection:
+            while True:
+                data = batch.build([f'{partition}:{len(acknowledged)}'.encode()])
+                answer = connection.ask('Produce', acks=-1, timeout_ms=HANG_SECONDS * 1000, topic_data=[{
+                    'topic_id': topic_id, 'partition_data': [{'index': partition, 'records': data}]}])
+                got = answer['responses'][0]['partition_responses'][0]
+                if got['error_code'] == 0:
+                    acknowledged[got['base_offset']] = data
+    except (OSError, wire.Closed):
+        pass
+
+
+def fetch_all(cluster, topic_id, partition):
+    """The committed batches by their offsets, from the magic byte on: the leader changes what is before it."""
+    with wire.Connection(topics.leader(cluster, TOPIC, partition)) as connection:
+        answer = connection.ask('Fetch', max_bytes=1 << 24, topics=[{'topic_id': topic_id, 'partitions': [
+            {'partition': partition, 'fetch_offset': 0, 'partition_max_bytes': 1 << 24}]}])
+    records = answer['responses'][0]['partitions'][0]['records'] or b''
+    return {found[0]: found[-1][16:] for found in batch.split(records)}
+
+
+def fail_power(cluster):
+    """Returns the topic's id, and what each partition has acknowledged."""
+    topic_id = topics.create(cluster, TOPIC, PARTITIONS, REPLICAS, {'min.insync.replicas': '2'})
+    servers = [member['pid'] for member in json.loads(cluster.dev('status', '-o', 'json'))['members']]
+    acknowledged = [{} for _ in range(PARTITIONS)]
+    producers = [threading.Thread(target=produce, daemon=True,
+                                  args=(topics.leader(cluster, TOPIC, index), topic_id, index, acknowledged[index]))
+                 for index in range(PARTITIONS)]
+    for producer in producers:
+        producer.start()
+    wait_until('acknowledgments', HANG_SECONDS, lambda: min(map(len, acknowledged)) >= RECORDS)
+    # All are frozen first, so that none reacts to the end of another.
+    for number in (signal.SIGSTOP, signal.SIGKILL):
+        for pid in servers:
+            os.kill(pid, number)
+    for producer in producers:
+        producer.join()
+    wait_until('the end of all servers', HANG_SECONDS, lambda: not any(map(has_open_files, servers)))
+    return topic_id, acknowledged
+
+
+def has_open_files(pid):
+    return bool(glob.glob(f'/proc/{pid}/task/*/fd/*'))
+
+
+def nothing_acknowledged_is_lost(cluster):
+    cluster.dev('up', '--port', str(random.randrange(*PORTS)), '--set', 'log.flush.offset.checkpoint.interval.ms=200')
+    topic_id, acknowledged = fail_power(cluster)
+    for node in cluster.data:
+        lost = lose_page_cache(node)
+        if min(lost.get(f'{TOPIC}-{index}', 0) for index in range(PARTITIONS)) < 10 * batch.OVERHEAD:
+            raise Failure(f'too few bytes depended on the write-ahead log of {node}: {lost}')
+    cluster.dev('up')
+    wait_until('all replicas in sync', HANG_SECONDS, lambda: in_sync(cluster, TOPIC))
+    wait_until('equal replicas', HANG_SECONDS, lambda: replicas_agree(cluster, TOPIC))
+    for index, batches in enumerate(acknowledged):
+        wait_until(f'the latest offset of {index}', HANG_SECONDS,
+                   lambda index=index: topics.led(topics.leader(cluster, TOPIC, index), TOPIC, index))
+        found = fetch_all(cluster, topic_id, index)
+        expect(f'acknowledged records that partition {index} lacks', 0,
+               sum(found.get(offset) != data[16:] for offset, data in batches.items()))
+    print(f'    {sum(map(len, acknowledged))} acknowledged records')
+
+
+def run(suite):
+    cluster = Cluster(directory=tempfile.mkdtemp(prefix='power-', dir=BUILD))
+    cluster.own = True
+    try:
+        suite.test('every acknowledged record survives', nothing_acknowledged_is_lost, cluster)
+    finally:
+        cluster.stop(keep=False)
