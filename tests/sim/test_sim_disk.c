@@ -383,6 +383,8 @@ static void a_failed_sync_of_a_tree_loses_writes_although_the_next_one_succeeds(
         sim_process_start(process);
         sim_run_for(world, NS_PER_SECOND);
         assert_int_equal(swept, STATUS_IO);
+        /* The file reports the loss too, but only once. */
+        assert_int_equal(disk_sync_file(sim_disk(process), "data/log"), STATUS_IO);
         test_write(process, "data/log", 0, "", true);
         sim_process_crash(process, SIM_POWER_CUT);
         assert_true(test_read(process, "data/log", text, sizeof(text)));
