@@ -122,6 +122,7 @@ static void make_files(struct world *world, struct bytes input, bool damaged_hea
     for (int i = 0; i < FRAMES_MAX && input.size > 0; i++) {
         add_frame(&contents, &input);
     }
+    ASSERT(disk_make_directories(&world->loop.memory.disk, DIRECTORY) == STATUS_OK);
     ASSERT(disk_make_directories(&world->loop.memory.disk, PARTITION) == STATUS_OK);
     fuzz_loop_file(&world->loop, PARTITION "/.millrace_replay.0.0000000000000003", bytes_of("", 0));
     fuzz_loop_file(&world->loop, WAL_PATH, buffer_bytes(&contents));
