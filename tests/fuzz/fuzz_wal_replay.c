@@ -46,8 +46,11 @@ static enum status segment_write(struct file *file, uint64_t offset, const struc
 {
     struct world *world = CONTAINER_OF(file, struct world, segment);
 
-    ASSERT(count == 1 && offset + parts[0].size <= INT32_MAX);
-    world->written += parts[0].size;
+    for (size_t i = 0; i < count; i++) {
+        offset += parts[i].size;
+        world->written += parts[i].size;
+    }
+    ASSERT(offset <= INT32_MAX);
     return STATUS_OK;
 }
 

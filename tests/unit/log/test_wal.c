@@ -405,8 +405,9 @@ static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state
     shared_wal_enable(node->wals[0], true);
     wal_append(node, partition, SMALL);
     wal_world_step(node, 3); /* the last job: the frame's */
-    assert_int_equal(node->counts.entries, 2);
-    assert_int_equal(partition->acked, 2);
+    wal_world_step(node, 0); /* its completion */
+    assert_int_equal(node->counts.syncs, 2);
+    assert_int_equal(partition->acked, 2); /* nothing is acknowledged past the earlier write */
     wal_world_crash(node, MEMORY_CRASH_LOSES);
     assert_int_equal(wal_replay(&node->world->faults.disk, DATA, &result), STATUS_OK);
     /* This disk makes all names durable with any directory, so the power must fail before a partition is opened. */
