@@ -18,7 +18,8 @@
 #define DIRECTORY "/data"
 #define WAL_PATH DIRECTORY "/.millrace_wal.0000000000000001"
 #define PARTITION DIRECTORY "/events-3"
-#define CUT_PATH PARTITION "/.millrace_cut"
+#define CUT_PATH PARTITION "/" CUT_FILE_NAME
+#define LOST_PATH PARTITION "/" LOST_FILE_NAME
 #define SALT UINT64_C(0x0101010101010101)
 #define FRAMES_MAX 16
 
@@ -73,7 +74,7 @@ static enum status watched_open(struct disk *disk, const char *path, unsigned fl
     struct wal_permit permit;
     const char *name;
 
-    if (strcmp(path, WAL_PATH) == 0 || strncmp(path, CUT_PATH, strlen(CUT_PATH)) == 0) {
+    if (strcmp(path, WAL_PATH) == 0 || strcmp(path, CUT_PATH) == 0 || strcmp(path, LOST_PATH) == 0) {
         ASSERT(flags == FILE_READ || strcmp(path, WAL_PATH) != 0);
         return world->memory_ops->open(disk, path, flags, file);
     }
@@ -160,7 +161,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (status == STATUS_OK) {
         ASSERT(memory_disk_contents(memory, WAL_PATH) == NULL);
         ASSERT(result.files == 1 && result.bytes == world.written);
-        ASSERT(!damaged_header || (result.damaged && result.bytes == 0));
+        ASSERT(result.damaged == (memory_disk_contents(memory, LOST_PATH) != NULL));
         ASSERT(result.damaged == (memory_disk_contents(memory, CUT_PATH) != NULL));
     }
     fuzz_loop_deinit(&world.loop);

@@ -391,7 +391,7 @@ static void a_segment_that_is_compacted_after_a_failed_move_is_not_replayed(void
 }
 
 /* An entry can be durable before an earlier write that has a sync of its own. The replay then leaves a hole, the log
- * ends there, and other records take the entry's place under the same permit. So the file must be gone for good. */
+ * ends there, and other records take the entry's place. So the file and the permit must be gone for good. */
 static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state)
 {
     struct wal_world *node = start_one();
@@ -415,6 +415,7 @@ static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state
     assert_int_equal(wal_files(node), 0);
     assert_true(wal_world_start(node));
     assert_int_equal(partition->end, 2);
+    assert_int_equal(permits(node), 0);
     append_rounds(node, 3);
     finish(node);
 }
@@ -422,22 +423,35 @@ static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state
 /* --- damage --- */
 
 /* Offset 0 is in the segment, and offsets 1 to 4 only in the frames of blocks 1 to 4. The recovery point is after
- * them. The byte at `position` is then damaged, and the log must end at `end`. */
-static void check_damage(size_t position, int64_t end, bool reported)
+ * them. The power then fails. */
+static struct wal_world *crash_with_four_frames(void)
 {
     struct wal_world *node = start_one();
 
     append_rounds(node, 4);
     wal_checkpoint_recovery_point(&node->partitions[0]);
     wal_world_crash(node, MEMORY_CRASH_LOSES);
-    only_wal_file(node)->data[position] ^= 0x10;
+    return node;
+}
+
+static void expect_recovery(struct wal_world *node, int64_t end, bool reported)
+{
     node->partitions[0].acked = end;
     assert_true(wal_world_start(node));
     assert_int_equal(node->replayed.damaged, reported);
+    assert_int_equal(partition_log_may_lack_records(node->partitions[0].log), reported);
     assert_int_equal(partition_log_end_offset(node->partitions[0].log), end);
     assert_int_equal(wal_files(node), 0);
     append_rounds(node, 3);
     finish(node);
+}
+
+static void check_damage(size_t position, int64_t end, bool reported)
+{
+    struct wal_world *node = crash_with_four_frames();
+
+    only_wal_file(node)->data[position] ^= 0x10;
+    expect_recovery(node, end, reported);
 }
 
 /* In the checksum, the salt, the size (twice), an entry's header and its data. */
@@ -459,12 +473,31 @@ static void damage_before_a_valid_frame_is_reported(void **state)
     }
 }
 
-static void a_damaged_header_is_reported(void **state)
+static void a_damaged_header_costs_nothing(void **state)
 {
     (void)state;
     for (size_t position = 0; position < 16; position++) {
-        check_damage(position, 1, true);
+        check_damage(position, 5, false);
     }
+}
+
+static void a_header_that_reads_as_zeros_costs_nothing(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+
+    (void)state;
+    memset(only_wal_file(node)->data, 0, WAL_BLOCK);
+    expect_recovery(node, 5, false);
+}
+
+static void damage_to_both_the_header_and_the_first_frame_is_reported(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+
+    (void)state;
+    only_wal_file(node)->data[5] ^= 1;
+    only_wal_file(node)->data[WAL_BLOCK + 50] ^= 1;
+    expect_recovery(node, 1, true);
 }
 
 static void damage_to_padding_costs_nothing(void **state)
@@ -516,7 +549,9 @@ int main(void)
         cmocka_unit_test(a_file_with_an_entry_after_a_hole_is_replayed_only_once),
         cmocka_unit_test(a_torn_last_frame_is_the_end_of_the_log),
         cmocka_unit_test(damage_before_a_valid_frame_is_reported),
-        cmocka_unit_test(a_damaged_header_is_reported),
+        cmocka_unit_test(a_damaged_header_costs_nothing),
+        cmocka_unit_test(a_header_that_reads_as_zeros_costs_nothing),
+        cmocka_unit_test(damage_to_both_the_header_and_the_first_frame_is_reported),
         cmocka_unit_test(damage_to_padding_costs_nothing),
         cmocka_unit_test(a_replay_that_fails_keeps_the_files),
     };
