@@ -170,6 +170,10 @@ static enum status replay_file(struct replay *replay, const char *path)
     }
     if (status == STATUS_CORRUPT) {
         status = replay_recover_salt(replay, &salt);
+    } else if (status == STATUS_END) {
+        /* A lost sector may read as zeros too. Without a valid first frame, the file was never synced. */
+        status = replay_recover_salt(replay, &salt);
+        status = status == STATUS_CORRUPT ? STATUS_END : status;
     }
     if (status == STATUS_OK) {
         status = replay_frames(replay, salt);
