@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
-"""Runs the same loads against Millrace and against a baseline, in alternating pairs, and prints a table of ratios.
+"""Runs the same loads against two builds of Millrace, in alternating pairs, and prints a table of ratios.
 
-    tests/bench/compare.py --baseline-build OTHER/build/release      the baseline is another build of Millrace
-    tests/bench/compare.py --kafka HOST:PORT --pid 11 12 13          or a running Apache Kafka of three brokers
+    tests/bench/compare.py --baseline-build OTHER/build/release
 
-Each Millrace cluster has three nodes and one controller. Kafka must run on this machine, so that the CPU time and the
-memory of its processes can be read, and must not hold the topics of an earlier comparison. Results go to build/bench.
+Each cluster has three nodes and one controller. Results go to build/bench. versus_kafka.py compares with Apache Kafka.
 """
 import argparse
 import contextlib
@@ -19,12 +17,10 @@ import time
 import replicas
 import run
 
-# Bounds the disk space of a run. Kafka applies it only if log.retention.check.interval.ms is short.
+# Bounds the disk space of a run.
 RETENTION = [f"segment.bytes={64 << 20}", f"retention.bytes={64 << 20}", "file.delete.delay.ms=0"]
-# Seconds of each workload before the first counted run. Retention has to begin, and three JVMs that share two cores
-# with the load take minutes to compile their hot paths.
-MILLRACE_WARMUP_S = 10
-KAFKA_WARMUP_S = 150
+# Seconds of each workload before the first counted run, so that retention has begun.
+WARMUP_S = 10
 METRICS = ("cpu_s_per_gb", "mb_per_s")
 
 
@@ -51,9 +47,6 @@ class Cluster:
     name: str
     bootstrap: str
     pids: list
-    warmup_s: int
-    unsynced: list  # topic configs with which a write is acknowledged from the page cache
-    synced: list  # topic configs with which a write is acknowledged after it is synced
 
 
 def start_millrace(stack, name, options, build):
@@ -62,38 +55,35 @@ def start_millrace(stack, name, options, build):
     bench = run.Bench(argparse.Namespace(loops=options.loops, scratch=scratch, build=build))
     stack.callback(shutil.rmtree, scratch, ignore_errors=True)
     fleet = stack.enter_context(replicas.Fleet(bench))
-    return Cluster(name, fleet.bootstrap, [process.pid for process in fleet.processes], MILLRACE_WARMUP_S,
-                   ["durability=memory"], ["durability=fsync"])
+    return Cluster(name, fleet.bootstrap, [process.pid for process in fleet.processes])
 
 
-def load(bench, cluster, name, mode, more, attempts=1):
+def load(bench, cluster, name, mode, more):
     workload = WORKLOADS[name]
-    configs = (cluster.synced if workload.synced else cluster.unsynced) + (RETENTION if mode == "produce" else [])
+    configs = (run.FSYNC if workload.synced else run.WHOLE) + (RETENTION if mode == "produce" else [])
     arguments = ["--bootstrap", cluster.bootstrap, "--topic", name, "--create", "--replicas", str(workload.replicas),
                  "--label", f"{name}/{cluster.name}", *more]
     arguments += [word for config in configs for word in ("--config", config)]
     arguments += [word for pid in cluster.pids for word in ("--pid", str(pid))]
-    for _ in range(attempts):
-        os.sync()
-        result = bench.load(mode, arguments)
-        if result is not None:
-            return result
-    raise SystemExit(f"{name} failed on {cluster.name}")
+    os.sync()
+    result = bench.load(mode, arguments)
+    if result is None:
+        raise SystemExit(f"{name} failed on {cluster.name}")
+    return result
 
 
 def measure(bench, clusters, name):
     """Returns a list of pairs, each with one result for each cluster."""
     workload = WORKLOADS[name]
 
-    def once(cluster, warmup, seconds, attempts=1):
+    def once(cluster, warmup, seconds):
         window = ["--warmup", str(warmup), "--seconds", str(seconds)]
-        return load(bench, cluster, name, workload.mode, workload.arguments.split() + window, attempts)
+        return load(bench, cluster, name, workload.mode, workload.arguments.split() + window)
 
-    # Kafka names the leaders of a new topic before they accept writes, so the first, uncounted run may fail.
     for cluster in clusters:
         if workload.mode == "fetch":
-            load(bench, cluster, name, "fill", ["--bytes", str(run.FILL // 4)], attempts=3)
-        once(cluster, cluster.warmup_s, 1, attempts=3)
+            load(bench, cluster, name, "fill", ["--bytes", str(run.FILL // 4)])
+        once(cluster, WARMUP_S, 1)
     pairs = []
     for pair in range(bench.options.pairs):
         order = clusters if pair % 2 == 0 else clusters[::-1]
@@ -120,20 +110,14 @@ def print_table(results):
 
 def parse():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    baseline = parser.add_mutually_exclusive_group(required=True)
-    baseline.add_argument("--baseline-build", metavar="DIRECTORY")
-    baseline.add_argument("--kafka", metavar="HOST:PORT")
-    parser.add_argument("--pid", type=int, nargs="+", help="Kafka's processes")
+    parser.add_argument("--baseline-build", metavar="DIRECTORY", required=True)
     parser.add_argument("--workloads", nargs="+", choices=WORKLOADS, default=list(WORKLOADS))
     parser.add_argument("--pairs", type=int, default=5)
     parser.add_argument("--seconds", type=float, default=3)
     parser.add_argument("--loops", type=int, default=1, help="num.loops of each node")
     parser.add_argument("--build", default=os.path.join(run.ROOT, "build", "release"))
     parser.add_argument("--scratch", help="directory for Millrace's data (default: build/bench)")
-    options = parser.parse_args()
-    if options.kafka and not options.pid:
-        parser.error("--kafka needs --pid")
-    return options
+    return parser.parse_args()
 
 
 def main():
@@ -141,11 +125,8 @@ def main():
     with contextlib.ExitStack() as stack:
         bench = run.Bench(options)
         stack.callback(shutil.rmtree, bench.scratch, ignore_errors=True)
-        if options.kafka:
-            baseline = Cluster("kafka", options.kafka, options.pid, KAFKA_WARMUP_S, [], ["flush.messages=1"])
-        else:
-            baseline = start_millrace(stack, "baseline", options, options.baseline_build)
-        clusters = [baseline, start_millrace(stack, "millrace", options, options.build)]
+        clusters = [start_millrace(stack, "baseline", options, options.baseline_build),
+                    start_millrace(stack, "millrace", options, options.build)]
         results = {name: measure(bench, clusters, name) for name in options.workloads}
     os.makedirs(bench.out, exist_ok=True)
     path = os.path.join(bench.out, f"comparison-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}.json")

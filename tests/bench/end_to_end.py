@@ -22,13 +22,13 @@ DUE = struct.Struct("d")
 
 # --- the applications: this file again, in a process that has librdkafka ---
 
-def write(bootstrap, topic, linger_ms, begin, rate, count):
+def write(bootstrap, topic, settings, begin, rate, count):
     from confluent_kafka import Producer  # noqa: PLC0415 (only that process has it)
 
     # Idempotence is off by default. With it and single records, librdkafka's threads spin whenever five requests are in
     # flight, which would take the nodes' processors.
     producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": rate == RATE,
-                         "linger.ms": linger_ms, "socket.nagle.disable": True})
+                         "socket.nagle.disable": True, **settings})
     rest, sent = os.urandom(SIZE - DUE.size), 0
     while sent < count:
         while sent < count and (due := begin + sent / rate) <= time.monotonic():
@@ -56,9 +56,10 @@ def read(bootstrap, topic, counted_from, count):
     return sorted(waits)
 
 
-def main(bootstrap, topic, linger_ms, rate, warmup, seconds):
+def main(bootstrap, topic, settings, rate, warmup, seconds):
     begin, count = time.monotonic() + 0.5, int(int(rate) * (float(warmup) + float(seconds)))
-    writer = multiprocessing.Process(target=write, args=(bootstrap, topic, int(linger_ms), begin, int(rate), count))
+    writer = multiprocessing.Process(target=write,
+                                     args=(bootstrap, topic, json.loads(settings), begin, int(rate), count))
     writer.start()
     waits = read(bootstrap, topic, begin + float(warmup), count)
     writer.join()
@@ -70,9 +71,15 @@ def main(bootstrap, topic, linger_ms, rate, warmup, seconds):
 def measure(bench, fleet, python, topic, shape, rate=RATE):
     durability, linger_ms = shape
     fleet.create(topic, PARTITIONS, [f"durability={durability}"])
-    return json.loads(subprocess.run([python, os.path.abspath(__file__), fleet.bootstrap, topic, str(linger_ms),
-                                      str(rate), str(bench.options.warmup), str(bench.options.seconds)],
-                                     stdout=subprocess.PIPE, check=True).stdout)
+    return run_clients(python, fleet, topic, {"linger.ms": linger_ms}, rate,
+                       (bench.options.warmup, bench.options.seconds))
+
+
+def run_clients(python, fleet, topic, settings, rate, durations):
+    """Returns p50_ms and p99_ms. `settings` are the producer's, and `durations` the seconds of warm-up and of
+    measurement. The topic must exist, and may hold a few records of zeros, which are not timed."""
+    return json.loads(subprocess.run([python, os.path.abspath(__file__), fleet.bootstrap, topic, json.dumps(settings),
+                                      str(rate), *map(str, durations)], stdout=subprocess.PIPE, check=True).stdout)
 
 
 def run_shape(bench, fleet, python, shape):

@@ -10,6 +10,7 @@ import time
 import run
 
 NODES = 3
+CLUSTER_ID = "benchAAAAAAAAAAAAAAAAA"
 # So little is kept that each log has begun to write its expired files over before the counted window, those of three
 # replicas too: else one topic would pay for new pages and the other not.
 KEPT = ["durability=memory", f"segment.bytes={16 << 20}", f"retention.bytes={32 << 20}", "file.delete.delay.ms=0"]
@@ -19,15 +20,17 @@ SHAPES = {"W14-16k": (15, 5), "W14-250k": (250, 2)}  # records of 1 KiB in a req
 
 
 class Fleet:
-    """A controller and three nodes, for a `with`; all of them are measured together."""
+    """Controllers and three nodes, for a `with`; all of them are measured together."""
     name = "fleet"
+    start_timeout_s = PATIENCE_S
 
-    def __init__(self, bench, settings=None):
+    def __init__(self, bench, settings=None, controllers=1):
         """`settings` are lines for the nodes' files, in place of those that the workloads of run.py need."""
         self.bench = bench
         self.settings = settings if settings is not None else [f"num.loops={bench.loops}",
                                                                "log.retention.check.interval.ms=100"]
-        self.directory = os.path.join(bench.scratch, "fleet")
+        self.controllers = controllers
+        self.directory = os.path.join(bench.scratch, self.name)
         self.processes = []
 
     def __enter__(self):
@@ -44,26 +47,33 @@ class Fleet:
     def start(self):
         shutil.rmtree(self.directory, ignore_errors=True)
         os.makedirs(self.directory)
-        controller, self.port = run.free_port(), 0
-        common = ["controller.listener.names=CONTROLLER", f"controller.quorum.voters=1@127.0.0.1:{controller}"]
-        self.spawn("millrace-controller", "controller", common + [
-            "node.id=1", "process.roles=controller", f"listeners=CONTROLLER://127.0.0.1:{controller}",
-            f"metadata.log.dir={self.directory}/controller"])
+        voters = {NODES + number: f"127.0.0.1:{run.free_port()}" for number in range(1, self.controllers + 1)}
+        common = [f"cluster.id={CLUSTER_ID}", "controller.listener.names=CONTROLLER",
+                  "controller.quorum.voters=" + ",".join(f"{number}@{address}" for number, address in voters.items())]
+        for number, address in voters.items():
+            self.spawn("millrace-controller", f"controller-{number}", common + [
+                f"node.id={number}", "process.roles=controller", f"listeners=CONTROLLER://{address}",
+                f"metadata.log.dir={self.directory}/controller-{number}"])
         for number in range(1, NODES + 1):
             self.port = run.free_port()
-            node = self.spawn("millrace-node", f"node-{number}", common + [
+            self.spawn("millrace-node", f"node-{number}", common + [
                 f"node.id={number}", "process.roles=broker", f"listeners=PLAINTEXT://127.0.0.1:{self.port}",
                 f"log.dirs={self.directory}/node-{number}", *self.settings])
-            run.wait_listening(self.port, node)
         self.bootstrap = f"127.0.0.1:{self.port}"
         # Only nodes that have registered get partitions, and a topic of three replicas needs them all.
-        until = time.monotonic() + PATIENCE_S
+        until = time.monotonic() + self.start_timeout_s
         while self.create("ready", 1, [], check=time.monotonic() > until).returncode != 0:
-            time.sleep(0.1)
+            self.check_running()
+            time.sleep(0.3)
+
+    def check_running(self):
+        for process in self.processes:
+            if process.poll() is not None:
+                raise RuntimeError(f"the server of {process.args[-1]} ended with {process.returncode}")
 
     def create(self, topic, partitions, configs, check=True):
         words = [self.bench.program("millrace"), "topic", "create", topic, "--partitions", str(partitions),
-                 "--replicas", str(NODES), "--bootstrap", self.bootstrap]
+                 "--replicas", str(NODES), "--if-not-exists", "--bootstrap", self.bootstrap]
         return subprocess.run(words + [word for config in configs for word in ("--config", config)],
                               capture_output=True, check=check)
 
@@ -79,9 +89,11 @@ class Fleet:
         path = os.path.join(self.directory, name + ".properties")
         with open(path, "w") as file:
             file.write("\n".join(lines) + "\n")
-        with open(os.path.join(self.bench.scratch, "fleet.log"), "ab") as log:
-            self.processes.append(run.spawn([self.bench.program(program), "--config", path], log, None))
-        return self.processes[-1]
+        with open(os.path.join(self.bench.scratch, self.name + ".log"), "ab") as log:
+            self.processes.append(run.spawn(self.command(program, path), log, None))
+
+    def command(self, program, properties):
+        return [self.bench.program(program), "--config", properties]
 
     def measure(self, shape, replicas, configs, pair):
         records, depth = SHAPES[shape]

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""The load generator against the null broker, a second in all: each mode ends well and counts what can be counted."""
+"""The load generator against the null broker, a second in all: each mode ends well and counts what can be counted.
+Also the table and the chart of versus_kafka.py, from made-up results."""
 import json
 import os
 import socket
@@ -7,6 +8,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from xml.etree import ElementTree
 
 
 def run(programs, port, pid, mode, *arguments):
@@ -46,8 +48,37 @@ def check_modes(programs, port, pid):
     check("the storm was answered", result["connections"] == 2 and result["storm_s"] > 0)
 
 
+def made_up_results():
+    """Three rounds, in which every figure of a setup is 1, 4 and 2 times its base."""
+    bases = {"millrace-default": 100, "kafka-flush": 0.125, "millrace-memory": 1234, "kafka-default": 50}
+    transfer = ("mb_per_s", "cpu_s_per_gb", "resident_mb")
+    workloads = {"produce-3": transfer, "produce-300": transfer, "latency": ("p50_ms", "p99_ms"), "catch-up": transfer}
+    rounds = {workload: [{setup: dict.fromkeys(measures, base * factor) for setup, base in bases.items()}
+                         for factor in (1, 4, 2)] for workload, measures in workloads.items()}
+    return {"kafka": "<4&3>", "machine": {"cores": 2}, "kafka_warmup_s": 150, "workloads": rounds}
+
+
+def check_redraw(directory):
+    results, chart = os.path.join(directory, "results.json"), os.path.join(directory, "images", "chart.svg")
+    with open(results, "w") as file:
+        json.dump(made_up_results(), file)
+    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "versus_kafka.py")
+    table = subprocess.run([sys.executable, "-B", script, "--redraw", results, "--chart", chart],
+                           stdout=subprocess.PIPE, text=True, check=True).stdout
+    cells = "| 200 [100 - 400] | 0.25 [0.125 - 0.5] | 2,470 [1,230 - 4,940] | 100 [50 - 200] |\n"
+    check("the table has the median and range of each measure", table.count(cells) == 11 and "of 3 rounds" in table)
+    svg = ElementTree.parse(chart).getroot()
+    labels = [text.text for text in svg.findall("{*}text")]
+    check("text stays text in the chart", "<4&3>" in labels[0])
+    check("each of eight panels labels its bars", labels.count("2,470") == labels.count("0.25") == 8)
+    widths = [float(bar.get("width")) for bar in svg.findall("{*}rect")[1:]]
+    check("bars are in proportion", len(widths) == 32 and abs(widths[2] / widths[0] - 12.34) < 0.2)
+
+
 def main():
     programs = sys.argv[1]
+    with tempfile.TemporaryDirectory() as directory:
+        check_redraw(directory)
     with socket.socket() as one:
         one.bind(("127.0.0.1", 0))
         port = one.getsockname()[1]

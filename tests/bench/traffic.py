@@ -1,0 +1,133 @@
+"""The librdkafka clients of versus_kafka.py, run by a Python that has confluent-kafka.
+
+    traffic.py await BOOTSTRAP BROKERS                  waits until the cluster has that many brokers
+    traffic.py fill BOOTSTRAP TOPIC RECORDS             writes that many records to each partition
+    traffic.py produce BOOTSTRAP TOPIC RAMP SECONDS     writes keyed records at full speed
+    traffic.py consume BOOTSTRAP TOPIC RAMP SECONDS     reads the whole topic, over and over
+
+produce and consume print the bytes acknowledged or read so far twice: after RAMP seconds, and SECONDS later.
+"""
+import itertools
+import os
+import sys
+import time
+
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from end_to_end import SIZE
+from replicas import NODES
+
+TIMEOUT_S = 60
+STEP_RECORDS = 200
+KEYS = 30_000
+# Ends the ramp or the window of a producer early, which bounds the disk space on a fast machine.
+WINDOW_BYTES_MAX = 500_000_000
+
+
+def wait_for(what, probe):
+    until = time.monotonic() + TIMEOUT_S
+    while not (found := probe()):
+        if time.monotonic() > until:
+            raise SystemExit(f"no {what} after {TIMEOUT_S} s")
+        time.sleep(0.05)
+    return found
+
+
+def partitions_of(client, topic):
+    """The partition numbers, once all replicas are in sync."""
+    def probe():
+        found = client.list_topics(timeout=TIMEOUT_S).topics.get(topic)
+        return found and all(len(one.isrs) == NODES for one in found.partitions.values()) and sorted(found.partitions)
+    return wait_for(f"topic {topic} with all replicas in sync", probe)
+
+
+class Writer:
+    def __init__(self, bootstrap, topic):
+        self.topic = topic
+        self.acknowledged = 0
+        # Five requests in flight is the Java producer's default. With librdkafka's, a million, a run would begin with
+        # thousands of tiny batches in the socket buffers, and a slow server would never get past them.
+        self.producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "max.in.flight": 5,
+                                  "on_delivery": self.on_delivery})
+
+    def on_delivery(self, error, _record):
+        if error is not None:
+            raise KafkaException(error)
+        self.acknowledged += SIZE
+
+    def write(self, value, key=None, partition=-1):
+        while True:
+            try:
+                return self.producer.produce(self.topic, value, key, partition)
+            except BufferError:
+                self.producer.poll(0.01)
+
+    def fill(self, records):
+        """Afterwards every leader and follower is known to work. The records are zeros, which end_to_end.py skips."""
+        for partition in partitions_of(self.producer, self.topic):
+            for _ in range(records):
+                self.write(bytes(SIZE), partition=partition)
+        if self.producer.flush(TIMEOUT_S) > 0:
+            raise SystemExit(f"{self.topic}: records are not acknowledged after {TIMEOUT_S} s")
+
+
+def produce(bootstrap, topic):
+    """Yields the bytes acknowledged so far. Without keys, librdkafka would write to one partition at a time."""
+    writer, value = Writer(bootstrap, topic), os.urandom(SIZE)
+    partitions_of(writer.producer, topic)
+    keys = itertools.cycle([b"%d" % number for number in range(KEYS)])
+    while True:
+        for key in itertools.islice(keys, STEP_RECORDS):
+            writer.write(value, key)
+        writer.producer.poll(0)
+        yield writer.acknowledged
+
+
+def consume(bootstrap, topic):
+    """Yields the bytes read so far."""
+    # By default the client would pause for a second when its queue is full, and for half a second at the log end.
+    # A short queue keeps it from polling the log end, at the servers' cost, while the application works the queue off.
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": topic, "enable.auto.commit": False,
+                         "fetch.queue.backoff.ms": 1, "fetch.wait.max.ms": 5, "queued.min.messages": 10_000})
+    starts = [TopicPartition(topic, number, 0) for number in partitions_of(consumer, topic)]
+    backlog = sum(consumer.get_watermark_offsets(start, TIMEOUT_S)[1] for start in starts)
+    consumer.assign(starts)
+    read = 0
+    while True:
+        wanted = min(STEP_RECORDS, backlog - read % backlog)
+        records = consumer.consume(wanted, TIMEOUT_S)
+        if len(records) < wanted or any(record.error() for record in records):
+            raise SystemExit(f"{topic}: not all that was written can be read")
+        read += wanted
+        if read % backlog == 0:
+            for start in starts:
+                consumer.seek(start)
+        yield read * SIZE
+
+
+def report_windows(progress, durations, bytes_max):
+    """A window lasts until there is progress, so that no rate is zero."""
+    done = next(progress)
+    for seconds in durations:
+        before, until = done, time.monotonic() + float(seconds)
+        while done == before or (time.monotonic() < until and done - before < bytes_max):
+            done = next(progress)
+        print(done, flush=True)
+    os._exit(0)  # an orderly exit would first deliver the queue, which is not counted
+
+
+def main(mode, bootstrap, *words):
+    if mode == "await":
+        client = Producer({"bootstrap.servers": bootstrap})
+        wait_for(f"{words[0]} brokers", lambda: len(client.list_topics(timeout=TIMEOUT_S).brokers) == int(words[0]))
+    elif mode == "fill":
+        Writer(bootstrap, words[0]).fill(int(words[1]))
+    elif mode == "produce":
+        report_windows(produce(bootstrap, words[0]), words[1:], WINDOW_BYTES_MAX)
+    elif mode == "consume":
+        report_windows(consume(bootstrap, words[0]), words[1:], float("inf"))
+    else:
+        raise SystemExit(__doc__)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,99 @@
+"""The Markdown table and the SVG chart of the results that versus_kafka.py stores."""
+import html
+import statistics
+
+# The setups that sync before they acknowledge come first.
+SETUPS = {"millrace-default": "Millrace, default (fsync)", "kafka-flush": "Kafka, flush.messages=1",
+          "millrace-memory": "Millrace, durability=memory", "kafka-default": "Kafka, default (no sync)"}
+WORKLOADS = {"produce-3": "produce at full speed, 3 partitions", "produce-300": "produce at full speed, 300 partitions",
+             "latency": "end to end at 2,000 records/s", "catch-up": "a consumer catches up"}
+MEASURES = {"mb_per_s": "MB/s", "cpu_s_per_gb": "server CPU, s/GB", "p50_ms": "p50, ms", "p99_ms": "p99, ms",
+            "resident_mb": "resident memory, MB"}
+PANELS = (("produce-3", "mb_per_s", "Produce, 3 partitions", "MB/s, higher is better"),
+          ("produce-300", "mb_per_s", "Produce, 300 partitions", "MB/s, higher is better"),
+          ("latency", "p50_ms", "End-to-end latency, p50", "ms at 2,000 records/s, lower is better"),
+          ("latency", "p99_ms", "End-to-end latency, p99", "ms at 2,000 records/s, lower is better"),
+          ("catch-up", "mb_per_s", "A consumer catches up", "MB/s, higher is better"),
+          ("catch-up", "cpu_s_per_gb", "Server CPU, consumer", "seconds per GB, lower is better"),
+          ("produce-300", "cpu_s_per_gb", "Server CPU, produce to 300 partitions", "seconds per GB, lower is better"),
+          ("produce-300", "resident_mb", "Resident memory of all six servers", "MB under that load, lower is better"))
+
+# The chart has its own background, because an image cannot know the colour of the page around it.
+STYLE = """text{font:13px system-ui,sans-serif;fill:#1f2328}.title{font-size:18px}.title,.head{font-weight:600}
+.note{fill:#59636e;font-size:12px}.page{fill:#fff}.millrace{fill:#1f77d0}.kafka{fill:#9aa3ad}path{stroke:#1f2328}
+@media(prefers-color-scheme:dark){text{fill:#e6edf3}.note{fill:#9ea7b3}.page{fill:#0d1117}.kafka{fill:#656e79}
+path{stroke:#e6edf3}}"""
+MARGIN, HEADER, PANEL_WIDTH, PANEL_HEIGHT = 20, 100, 440, 152
+LABEL_WIDTH, BAR_WIDTH, BAR_HEIGHT, ROW_HEIGHT, PAIR_GAP = 196, 175, 15, 20, 8
+
+
+def number(value):
+    """Three significant digits, never with an exponent."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:.4f}".rstrip("0").rstrip(".")
+
+
+def summary(results, workload, setup, measure):
+    """The median, minimum and maximum of the rounds."""
+    values = [one[setup][measure] for one in results["workloads"][workload]]
+    return statistics.median(values), min(values), max(values)
+
+
+def rounds(results):
+    counts = [len(one) for one in results["workloads"].values()]
+    return f"{min(counts)} rounds" if min(counts) == max(counts) else f"{min(counts)} to {max(counts)} rounds"
+
+
+def conditions(results):
+    return (f"Three brokers and three controllers each, on {results['machine']['cores']} cores shared with the "
+            "clients (librdkafka). Three replicas, acks=all, records of 1 KiB.")
+
+
+def table(results):
+    lines = ["| workload | measure | " + " | ".join(SETUPS.values()) + " |", "|---" * (2 + len(SETUPS)) + "|"]
+    for workload, title in WORKLOADS.items():
+        measured = [measure for measure in MEASURES if measure in results["workloads"][workload][0]["kafka-default"]]
+        for row, measure in enumerate(measured):
+            cells = ["{} [{} - {}]".format(*map(number, summary(results, workload, setup, measure)))
+                     for setup in SETUPS]
+            lines.append("| " + " | ".join(["" if row else title, MEASURES[measure], *cells]) + " |")
+    lines += ["", conditions(results),
+              f"Median [minimum - maximum] of {rounds(results)}. "
+              f"Kafka {results['kafka']} warmed up for {results['kafka_warmup_s']:.0f} s."]
+    return "\n".join(lines)
+
+
+def text(x, y, words, style=None):
+    attribute = f' class="{style}"' if style else ""
+    return f'<text x="{x:.0f}" y="{y}"{attribute}>{html.escape(words)}</text>'
+
+
+def panel(results, left, top, workload, measure, title, unit):
+    """Bars from zero on a linear scale, which ends at the panel's largest value."""
+    summaries = {setup: summary(results, workload, setup, measure) for setup in SETUPS}
+    scale = BAR_WIDTH / (max(most for _, _, most in summaries.values()) or 1)
+    parts, zero = [text(left, top + 14, title, "head"), text(left, top + 30, unit, "note")], left + LABEL_WIDTH
+    for row, (setup, (median, least, most)) in enumerate(summaries.items()):
+        y = top + 40 + row * ROW_HEIGHT + row // 2 * PAIR_GAP
+        parts += [text(left, y + 12, SETUPS[setup]),
+                  f'<rect class="{setup.split("-")[0]}" x="{zero}" y="{y}" width="{max(1, median * scale):.1f}" '
+                  f'height="{BAR_HEIGHT}"/>',
+                  f'<path d="M{zero + least * scale:.1f} {y + BAR_HEIGHT / 2}H{zero + most * scale:.1f}"/>',
+                  text(zero + most * scale + 6, y + 12, number(median))]
+    return parts
+
+
+def chart(results):
+    width, height = 2 * PANEL_WIDTH + MARGIN, HEADER + (len(PANELS) + 1) // 2 * PANEL_HEIGHT
+    title = f"Millrace and Apache Kafka {results['kafka']} on one machine"
+    parts = [f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+             f'viewBox="0 0 {width} {height}" role="img">', f"<title>{html.escape(title)}</title>",
+             f"<style>{STYLE}</style>", f'<rect class="page" width="{width}" height="{height}" rx="6"/>',
+             text(MARGIN, 32, title, "title"), text(MARGIN, 52, conditions(results), "note"),
+             text(MARGIN, 68, f"Bars are medians of {rounds(results)}, lines their range. In each panel "
+                  "the upper pair syncs before it acknowledges; the lower pair does not.", "note"),
+             text(MARGIN, 84, "Six JVMs that share few cores are at a disadvantage: expect smaller differences on "
+                  "larger servers.", "note")]
+    for index, one in enumerate(PANELS):
+        parts += panel(results, MARGIN + index % 2 * PANEL_WIDTH, HEADER + index // 2 * PANEL_HEIGHT, *one)
+    return "\n".join([*parts, "</svg>\n"])
