@@ -19,6 +19,7 @@ from replicas import NODES
 TIMEOUT_S = 60
 STEP_RECORDS = 200
 KEYS = 30_000
+QUEUE_RECORDS = 100_000  # librdkafka's default
 # Ends the ramp or the window of a producer early, which bounds the disk space on a fast machine.
 WINDOW_BYTES_MAX = 500_000_000
 
@@ -75,11 +76,13 @@ def produce(bootstrap, topic):
     writer, value = Writer(bootstrap, topic), os.urandom(SIZE)
     partitions_of(writer.producer, topic)
     keys = itertools.cycle([b"%d" % number for number in range(KEYS)])
-    while True:
+    for written in itertools.count(STEP_RECORDS, STEP_RECORDS):
         for key in itertools.islice(keys, STEP_RECORDS):
             writer.write(value, key)
         writer.producer.poll(0)
-        yield writer.acknowledged
+        # A slow server gets larger batches as the queue fills, so the ramp begins only when it can be full.
+        if written >= QUEUE_RECORDS:
+            yield writer.acknowledged
 
 
 def consume(bootstrap, topic):

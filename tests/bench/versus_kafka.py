@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the same clients against Millrace and Apache Kafka, prints a table, stores the results and draws a chart.
 
-    tests/bench/versus_kafka.py --build build/release       measures, in at most ten minutes after the downloads
+    tests/bench/versus_kafka.py --build build/release       measures; about ten minutes after the downloads
     tests/bench/versus_kafka.py --redraw RESULTS.json       prints the table and draws the chart of an earlier run
 
 Each system has three controllers and three brokers on this machine, with default settings; kafka_fleet.py has the
@@ -38,7 +38,7 @@ TOPIC_BYTES_MAX = 1_200_000_000
 # With five requests in flight, as in traffic.py, a server that falls behind gets larger batches and catches up.
 LATENCY_PRODUCER = {"linger.ms": 0, "max.in.flight": 5}
 # A run begins once all servers together use less than this share of a core, or after the timeout.
-IDLE_CORES, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.25, 0.2, 2
+IDLE_CORES, IDLE_SAMPLE_S, IDLE_TIMEOUT_S = 0.25, 0.2, 1
 # Of Kafka's warm-up, this share comes before each workload's rounds, and the rest before the first workload.
 WARMUP_SHARE, WARMUP_RUN_S = 0.1, 7
 
@@ -196,9 +196,9 @@ def parse():
     add("--build", default=os.path.join(run.ROOT, "build", "release"), help="default: build/release")
     add("--rounds", type=int, default=5, help="default: %(default)s")
     add("--seconds", type=float, default=2, help="counted of each run; a consumer has half (default: %(default)s)")
-    add("--ramp", dest="warmup", type=float, default=0.7, metavar="SECONDS",
+    add("--ramp", dest="warmup", type=float, default=0.4, metavar="SECONDS",
         help="not counted at the start of each run (default: %(default)s)")
-    add("--kafka-warmup", type=float, default=150, metavar="SECONDS", help="default: %(default)s")
+    add("--kafka-warmup", type=float, default=120, metavar="SECONDS", help="default: %(default)s")
     add("--time-limit", type=float, default=580, metavar="SECONDS",
         help="leave out the rounds that would end later (default: %(default)s)")
     add("--backlog-mb", type=int, default=200, help="the data that the consumer reads (default: %(default)s)")
