@@ -2,11 +2,11 @@
 #include "cli/access/access_commands.h"
 #include "cli/access/acl_requests.h"
 #include "cli/access/acl_rules.h"
-#include "cli/access/acl_verdict.h"
 #include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "cli/text/acl_text.h"
 #include "cli/text/text.h"
+#include "common/security/acl_verdict.h"
 #include "common/wire/error.h"
 
 #include <strings.h>

@@ -1,6 +1,6 @@
 # What commands share: connections to servers, client properties, prompts.
 millrace_library(cli_client
-    SOURCES address.c assignor.c bearer_token.c cli.c cluster.c configs.c confirm.c consumer.c credentials.c
+    SOURCES address.c assignor.c bearer_token.c cli.c cluster.c configs.c confirm.c credentials.c
         group_measure.c groups.c identity.c messages.c offsets.c password.c producer.c profiles.c properties.c
         property_options.c routes.c servers.c session.c
     LINK cli_text rpc runtime config tls wire batch env json sasl base)

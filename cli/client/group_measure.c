@@ -2,9 +2,9 @@
 #include "cli/client/group_measure.h"
 
 #include "cli/client/cluster.h"
-#include "cli/client/consumer.h"
 #include "cli/client/offsets.h"
 #include "common/base/memory.h"
+#include "common/batch/consumer.h"
 #include "common/wire/error.h"
 #include "wire/fetch.h"
 #include "wire/list_offsets.h"

@@ -3,11 +3,11 @@
 #ifndef CLI_CONSUME_H
 #define CLI_CONSUME_H
 
-#include "cli/client/consumer.h"
 #include "cli/client/properties.h"
 #include "cli/client/routes.h"
 #include "cli/text/format.h"
 #include "cli/text/position.h"
+#include "common/batch/consumer.h"
 
 struct positions {
     struct position start;

@@ -1,2 +1,2 @@
-# The keys, certificates and SASL credentials of a running server.
-millrace_library(security SOURCES credentials.c keystore.c LINK config tls oauth env sasl trace base)
+# The keys, certificates and SASL credentials of a running server, and the reasons for its ACL decisions.
+millrace_library(security SOURCES acl_verdict.c credentials.c keystore.c LINK acl config tls oauth env sasl trace base)

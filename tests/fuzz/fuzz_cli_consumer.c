@@ -1,7 +1,7 @@
 /* What `consume` makes of fetched bytes, whatever the server sent. Byte 0: bit 0 puts checksums of batches right, bit 1
  * checks them, bit 2 leaves aborted transactions out; byte 1: the offset to read from; byte 2: where to stop. */
-#include "cli/client/consumer.h"
 #include "common/base/memory.h"
+#include "common/batch/consumer.h"
 #include "tests/fuzz/fuzz.h"
 
 struct seen {

@@ -1,10 +1,10 @@
 /* The logic of the acl and quota commands, and the advice for denials. No server is asked. */
 #include "cli/access/acl_rules.h"
-#include "cli/access/acl_verdict.h"
 #include "cli/access/quota_text.h"
 #include "cli/commands.h"
 #include "cli/dev/dev_secure.h"
 #include "cli/text/acl_text.h"
+#include "common/security/acl_verdict.h"
 #include "common/wire/error.h"
 #include "tests/unit/cli/tests.h"
 

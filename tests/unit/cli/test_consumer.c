@@ -1,7 +1,7 @@
 /* Opening fetched batches: offsets, damage, transactions. */
-#include "cli/client/consumer.h"
 #include "common/base/endian.h"
 #include "common/batch/batch_builder.h"
+#include "common/batch/consumer.h"
 #include "tests/unit/cli/tests.h"
 
 struct fixture {

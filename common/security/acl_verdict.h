@@ -1,6 +1,6 @@
 /* Repeats a server's decision about one operation, and says what decided it. Pure. */
-#ifndef CLI_ACL_VERDICT_H
-#define CLI_ACL_VERDICT_H
+#ifndef SECURITY_ACL_VERDICT_H
+#define SECURITY_ACL_VERDICT_H
 
 #include "common/acl/acl.h"
 

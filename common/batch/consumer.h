@@ -1,7 +1,7 @@
 /* What a consumer makes of fetched bytes: whole batches are checked and opened, control batches, aborted transactions
  * and records before the wanted offset are left out. No network. */
-#ifndef CLI_CONSUMER_H
-#define CLI_CONSUMER_H
+#ifndef BATCH_CONSUMER_H
+#define BATCH_CONSUMER_H
 
 #include "common/batch/record.h"
 

@@ -1,5 +1,5 @@
 /* See acl_verdict.h. */
-#include "cli/access/acl_verdict.h"
+#include "common/security/acl_verdict.h"
 
 #include "common/sasl/membership.h"
 

@@ -1,6 +1,6 @@
 /* See consumer.h. Aborted transactions (KIP-98): the leader names producer and first offset; from there on the
  * producer's transactional batches are skipped until its abort marker. */
-#include "cli/client/consumer.h"
+#include "common/batch/consumer.h"
 
 #include "common/base/endian.h"
 #include "common/base/memory.h"
