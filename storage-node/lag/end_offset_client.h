@@ -7,10 +7,9 @@
 #include "common/base/list.h"
 #include "common/env/env.h"
 #include "common/metadata/image.h"
+#include "common/rpc/client_ids.h"
 #include "storage-node/lag/lag_table.h"
 #include "storage-node/peer/peer_endpoint.h"
-
-#define LAG_CLIENT_ID "lag"
 
 struct end_offset_client {
     struct env *env;

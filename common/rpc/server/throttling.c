@@ -1,6 +1,7 @@
 /* See throttling.h. */
 #include "common/rpc/server/throttling.h"
 
+#include "common/rpc/client_ids.h"
 #include "common/rpc/server/connection.h"
 
 #include "wire/fetch.h"
@@ -56,13 +57,14 @@ static bool is_from_member(const struct rpc_request *request, struct string clie
     return request->route->access(request).callers == RPC_CLASS_MEMBERS;
 }
 
-/* Opening a connection and authenticating are not charged, and a forwarder's connection serves many clients. */
+/* Opening a connection and authenticating are not charged, and a forwarder has charged its sender already. */
 static bool is_exempt(const struct rpc_request *request)
 {
     const int16_t key = request->api->key;
 
-    return request->enveloped || request->role == CALLER_UNAUTHENTICATED || key == API_SASL_HANDSHAKE ||
-           key == API_SASL_AUTHENTICATE || (key == API_API_VERSIONS && request->connection->usage.requests <= 2) ||
+    return (request->enveloped && !string_is(request->client_id, CONSOLE_CLIENT_ID)) ||
+           request->role == CALLER_UNAUTHENTICATED || key == API_SASL_HANDSHAKE || key == API_SASL_AUTHENTICATE ||
+           (key == API_API_VERSIONS && request->connection->usage.requests <= 2) ||
            is_from_member(request, request->client_id);
 }
 
@@ -131,19 +133,50 @@ void rpc_throttle_mute(struct rpc_connection *connection, uint64_t delay_ns)
     }
 }
 
-static void charge(struct rpc_connection *connection, enum quota_kind kind, double amount)
+static int32_t to_ms(uint64_t ns)
 {
-    struct quota_ledger *ledger = connection->server->options.quotas;
-    const struct quota_limit *limit = &connection->throttle.limits[kind];
-    const uint64_t now_ns = env_now_ns(connection->server->env);
-    uint64_t delay_ns = limit->key != 0 ? quota_ledger_charge(ledger, limit, amount, now_ns) : 0;
+    return (int32_t)((ns + NS_PER_MS - 1) / NS_PER_MS);
+}
+
+static struct quota_client client_of_request(const struct rpc_request *request)
+{
+    return request->enveloped ? client_of(request->principal, rpc_request_sender_client_id(request))
+                              : client_of_connection(request->connection);
+}
+
+static struct quota_limit limit_of(const struct rpc_request *request, enum quota_kind kind)
+{
+    if (request->enveloped) {
+        const struct quota_client client = client_of_request(request);
+
+        return quota_limit_find(image_of(request->connection->server), kind, &client);
+    }
+    return request->connection->throttle.limits[kind];
+}
+
+/* A console's connection serves many users, so it is not muted: the console delays the user by the throttle time. */
+static void delay(struct rpc_request *request, uint64_t delay_ns)
+{
+    if (!request->enveloped) {
+        rpc_throttle_mute(request->connection, delay_ns);
+    } else if (to_ms(delay_ns) > request->throttle_ms) {
+        request->throttle_ms = to_ms(delay_ns);
+    }
+}
+
+static void charge(struct rpc_request *request, enum quota_kind kind, double amount)
+{
+    struct quota_ledger *ledger = request->connection->server->options.quotas;
+    const struct quota_limit limit = limit_of(request, kind);
+    const uint64_t now_ns = env_now_ns(request->connection->server->env);
+    uint64_t delay_ns = limit.key != 0 ? quota_ledger_charge(ledger, &limit, amount, now_ns) : 0;
 
     if (delay_ns > 0) {
-        const struct quota_client client = client_of_connection(connection);
+        const struct quota_client client = client_of_request(request);
 
         delay_ns = kind == QUOTA_REQUEST && delay_ns > REQUEST_DELAY_MAX_NS ? REQUEST_DELAY_MAX_NS : delay_ns;
-        quota_ledger_note(ledger, limit, &client, delay_ns, now_ns);
-        rpc_throttle_mute(connection, delay_ns);
+        quota_ledger_note(ledger, &limit, &client, delay_ns, now_ns);
+        delay(request, delay_ns);
     }
 }
 
@@ -171,9 +204,13 @@ void rpc_throttle_begin(struct rpc_request *request)
     (void)refresh_limits(connection);
     if (request->api->key == API_PRODUCE) {
         /* Now and not at its end, so that the requests behind it in the buffer wait, too. */
-        charge(connection, QUOTA_PRODUCE, (double)request->frame_size);
-    } else if (request->api->key == API_FETCH && connection->throttle.limits[QUOTA_FETCH].key != 0) {
-        limit_fetch(request, &connection->throttle.limits[QUOTA_FETCH]);
+        charge(request, QUOTA_PRODUCE, (double)request->frame_size);
+    } else if (request->api->key == API_FETCH) {
+        const struct quota_limit limit = limit_of(request, QUOTA_FETCH);
+
+        if (limit.key != 0) {
+            limit_fetch(request, &limit);
+        }
     }
 }
 
@@ -187,11 +224,6 @@ static size_t fetched_bytes(const struct fetch_response *response)
         }
     }
     return bytes;
-}
-
-static int32_t to_ms(uint64_t ns)
-{
-    return (int32_t)((ns + NS_PER_MS - 1) / NS_PER_MS);
 }
 
 int32_t *rpc_throttle_field(const struct rpc_request *request)
@@ -215,17 +247,19 @@ void rpc_throttle_end(struct rpc_request *request)
             fetched = fetched_bytes(request->response);
         }
         if (fetched > 0) {
-            charge(connection, QUOTA_FETCH, (double)fetched);
+            charge(request, QUOTA_FETCH, (double)fetched);
         }
         busy_ns += (request->frame_size + fetched + arena_used(&request->arena)) / BYTES_PER_NS;
-        charge(connection, QUOTA_REQUEST, (double)busy_ns);
+        charge(request, QUOTA_REQUEST, (double)busy_ns);
     }
     connection->throttle.busy_ns = 0;
     /* The active controller has told of a mutation quota. */
     if (told_ms != NULL && *told_ms > 0) {
-        rpc_throttle_mute(connection, (uint64_t)*told_ms * NS_PER_MS);
+        delay(request, (uint64_t)*told_ms * NS_PER_MS);
     }
-    request->throttle_ms = to_ms(rpc_connection_muted_ns(connection));
+    if (!request->enveloped) {
+        request->throttle_ms = to_ms(rpc_connection_muted_ns(connection));
+    }
 }
 
 static struct quota_limit mutation_limit(const struct rpc_request *request, struct quota_client *client)

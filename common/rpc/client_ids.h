@@ -1,0 +1,11 @@
+/* Client ids that servers treat specially when a cluster member uses them. Anybody can claim them, so they count only
+ * together with the connection's role. */
+#ifndef RPC_CLIENT_IDS_H
+#define RPC_CLIENT_IDS_H
+
+/* A member measures offsets and lag for its own purposes. Nodes apply neither ACLs nor quotas. */
+#define LAG_CLIENT_ID "lag"
+/* A controller sends a request of its HTTP API in an Envelope. No server has applied the sender's quotas yet. */
+#define CONSOLE_CLIENT_ID "console"
+
+#endif
