@@ -38,7 +38,36 @@ static void add_connections(struct rpc_request *request)
     rpc_request_complete(request);
 }
 
-static void list_connections(struct rpc_request *request)
+/* Like add_connections. */
+static void add_traffic(struct rpc_request *request)
+{
+    struct shard *shard = request->handler_state;
+    struct describe_cluster_response_traffic *sum = ((struct describe_cluster_response *)request->response)->traffic;
+    const struct histogram *produce = &rpc_server_tallies(shard->server)[0].latency; /* routes ascend by key */
+    struct rpc_server_stats stats;
+
+    rpc_server_stats_get(shard->server, &stats);
+    sum->connections += stats.connections;
+    for (size_t i = 0; i < shard->traffic.count; i++) {
+        const struct topic_traffic *topic = shard->traffic.each[i];
+
+        sum->bytes_in += (int64_t)topic->bytes_in;
+        sum->bytes_out += (int64_t)topic->bytes_out;
+        sum->records_in += (int64_t)topic->records_in;
+        sum->failures += (int64_t)(topic->produces_failed + topic->fetches_failed);
+    }
+    for (size_t i = 0; i < HISTOGRAM_BUCKETS; i++) {
+        sum->produce_latency[i] += (int64_t)produce->counts[i];
+    }
+    if (shard->index + 1 < shard->count) {
+        request->handler_state = shard_at(shard, shard->index + 1);
+        rpc_request_run_on(request, shard_at(shard, shard->index + 1)->env, add_traffic);
+        return;
+    }
+    rpc_request_complete(request);
+}
+
+static void visit_shards(struct rpc_request *request, void (*add)(struct rpc_request *request))
 {
     const struct rpc_need need = {ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME};
     struct shard *first = shard_at(shard_of_request(request), 0);
@@ -50,7 +79,7 @@ static void list_connections(struct rpc_request *request)
     }
     rpc_request_hold_back(request); /* so that one connection has one such list in memory at a time */
     request->handler_state = first;
-    rpc_request_run_on(request, first->env, add_connections);
+    rpc_request_run_on(request, first->env, add);
 }
 
 void handle_describe_cluster(struct rpc_request *request)
@@ -94,7 +123,15 @@ void handle_describe_cluster(struct rpc_request *request)
         }
     }
     if (body->include_connections) {
-        list_connections(request);
+        visit_shards(request, add_connections);
+        return;
+    }
+    if (body->include_traffic) {
+        response->traffic_count = 1;
+        response->traffic = arena_need(&request->arena, 1, sizeof(*response->traffic));
+        response->traffic->produce_latency_count = HISTOGRAM_BUCKETS;
+        response->traffic->produce_latency = arena_need(&request->arena, HISTOGRAM_BUCKETS, sizeof(int64_t));
+        visit_shards(request, add_traffic);
         return;
     }
     if (body->include_problems && shard->service->find_problems != NULL) {
