@@ -11,6 +11,8 @@
 #define BYTES CONFIG_UNIT_BYTES
 #define MS CONFIG_UNIT_MS
 
+static const char *const console_accesses[] = {"auto", "metrics", "read", "write", NULL};
+
 static const struct config_definition rows[] = {
     CONFIG_LIST("listeners", NONE, "CONTROLLER://localhost:9093", NULL, config_check_listeners,
                 "Listeners for storage nodes, other controllers and the CLI, as NAME://host:port. An empty host binds "
@@ -37,6 +39,17 @@ static const struct config_definition rows[] = {
                    "sync."),
     CONFIG_INT64("leader.imbalance.check.interval.seconds", PLAIN, NONE, "300", 1, INT32_MAX,
                  "Interval between checks for partitions that are not led by their preferred replica."),
+    CONFIG_BOOLEAN("console.enable", OWN, "true", "Serve the web console and the HTTP API on the HTTP listener."),
+    CONFIG_WORD("console.anonymous.access", OWN | CONFIG_FLAG_ANY_CASE, "auto", console_accesses,
+                "What the console and the HTTP API offer on a cluster without authentication: metrics (health and the "
+                "names of topics and nodes), read (also messages, groups and settings) or write (also changes). auto "
+                "is write if the HTTP listener is on loopback, and metrics otherwise."),
+    CONFIG_LIST("console.allowed.hosts", OWN, NULL, NULL, NULL,
+                "Host names by which browsers may reach the console and the HTTP API, in addition to numeric "
+                "addresses, localhost, http.host and this controller's host in controller.quorum.voters."),
+    CONFIG_TEXT("console.node.listener.name", OWN, NULL, NULL,
+                "The nodes' listener to which the console connects as a cluster member. If not set, a node's first "
+                "listener with the controllers' security protocol, or else its first."),
 };
 
 const struct config_table controller_keys = {rows, ARRAY_COUNT(rows)};
