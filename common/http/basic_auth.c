@@ -21,6 +21,7 @@ static bool password_is_right(const struct basic_auth *auth, const struct image 
 {
     const struct sasl_users users = {.find = image_find_scram_credential,
                                      .context = image,
+                                     .plain = auth->plain,
                                      .member = auth->member.name.data != NULL ? &auth->member : NULL,
                                      .secret = auth->secret};
     struct sasl_server exchange;
@@ -129,7 +130,7 @@ static bool may_describe(const struct basic_auth *auth, const struct basic_auth_
     return false;
 }
 
-enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request)
+enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request)
 {
     struct arena arena;
     struct string principal;
@@ -140,10 +141,21 @@ enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct ba
     principal = arena_format(&arena, PRINCIPAL_PREFIX "%s", request->user);
     plain = arena_format(&arena, "%c%s%c%s", 0, request->user, 0, request->password);
     result = authenticate(auth, request, principal, plain);
-    if (result == BASIC_AUTH_ALLOWED && !may_describe(auth, request, principal)) {
+    scram_cleanse((char *)(uintptr_t)plain.data, plain.size);
+    arena_deinit(&arena);
+    return result;
+}
+
+enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request)
+{
+    enum basic_auth_result result = basic_auth_authenticate(auth, request);
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    if (result == BASIC_AUTH_ALLOWED &&
+        !may_describe(auth, request, arena_format(&arena, PRINCIPAL_PREFIX "%s", request->user))) {
         result = BASIC_AUTH_FORBIDDEN;
     }
-    scram_cleanse((char *)(uintptr_t)plain.data, plain.size);
     arena_deinit(&arena);
     return result;
 }

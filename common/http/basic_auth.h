@@ -31,6 +31,7 @@ enum basic_auth_result {
 /* Zero it and set the first group; all of that is borrowed. */
 struct basic_auth {
     struct sasl_member member; /* only name and password; a null name: there is no such user */
+    const struct jaas *plain;  /* further users, of a listener's configuration; NULL: none */
     struct string members;     /* cluster.members */
     struct acl_settings acls;
     struct audit_log *audit;          /* may be NULL */
@@ -55,5 +56,7 @@ struct basic_auth_request {
 
 /* Takes milliseconds if it hashes the password. */
 enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request);
+/* The same without the check of the ACLs. */
+enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request);
 
 #endif

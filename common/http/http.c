@@ -4,6 +4,7 @@
 #include "common/acl/ip_address.h"
 #include "common/base/assert.h"
 #include "common/base/memory.h"
+#include "common/http/workers.h"
 #include "common/tls/identity.h"
 #include "common/trace/trace.h"
 
@@ -12,9 +13,11 @@
 #include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -22,46 +25,101 @@
 #define BACKLOG 64
 /* How often to look whether the keystore has loaded another certificate. */
 #define RENEWAL_SECONDS 2
+/* For a request's head. An application's query may be long. */
+#define APPLICATION_HEAD_BYTES (128 << 10)
+#define DEFAULT_HEAD_BYTES (32 << 10)
 
 struct http_server {
     struct http_options options;
     struct MHD_Daemon *daemon; /* NULL while a restart fails */
     int descriptor;            /* listens; each daemon gets a duplicate, so the port stays open across restarts */
     uint16_t port;
+    struct http_workers *workers; /* NULL without an application */
+    uint32_t connections;         /* belongs to the daemon's thread */
     /* With TLS: */
     char *identity; /* PEM, which `daemon` borrows */
     pthread_t renewer;
     sem_t stopping;
 };
 
-static enum MHD_Result answer_send(struct MHD_Connection *connection, const struct http_response *answer,
-                                   struct buffer *body)
+enum exchange_state { EXCHANGE_NEW, EXCHANGE_RECEIVING, EXCHANGE_HANDLED };
+
+/* One request and its response. While its connection is suspended, it belongs to a worker. */
+struct exchange {
+    struct http_job job;
+    enum exchange_state state;
+    bool claimed;      /* by the application */
+    bool path_has_nul; /* the decoded path would end early and name another resource */
+    struct http_request request;
+    struct http_response answer;
+    struct buffer upload;
+    struct buffer body;
+    char address[IP_ADDRESS_TEXT_MAX];
+    char *user;
+    char *password;
+};
+
+void http_response_add_header(struct http_response *answer, const char *name, const char *value)
 {
+    buffer_append(&answer->headers, name, strlen(name) + 1);
+    buffer_append(&answer->headers, value, strlen(value) + 1);
+}
+
+static void add_default(struct MHD_Response *response, const char *name, const char *value)
+{
+    if (MHD_get_response_header(response, name) == NULL) {
+        (void)MHD_add_response_header(response, name, value);
+    }
+}
+
+static enum MHD_Result answer_send(struct exchange *exchange)
+{
+    const struct http_server *server = exchange->request.server;
+    const struct http_response *answer = &exchange->answer;
+    struct buffer *body = &exchange->body;
     struct MHD_Response *response;
     enum MHD_Result result;
 
     (void)buffer_reserve(body, 1);
     response = MHD_create_response_from_buffer_with_free_callback(body->size, body->data, memory_free);
     if (response == NULL) {
-        buffer_deinit(body);
         return MHD_NO;
     }
-    (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CONTENT_TYPE, answer->type);
-    (void)MHD_add_response_header(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
-    (void)MHD_add_response_header(response, "X-Content-Type-Options", "nosniff");
+    buffer_init(body);
+    for (size_t at = 0; at < answer->headers.size;) {
+        const char *name = (const char *)answer->headers.data + at;
+        const char *value = name + strlen(name) + 1;
+
+        (void)MHD_add_response_header(response, name, value);
+        at += strlen(name) + strlen(value) + 2;
+    }
+    add_default(response, MHD_HTTP_HEADER_CONTENT_TYPE, answer->type);
+    add_default(response, MHD_HTTP_HEADER_CACHE_CONTROL, "no-store");
+    add_default(response, "X-Content-Type-Options", "nosniff");
     if (answer->code == MHD_HTTP_METHOD_NOT_ALLOWED) {
-        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
+        add_default(response, MHD_HTTP_HEADER_ALLOW, "GET, HEAD");
     }
     if (answer->code == MHD_HTTP_UNAUTHORIZED) {
-        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE,
-                                      "Basic realm=\"millrace\", charset=\"UTF-8\"");
+        add_default(response, MHD_HTTP_HEADER_WWW_AUTHENTICATE, "Basic realm=\"millrace\", charset=\"UTF-8\"");
     }
     if (answer->code == MHD_HTTP_TOO_MANY_REQUESTS) {
-        (void)MHD_add_response_header(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
+        add_default(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
     }
-    result = MHD_queue_response(connection, answer->code, response);
+    /* Browsers keep several idle connections each, which must not lock out probes. */
+    if (exchange->claimed && server->connections > server->options.connections_max / 2) {
+        add_default(response, MHD_HTTP_HEADER_CONNECTION, "close");
+    }
+    result = MHD_queue_response(exchange->request.connection, answer->code, response);
     MHD_destroy_response(response);
     return result;
+}
+
+static enum MHD_Result refuse(struct exchange *exchange, unsigned code, const char *name, const char *message)
+{
+    exchange->answer.code = code;
+    exchange->answer.type = "application/json";
+    buffer_append_format(&exchange->body, "{\"error\":\"%s\",\"message\":\"%s\"}\n", name, message);
+    return answer_send(exchange);
 }
 
 static const char *client_address(struct MHD_Connection *connection, char text[IP_ADDRESS_TEXT_MAX])
@@ -78,64 +136,169 @@ static const char *client_address(struct MHD_Connection *connection, char text[I
     return ip_address_format(&address, text).data;
 }
 
-static void handle_get(const struct http_server *server, struct MHD_Connection *connection, const char *path,
-                       struct http_response *answer)
+static void *exchange_create(void *context, const char *uri, struct MHD_Connection *connection)
 {
-    const char *accept = MHD_lookup_connection_value(connection, MHD_HEADER_KIND, MHD_HTTP_HEADER_ACCEPT);
-    char address[IP_ADDRESS_TEXT_MAX];
-    char *password = NULL;
-    char *user = MHD_basic_auth_get_username_password(connection, &password);
-    const struct http_request request = {.path = path,
-                                         .accept = accept != NULL ? accept : "",
-                                         .address = client_address(connection, address),
-                                         .user = password != NULL ? user : NULL,
-                                         .password = password,
-                                         .connection = connection};
+    struct exchange *exchange = memory_alloc_zero(1, sizeof(*exchange));
 
-    server->options.handle(server->options.context, &request, answer);
-    MHD_free(user);
-    MHD_free(password);
+    exchange->path_has_nul = uri != NULL && memmem(uri, strcspn(uri, "?"), "%00", 3) != NULL;
+    exchange->request = (struct http_request){.connection = connection, .server = context};
+    exchange->answer =
+        (struct http_response){.code = MHD_HTTP_OK, .type = "text/plain; charset=utf-8", .body = &exchange->body};
+    return exchange;
 }
 
-/* Called when the request's head is there, and again with what it sends beside that, which is of no use. */
+static void exchange_destroy(void *context, struct MHD_Connection *connection, void **state,
+                             enum MHD_RequestTerminationCode why)
+{
+    struct exchange *exchange = *state;
+
+    (void)context;
+    (void)connection;
+    (void)why;
+    if (exchange != NULL) {
+        MHD_free(exchange->user);
+        MHD_free(exchange->password);
+        buffer_deinit(&exchange->upload);
+        buffer_deinit(&exchange->body);
+        buffer_deinit(&exchange->answer.headers);
+        memory_free(exchange);
+        *state = NULL;
+    }
+}
+
+static void count_connection(void *context, struct MHD_Connection *connection, void **state,
+                             enum MHD_ConnectionNotificationCode code)
+{
+    struct http_server *server = context;
+
+    (void)connection;
+    (void)state;
+    server->connections += code == MHD_CONNECTION_NOTIFY_STARTED ? 1 : UINT32_MAX;
+}
+
+static enum MHD_Result exchange_begin(struct exchange *exchange, const char *path, const char *method)
+{
+    struct http_request *request = &exchange->request;
+    const struct http_application *application = request->server->options.application;
+    const char *accept = http_request_header(request, MHD_HTTP_HEADER_ACCEPT);
+    const char *length = http_request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
+
+    exchange->state = EXCHANGE_RECEIVING;
+    exchange->user = MHD_basic_auth_get_username_password(request->connection, &exchange->password);
+    request->method = method;
+    request->path = path;
+    request->accept = accept != NULL ? accept : "";
+    request->address = client_address(request->connection, exchange->address);
+    request->user = exchange->password != NULL ? exchange->user : NULL;
+    request->password = exchange->password;
+    exchange->claimed = application != NULL && application->claims(request);
+    if (exchange->claimed && length != NULL && strtoull(length, NULL, 10) > application->body_max) {
+        return refuse(exchange, MHD_HTTP_CONTENT_TOO_LARGE, "TOO_LARGE", "The request's body is too large.");
+    }
+    return MHD_YES;
+}
+
+static void exchange_suspend(struct http_job *job)
+{
+    MHD_suspend_connection(CONTAINER_OF(job, struct exchange, job)->request.connection);
+}
+
+static void exchange_run(struct http_job *job, unsigned worker)
+{
+    struct exchange *exchange = CONTAINER_OF(job, struct exchange, job);
+    const struct http_application *application = exchange->request.server->options.application;
+
+    application->handle(application->context, worker, &exchange->request, &exchange->answer);
+    exchange->state = EXCHANGE_HANDLED;
+    MHD_resume_connection(exchange->request.connection);
+}
+
+static enum MHD_Result exchange_dispatch(struct exchange *exchange)
+{
+    struct http_request *request = &exchange->request;
+    const struct http_server *server = request->server;
+
+    if (exchange->claimed && exchange->path_has_nul) {
+        return refuse(exchange, MHD_HTTP_NOT_FOUND, "NOT_FOUND", "The path contains a zero byte.");
+    }
+    if (exchange->claimed) {
+        request->body = buffer_bytes(&exchange->upload);
+        exchange->job = (struct http_job){.accepted = exchange_suspend, .run = exchange_run};
+        return http_workers_submit(server->workers, &exchange->job)
+                   ? MHD_YES
+                   : refuse(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
+                            "The controller is busy with other requests; try again.");
+    }
+    if (strcmp(request->method, MHD_HTTP_METHOD_GET) != 0 && strcmp(request->method, MHD_HTTP_METHOD_HEAD) != 0) {
+        exchange->answer.code = MHD_HTTP_METHOD_NOT_ALLOWED;
+        buffer_append_format(&exchange->body, "only GET and HEAD are supported\n");
+    } else {
+        server->options.handle(server->options.context, request, &exchange->answer);
+    }
+    return answer_send(exchange);
+}
+
+/* Called when the request's head has arrived, for each piece of its body, at its end, and after a worker has resumed
+ * the connection. */
 static enum MHD_Result http_handle(void *context, struct MHD_Connection *connection, const char *url,
                                    const char *method, const char *version, const char *upload, size_t *upload_size,
                                    void **state)
 {
     const struct http_server *server = context;
-    struct buffer body;
-    struct http_response answer = {.code = MHD_HTTP_OK, .type = "text/plain; charset=utf-8", .body = &body};
+    struct exchange *exchange = *state;
 
+    (void)connection;
     (void)version;
-    (void)upload;
-    if (*state == NULL) {
-        *state = connection; /* anything but NULL */
-        return MHD_YES;
+    if (exchange->state == EXCHANGE_NEW) {
+        return exchange_begin(exchange, url, method);
     }
-    if (*upload_size > 0) {
-        *upload_size = 0;
-        return MHD_YES;
+    if (*upload_size == 0) {
+        return exchange->state == EXCHANGE_HANDLED ? answer_send(exchange) : exchange_dispatch(exchange);
     }
-    buffer_init(&body);
-    if (strcmp(method, MHD_HTTP_METHOD_GET) != 0 && strcmp(method, MHD_HTTP_METHOD_HEAD) != 0) {
-        answer.code = MHD_HTTP_METHOD_NOT_ALLOWED;
-        buffer_append_format(&body, "only GET and HEAD are supported\n");
-    } else {
-        handle_get(server, connection, url, &answer);
+    if (exchange->claimed) {
+        /* Only a chunked body gets here too large. The library cannot respond in the middle of one. */
+        if (exchange->upload.size + *upload_size > server->options.application->body_max) {
+            return MHD_NO;
+        }
+        buffer_append(&exchange->upload, upload, *upload_size);
     }
-    return answer_send(connection, &answer, &body);
+    *upload_size = 0;
+    return MHD_YES;
+}
+
+struct string http_request_argument_bytes(const struct http_request *request, const char *name)
+{
+    struct string value = STRING_NULL;
+
+    if (MHD_lookup_connection_value_n(request->connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), &value.data,
+                                      &value.size) == MHD_NO) {
+        return STRING_NULL;
+    }
+    return value.data != NULL ? value : STRING("");
 }
 
 const char *http_request_argument(const struct http_request *request, const char *name)
 {
-    const char *value = NULL;
-    size_t size;
+    return http_request_argument_bytes(request, name).data;
+}
 
-    if (MHD_lookup_connection_value_n(request->connection, MHD_GET_ARGUMENT_KIND, name, strlen(name), &value, &size) ==
-        MHD_NO) {
-        return NULL;
-    }
-    return value != NULL ? value : "";
+const char *http_request_header(const struct http_request *request, const char *name)
+{
+    return MHD_lookup_connection_value(request->connection, MHD_HEADER_KIND, name);
+}
+
+const char *http_request_cookie(const struct http_request *request, const char *name)
+{
+    return MHD_lookup_connection_value(request->connection, MHD_COOKIE_KIND, name);
+}
+
+bool http_request_is_cancelled(const struct http_request *request)
+{
+    struct pollfd watched = {
+        .fd = MHD_get_connection_info(request->connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd,
+        .events = POLLRDHUP};
+
+    return http_workers_are_paused(request->server->workers) || poll(&watched, 1, 0) > 0;
 }
 
 /* A listening socket; -1 with `errno` set. */
@@ -211,6 +374,8 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
         {MHD_OPTION_LISTEN_SOCKET, descriptor, NULL},
         {MHD_OPTION_CONNECTION_LIMIT, (intptr_t)options->connections_max, NULL},
         {MHD_OPTION_CONNECTION_TIMEOUT, (intptr_t)options->idle_seconds_max, NULL},
+        {MHD_OPTION_CONNECTION_MEMORY_LIMIT, server->workers != NULL ? APPLICATION_HEAD_BYTES : DEFAULT_HEAD_BYTES,
+         NULL},
         {identity != NULL ? MHD_OPTION_HTTPS_MEM_KEY : MHD_OPTION_END, 0, identity},
         {MHD_OPTION_HTTPS_MEM_CERT, 0, identity},
         {MHD_OPTION_HTTPS_PRIORITIES, 0, priorities},
@@ -225,8 +390,11 @@ static struct MHD_Daemon *daemon_start(struct http_server *server, char *identit
     /* Without MHD_USE_ITC the library wakes its thread for a stop through the listening socket, which the thread does
      * not watch while it is at the connection limit. After a failure the library may or may not have closed the
      * duplicate. It is left alone, because its number may already belong to another thread's file. */
-    return MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | (identity != NULL ? MHD_USE_TLS : 0),
-                            server->port, NULL, NULL, http_handle, server, MHD_OPTION_ARRAY, items, MHD_OPTION_END);
+    return MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_ALLOW_SUSPEND_RESUME |
+                                (identity != NULL ? MHD_USE_TLS : 0),
+                            server->port, NULL, NULL, http_handle, server, MHD_OPTION_URI_LOG_CALLBACK, exchange_create,
+                            server, MHD_OPTION_NOTIFY_COMPLETED, exchange_destroy, server, MHD_OPTION_NOTIFY_CONNECTION,
+                            count_connection, server, MHD_OPTION_ARRAY, items, MHD_OPTION_END);
 }
 
 static void daemon_stop(struct http_server *server)
@@ -235,7 +403,10 @@ static void daemon_stop(struct http_server *server)
         /* Takes the duplicate back: the library would shut the socket down. */
         const int descriptor = MHD_quiesce_daemon(server->daemon);
 
+        /* The library aborts if it is stopped with a suspended connection. */
+        http_workers_pause(server->workers, true);
         MHD_stop_daemon(server->daemon);
+        http_workers_pause(server->workers, false);
         close(descriptor);
         server->daemon = NULL;
     }
@@ -298,6 +469,7 @@ static enum status start_with_tls(struct http_server *server)
 static void server_free(struct http_server *server)
 {
     daemon_stop(server);
+    http_workers_destroy(server->workers);
     close(server->descriptor);
     tls_identity_free(server->identity);
     sem_destroy(&server->stopping);
@@ -318,6 +490,9 @@ enum status http_server_start(const struct http_options *options, struct http_se
     server->options.host = NULL;
     server->descriptor = descriptor;
     server->port = port_of(descriptor);
+    if (options->application != NULL) {
+        server->workers = http_workers_create(options->application->workers, (options->connections_max + 1) / 2);
+    }
     ASSERT(sem_init(&server->stopping, 0, 0) == 0);
     if (options->tls != NULL) {
         status = start_with_tls(server);

@@ -1,5 +1,6 @@
-/* A process's HTTP listener, for metrics and health probes. It runs on its own thread, so a slow page delays no event
- * loop. Serves GET and HEAD. Built on libmicrohttpd, which no other module includes. */
+/* A process's HTTP listener. It runs on its own thread, so a slow page delays no event loop. That thread serves GET and
+ * HEAD for metrics and health probes. The requests of an application, which may have bodies and may block, run on
+ * workers, so they delay no probe. Built on libmicrohttpd, which no other module includes. */
 #ifndef HTTP_HTTP_H
 #define HTTP_HTTP_H
 
@@ -10,18 +11,34 @@ struct http_server;
 struct tls;
 
 struct http_request {
+    const char *method;
     const char *path;     /* without the query */
     const char *accept;   /* the Accept header; "" if there is none */
     const char *address;  /* the client's, as in common/acl/ip_address.h */
     const char *user;     /* of HTTP Basic authentication, unchecked; NULL if the request has none */
     const char *password; /* likewise */
+    struct bytes body;    /* only for an application */
     void *connection;     /* private */
+    struct http_server *server;
 };
 
 struct http_response {
     unsigned code;       /* 200, 404, ... */
     const char *type;    /* a constant text */
     struct buffer *body; /* empty at first */
+    struct buffer headers; /* private */
+};
+
+/* An application's pending requests take at most half of the listener's connections, and so do its idle ones. Further
+ * requests get 429, and larger bodies 413, with the JSON {"error": NAME, "message": TEXT}. */
+struct http_application {
+    /* Whether the request, of which only the head has arrived, is the application's. On the listener's thread. */
+    bool (*claims)(const struct http_request *request);
+    /* On a low-priority thread whose number `worker` is below `workers`. */
+    void (*handle)(void *context, unsigned worker, const struct http_request *request, struct http_response *answer);
+    void *context;
+    unsigned workers;
+    size_t body_max; /* bytes */
 };
 
 struct http_options {
@@ -37,16 +54,26 @@ struct http_options {
     /* On the server's thread, one request at a time. */
     void (*handle)(void *context, const struct http_request *request, struct http_response *answer);
     void *context;
+    const struct http_application *application; /* borrowed; may be NULL */
 };
 
 /* Listens, and serves from now on. STATUS_ADDRESS_IN_USE, STATUS_NOT_FOUND (no such host), STATUS_DENIED,
  * STATUS_NO_DESCRIPTORS, STATUS_TLS_FAILED (the library refuses the key or certificate), ... */
 MUST_USE enum status http_server_start(const struct http_options *options, struct http_server **server);
 uint16_t http_server_port(const struct http_server *server);
-/* Waits for the request that is being handled, closes all connections. NULL is allowed. */
+/* Cancels the requests that are being handled and waits for them, closes all connections. NULL is allowed. */
 void http_server_stop(struct http_server *server);
 
 /* The query parameter `name`: "" if it has no value, NULL if it is absent. Borrowed for the request. */
 const char *http_request_argument(const struct http_request *request, const char *name);
+/* The same for a value that may contain zero bytes; null if it is absent. */
+struct string http_request_argument_bytes(const struct http_request *request, const char *name);
+/* NULL if absent. Borrowed for the request. */
+const char *http_request_header(const struct http_request *request, const char *name);
+const char *http_request_cookie(const struct http_request *request, const char *name);
+/* Whether the client has closed its connection or the listener is stopping. Makes a system call. */
+bool http_request_is_cancelled(const struct http_request *request);
+/* Copies both. Replaces the listener's default for Cache-Control, Allow, WWW-Authenticate or Retry-After. */
+void http_response_add_header(struct http_response *answer, const char *name, const char *value);
 
 #endif

@@ -192,7 +192,7 @@ static const struct sasl_identity *member_identity(const struct monitor_server *
     return identity;
 }
 
-static struct basic_auth *auth_create(const struct monitor_server *server)
+struct basic_auth *monitor_auth_create(const struct monitor_server *server)
 {
     const struct sasl_identity *member = member_identity(server);
     struct basic_auth *auth = memory_alloc_zero(1, sizeof(*auth));
@@ -225,6 +225,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
         .tls_1_3 = versions->item_count == 0 || config_value_has(versions, STRING("TLSv1.3")),
         .handle = monitor_handle,
         .context = monitor,
+        .application = server->application,
     };
     enum status status;
 
@@ -233,7 +234,7 @@ struct monitor *monitor_start(const struct monitor_server *server, const struct 
     monitor->parts = *server;
     ASSERT((options.tls != NULL) == monitoring_config_http_tls(config));
     if (strcmp(config_string(config, "http.authentication"), "basic") == 0) {
-        monitor->auth = auth_create(server);
+        monitor->auth = monitor_auth_create(server);
     }
     status = options.port == 0 ? STATUS_CLOSED : http_server_start(&options, &monitor->server);
     if (status == STATUS_OK) {

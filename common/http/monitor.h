@@ -14,7 +14,9 @@
 #include "common/metrics/exposition.h"
 
 struct audit_log;
+struct basic_auth;
 struct credentials;
+struct http_application;
 struct image;
 struct keystore;
 
@@ -51,6 +53,7 @@ struct monitor_server {
     const struct keystore *keystore;
     const struct credentials *credentials;
     struct audit_log *audit; /* may be NULL */
+    const struct http_application *application; /* served beside the monitoring pages; may be NULL */
 };
 
 struct monitor;
@@ -59,5 +62,8 @@ struct monitor;
  * without it. Borrows all but `server` itself. */
 struct monitor *monitor_start(const struct monitor_server *server, const struct monitor_pages *pages, void *context);
 void monitor_stop(struct monitor *monitor); /* NULL is allowed */
+
+/* A password check against this server's users, for memory_free. */
+struct basic_auth *monitor_auth_create(const struct monitor_server *server);
 
 #endif

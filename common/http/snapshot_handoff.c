@@ -54,6 +54,11 @@ static bool handoff_has(const struct handoff *handoff)
     return !atomic_load(&handoff->pending);
 }
 
+bool handoff_is_pending(const struct handoff *handoff)
+{
+    return !handoff_has(handoff);
+}
+
 bool handoff_take(struct handoff *handoff)
 {
     if (handoff->taken || !handoff_has(handoff)) {

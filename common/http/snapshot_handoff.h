@@ -44,6 +44,7 @@ void handoffs_deinit(struct handoffs *handoffs);
 void handoffs_request(struct handoffs *handoffs, uint64_t timeout_ns);
 /* Whether a snapshot was delivered since the last call; the requester now owns it. */
 bool handoff_take(struct handoff *handoff);
+bool handoff_is_pending(const struct handoff *handoff);
 /* How long the request has been pending; 0: none is. */
 uint64_t handoff_pending_ns(const struct handoff *handoff);
 

@@ -247,7 +247,7 @@ struct node_monitor *node_monitor_start(struct node *node, struct env *env)
 {
     static const struct monitor_pages pages = {
         .health = node_health, .metrics = node_metrics, .partitions = node_partitions, .image = node_image};
-    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit};
+    const struct monitor_server server = {node->options.config, node->security, node->logins, node->audit, NULL};
     struct node_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->node = node;
