@@ -6,6 +6,7 @@
 #include "common/http/monitor.h"
 #include "common/rpc/server/quota_ledger.h"
 #include "common/http/snapshot_handoff.h"
+#include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/controller_metrics.h"
 
@@ -30,6 +31,8 @@ struct controller_monitor {
     struct rates rates;
     struct controller *controller;
     struct monitor *pages;
+    struct console *console;
+    bool has_caught_up; /* belongs to the loop */
     struct handoffs handoffs;
     struct handoff handoff;
     struct controller_metrics metrics[2];
@@ -140,13 +143,27 @@ static const struct image *monitor_image(void *context)
     return monitor->last->has_caught_up ? monitor->last->image : NULL;
 }
 
+/* Runs on the controller's loop. Until it has caught up, the image may have users and ACLs that were revoked. */
+static void console_look(void *context, struct loop_view *view)
+{
+    struct controller_monitor *monitor = context;
+    struct quorum_status quorum;
+
+    controller_quorum_status(monitor->controller, &quorum);
+    monitor->has_caught_up = monitor->has_caught_up || quorum.caught_up;
+    view->image = monitor->has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
+    view->active = quorum.leader_id;
+    view->epoch = (int64_t)quorum.term;
+}
+
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
                                                     const struct config *config)
 {
     static const struct monitor_pages pages = {
         .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
-    const struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
-                                          controller_audit(controller)};
+    struct monitor_server server = {config, controller_security(controller), controller_credentials(controller),
+                                    controller_audit(controller), NULL};
+    const struct machine_options *machine = &controller_machine(controller)->options;
     struct controller_monitor *monitor = memory_alloc_zero(1, sizeof(*monitor));
 
     monitor->env = env;
@@ -162,12 +179,16 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->draft = &monitor->metrics[1];
     handoffs_init(&monitor->handoffs);
     handoffs_add(&monitor->handoffs, &monitor->handoff);
+    monitor->console = console_create(&(struct console_options){
+        server, machine->quorum.voters, machine->quorum.voter_count, machine->cluster_id, env, console_look, monitor});
+    server.application = console_application(monitor->console);
     monitor->pages = monitor_start(&server, &pages, monitor);
     return monitor;
 }
 
 void controller_monitor_stop(struct controller_monitor *monitor)
 {
+    console_stop(monitor->console);
     monitor_stop(monitor->pages);
 }
 
@@ -177,6 +198,7 @@ void controller_monitor_destroy(struct controller_monitor *monitor)
         image_unref(monitor->metrics[i].image);
         memory_free(monitor->metrics[i].tallies);
     }
+    console_destroy(monitor->console);
     handoffs_deinit(&monitor->handoffs);
     memory_free(monitor);
 }

@@ -1,4 +1,4 @@
-/* A controller's monitoring: the health and metrics pages of the HTTP listener. */
+/* A controller's monitoring: the health and metrics pages and the console of the HTTP listener. */
 #ifndef CONTROLLER_CONTROLLER_MONITOR_H
 #define CONTROLLER_CONTROLLER_MONITOR_H
 

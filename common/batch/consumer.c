@@ -91,8 +91,8 @@ static enum status read_batch(struct consumer *consumer, struct bytes batch, con
     struct record_iterator iterator;
     struct record record;
     struct bytes records;
-    enum status status =
-        batch_records(batch, header, consumer->compression, CONSUMER_RECORDS_MAX, &consumer->scratch, &records);
+    const size_t size_max = limits->records_max > 0 ? limits->records_max : CONSUMER_RECORDS_MAX;
+    enum status status = batch_records(batch, header, consumer->compression, size_max, &consumer->scratch, &records);
 
     if (status != STATUS_OK) {
         return status;

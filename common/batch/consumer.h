@@ -18,6 +18,7 @@ struct consumer_limits {
     int64_t offset_stop;  /* records from here on are not wanted */
     struct aborted_transaction *aborted; /* as the leader said, in any order: consumer_read sorts; NULL: read all */
     size_t aborted_count;
+    size_t records_max; /* bytes of a decompressed batch; 0: CONSUMER_RECORDS_MAX */
 };
 
 enum consumer_verdict { CONSUMER_MORE, CONSUMER_ENOUGH };

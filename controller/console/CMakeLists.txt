@@ -1,0 +1,17 @@
+# The web console and the JSON API: `sample` gathers, `api` has the handlers, this folder admits and routes.
+millrace_library(console
+    SOURCES admission.c assets.c console.c logins.c routes.c
+        api/acls.c api/calls.c api/cluster.c api/group_offsets.c api/groups.c api/input.c api/messages.c api/overview.c
+        api/produce.c api/quotas.c api/request.c api/scan.c api/settings.c api/topics.c api/users.c
+        sample/catalog.c sample/journal.c sample/link.c sample/offsets.c sample/pulse.c sample/rows.c sample/survey.c
+        sample/survey_coordinators.c sample/table.c sample/watch.c
+    LINK http rpc runtime security config topic_config metadata audit batch wire json metrics trace base)
+
+# assets.c includes these files. Their hash in its command line rebuilds it when one changes.
+foreach(file openapi.json web/dist/console.css web/dist/console.js web/dist/icon.svg web/dist/index.html)
+    set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${file})
+    file(SHA1 ${CMAKE_CURRENT_SOURCE_DIR}/${file} hash)
+    string(SHA1 assets "${assets}${hash}")
+endforeach()
+set_source_files_properties(assets.c PROPERTIES
+    COMPILE_OPTIONS -Wa,-I${CMAKE_CURRENT_SOURCE_DIR} COMPILE_DEFINITIONS ASSETS_HASH=${assets})

@@ -1,0 +1,38 @@
+/* What the listener offers to whom, before any ACL: the defences against other sites' pages, whether a login is
+ * required, and how much an anonymous caller gets. */
+#ifndef CONSOLE_ADMISSION_H
+#define CONSOLE_ADMISSION_H
+
+#include "controller/console/api/request.h"
+
+/* Each includes those before it. */
+enum access_level { ACCESS_NONE, ACCESS_METRICS, ACCESS_READ, ACCESS_WRITE };
+
+struct caller {
+    enum access_level access;
+    const char *note;   /* why access is below ACCESS_WRITE although no login is required; else NULL */
+    struct string user; /* null: anonymous */
+    bool login_required;
+};
+
+/* Immutable after admission_init. */
+struct admission {
+    struct string *hosts;
+    size_t host_count;
+    enum access_level configured; /* console.anonymous.access; ACCESS_NONE for auto */
+    bool loopback;                /* the listener is reachable from this machine only */
+    bool authenticates;           /* this controller's own listeners do */
+};
+
+/* Borrows both. */
+void admission_init(struct admission *admission, const struct config *config, struct arena *arena);
+/* Fails a request for a foreign host name (DNS rebinding) or from a foreign origin (CSRF). */
+bool admission_admits(const struct admission *admission, struct request *request);
+/* True if a listener of this controller or of any node authenticates clients. */
+bool admission_requires_login(const struct admission *admission, const struct image *image);
+enum access_level admission_anonymous_access(const struct admission *admission, const struct http_request *request,
+                                             const char **note);
+/* The content security policy and its relatives, for every response. */
+void admission_add_headers(struct http_response *answer);
+
+#endif

@@ -1,0 +1,173 @@
+/* ACLs and their tester. */
+#include "common/acl/ip_address.h"
+#include "common/security/acl_verdict.h"
+#include "common/wire/error.h"
+#include "controller/console/api/handlers.h"
+#include "wire/create_acls.h"
+#include "wire/delete_acls.h"
+
+OUTCOME_OF_FIRST(creation_outcome, create_acls_response, results)
+OUTCOME_OF_FIRST(deletion_outcome, delete_acls_response, filter_results)
+
+static struct acl_row row_of(const struct acl *acl)
+{
+    return (struct acl_row){.principal = acl->principal,
+                            .host = acl->host,
+                            .permission = string_of(acl_permission_name(acl->permission)),
+                            .operation = string_of(acl_operation_name(acl->operation)),
+                            .resource_type = string_of(acl_resource_type_name(acl->resource_type)),
+                            .pattern_type = string_of(acl_pattern_type_name(acl->pattern_type)),
+                            .resource_name = acl->name};
+}
+
+/* From the body if the route has one, else from the query. */
+static struct string field(struct request *request, const char *name)
+{
+    return request->body != NULL ? body_text(request, name, TEXT_MAX, REQUIRED)
+                                 : query_text(request, name, TEXT_MAX, REQUIRED);
+}
+
+/* The value from `first` to before `end` that has the field's name. */
+static int8_t named_field(struct request *request, const char *name, const char *(*name_of)(int), int first, int end)
+{
+    const struct string text = field(request, name);
+
+    for (int value = first; value < end; value++) {
+        if (string_is(text, name_of(value))) {
+            return (int8_t)value;
+        }
+    }
+    (void)request_invalid(request, "%s: \"%.*s\" is not known; an example is %s.", name, STRING_ARGS(text),
+                          name_of(first));
+    return (int8_t)first;
+}
+
+static struct acl read_question(struct request *request)
+{
+    return (struct acl){
+        .principal = field(request, "principal"),
+        .name = field(request, "resource_name"),
+        .resource_type = named_field(request, "resource_type", acl_resource_type_name, ACL_TOPIC, ACL_RESOURCE_TYPES),
+        .operation = named_field(request, "operation", acl_operation_name, ACL_ALL, ACL_OPERATIONS)};
+}
+
+static struct acl read_acl(struct request *request)
+{
+    struct acl acl = read_question(request);
+
+    acl.host = field(request, "host");
+    acl.pattern_type = named_field(request, "pattern_type", acl_pattern_type_name, ACL_LITERAL, ACL_PATTERN_TYPES);
+    acl.permission = named_field(request, "permission", acl_permission_name, ACL_DENY, ACL_PERMISSIONS);
+    return acl;
+}
+
+void list_acls(struct request *request)
+{
+    const struct acl_set *set = image_acls(request->loop.image);
+    struct table *table = table_create(request->scratch, &acl_rows);
+
+    for (size_t i = 0; i < acl_set_count(set); i++) {
+        const struct acl_row row = row_of(&acl_set_at(set, i)->acl);
+
+        table_add(table, &row);
+    }
+    respond_list(request, table, STRING_NULL);
+}
+
+void create_acl(struct request *request)
+{
+    const struct acl acl = read_acl(request);
+    struct create_acls_request_creations creation = {.resource_type = acl.resource_type,
+                                                     .resource_name = acl.name,
+                                                     .resource_pattern_type = acl.pattern_type,
+                                                     .principal = acl.principal,
+                                                     .host = acl.host,
+                                                     .operation = acl.operation,
+                                                     .permission_type = acl.permission};
+    const struct create_acls_request body = {.creations = &creation, .creations_count = 1};
+
+    (void)request_change(request, &(struct kafka_call){API_CREATE_ACLS, 3, &body, creation_outcome, true}, false);
+    respond_done(request);
+}
+
+void delete_acl(struct request *request)
+{
+    const struct acl acl = read_acl(request);
+    struct delete_acls_request_filters filter = {.resource_type_filter = acl.resource_type,
+                                                 .resource_name_filter = acl.name,
+                                                 .pattern_type_filter = acl.pattern_type,
+                                                 .principal_filter = acl.principal,
+                                                 .host_filter = acl.host,
+                                                 .operation = acl.operation,
+                                                 .permission_type = acl.permission};
+    const struct delete_acls_request body = {.filters = &filter, .filters_count = 1};
+    const struct delete_acls_response *response =
+        request_change(request, &(struct kafka_call){API_DELETE_ACLS, 3, &body, deletion_outcome, true}, false);
+
+    if (response != NULL && response->filter_results->matching_acls_count == 0) {
+        (void)request_fail(request, 404, "NOT_FOUND", "There is no such ACL.");
+    }
+    respond_done(request);
+}
+
+static void write_verdict(struct request *request, const struct acl_verdict *verdict)
+{
+    static const struct {
+        const char *name;
+        const char *text;
+    } reasons[] = {
+        [ACL_REASON_NO_AUTHORIZER] = {"no_authorizer", "The cluster has no authorizer, so everything is allowed."},
+        [ACL_REASON_MEMBER] = {"member", "The principal is a cluster member, which no ACL restricts."},
+        [ACL_REASON_SUPER_USER] = {"super_user", "The principal is a super user, which no ACL restricts."},
+        [ACL_REASON_RULE] = {"rule", "An ACL allows it, and none denies it."},
+        [ACL_REASON_NO_ACL] = {"no_acl", "No ACL covers the resource, and allow.everyone.if.no.acl.found is set."},
+        [ACL_REASON_DEFAULT] = {"default", "No ACL allows it."},
+    };
+    struct json_writer *json = request->json;
+
+    json_begin_object(json);
+    json_member_bool(json, "allowed", verdict->allowed);
+    json_member_text(json, "reason", reasons[verdict->reason].name);
+    json_member_text(json, "text",
+                     verdict->rule != NULL && !verdict->allowed ? "An ACL denies it." : reasons[verdict->reason].text);
+    json_name(json, "rules");
+    json_begin_array(json);
+    if (verdict->rule != NULL) {
+        const struct acl_row row = row_of(verdict->rule);
+
+        row_write(&acl_rows, &row, &request->viewer, json);
+    }
+    json_end_array(json);
+    json_end_object(json);
+}
+
+void test_acl(struct request *request)
+{
+    const struct acl_set *set = image_acls(request->loop.image);
+    const struct string host = query_text(request, "host", TEXT_MAX, OPTIONAL);
+    struct acl *acls = arena_need(request->arena, acl_set_count(set) + 1, sizeof(*acls));
+    struct acl question = read_question(request);
+    char text[IP_ADDRESS_TEXT_MAX];
+    struct ip_address address;
+
+    question.host = ACL_WILDCARD;
+    if (host.size > 0 && ip_address_parse(host, &address)) {
+        question.host = ip_address_format(&address, text);
+    } else if (host.size > 0 && !string_equal(host, ACL_WILDCARD)) {
+        (void)request_invalid(request, "host must be a numeric address.");
+    }
+    if (question.principal.size <= strlen(PRINCIPAL_PREFIX) ||
+        memcmp(question.principal.data, PRINCIPAL_PREFIX, strlen(PRINCIPAL_PREFIX)) != 0) {
+        (void)request_invalid(request, "principal must have the form User:NAME.");
+    }
+    if (request->failed) {
+        return;
+    }
+    for (size_t i = 0; i < acl_set_count(set); i++) {
+        acls[i] = acl_set_at(set, i)->acl;
+    }
+    const struct acl_verdict verdict =
+        acl_decide(&question, &request->service->acls, request->service->members, acls, acl_set_count(set));
+
+    write_verdict(request, &verdict);
+}

@@ -1,0 +1,194 @@
+/* Nodes, disks, connections, transactions, reassignments and the quorum. */
+#include "common/wire/error.h"
+#include "controller/console/api/handlers.h"
+#include "wire/alter_partition_reassignments.h"
+
+#include <inttypes.h>
+
+static struct string address_of(struct arena *arena, struct string host, unsigned port)
+{
+    const bool six = host.size > 0 && memchr(host.data, ':', host.size) != NULL;
+
+    return arena_format(arena, six ? "[%.*s]:%u" : "%.*s:%u", STRING_ARGS(host), port);
+}
+
+static const char *state_of(const struct broker_image *node, const struct node_pulse *pulse)
+{
+    if (node->fenced) {
+        return "down";
+    }
+    if (pulse_is_unreachable(pulse)) {
+        return "unreachable";
+    }
+    return node->in_controlled_shutdown ? "stopping" : "online";
+}
+
+static struct node_row describe_node(struct request *request, const struct catalog *catalog, size_t index)
+{
+    const struct image *image = catalog->dataset.image;
+    const struct broker_image *node = image_broker_at(image, index);
+    const struct node_pulse *pulse = pulse_node(request_pulse(request), node->id);
+    const struct string id = arena_format(request->arena, "%d", node->id);
+    struct node_row row = {
+        .id = node->id,
+        .state = string_of(state_of(node, pulse)),
+        .address = node->endpoint_count > 0 ? address_of(request->arena, node->endpoints->host, node->endpoints->port)
+                                            : STRING(""),
+        .rack = node->rack,
+        .down_since = UNKNOWN,
+        .drained = string_is(image_config(image, CONFIG_BROKER, id, STRING("cordoned.log.dirs")), "*"),
+        .replicas = image_holdings(image, node->id)->replicas,
+        .leaders = image_holdings(image, node->id)->leading,
+        .size = UNKNOWN,
+        .disk_percent = UNKNOWN,
+        .bytes_in_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_IN] : UNKNOWN,
+        .bytes_out_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_OUT] : UNKNOWN,
+        .produce_p99_ms = pulse != NULL ? pulse->measures[MEASURE_PRODUCE_P99] : UNKNOWN,
+        .connections = pulse != NULL ? pulse->connections : UNKNOWN,
+        .restart_blockers = catalog->restart_blockers[index]};
+
+    if (node->fenced) {
+        row.down_since = journal_down_since(watch_lock_journal(request->service->watch), node->id);
+        watch_unlock(request->service->watch);
+    }
+    for (size_t i = 0; i < catalog->survey->disks->count; i++) {
+        const struct disk_row *disk = table_row(catalog->survey->disks, i);
+
+        if (disk->node == node->id) {
+            row.size = (row.size > 0 ? row.size : 0) + disk->size;
+            row.disk_percent = disk->used_percent > row.disk_percent ? disk->used_percent : row.disk_percent;
+        }
+    }
+    return row;
+}
+
+void list_nodes(struct request *request)
+{
+    const struct catalog *catalog = request_catalog(request);
+    struct table *table = table_create(request->scratch, &node_rows);
+
+    for (size_t i = 0; i < image_broker_count(catalog->dataset.image); i++) {
+        const struct node_row row = describe_node(request, catalog, i);
+
+        table_add(table, &row);
+    }
+    respond_list(request, table, STRING_NULL);
+}
+
+void list_disks(struct request *request)
+{
+    const int64_t node = query_integer(request, "node", (struct bounds){0, INT32_MAX, UNKNOWN});
+
+    respond_list(request, request_catalog(request)->survey->disks,
+                 node != UNKNOWN ? arena_format(request->arena, "%" PRId64, node) : STRING_NULL);
+}
+
+void list_clients(struct request *request)
+{
+    respond_list(request, request_catalog(request)->survey->clients, STRING_NULL);
+}
+
+void list_transactions(struct request *request)
+{
+    respond_list(request, request_catalog(request)->survey->transactions, STRING_NULL);
+}
+
+void list_reassignments(struct request *request)
+{
+    respond_list(request, request_catalog(request)->reassignments, STRING_NULL);
+}
+
+static struct outcome reassignment_outcome(const void *response)
+{
+    const struct alter_partition_reassignments_response *body = response;
+
+    if (body->error_code != ERROR_NONE || body->responses_count < 1 || body->responses->partitions_count < 1) {
+        return (struct outcome){body->error_code, body->error_message};
+    }
+    return (struct outcome){body->responses->partitions->error_code, body->responses->partitions->error_message};
+}
+
+void reassign_partition(struct request *request)
+{
+    const struct bounds id = {0, INT32_MAX, 0};
+    const struct json_value *list = json_find(request->body, "replicas");
+    int32_t replicas[METADATA_REPLICAS_MAX];
+    struct alter_partition_reassignments_request_topics_partitions partition = {
+        .partition_index = (int32_t)body_integer(request, "partition", id, REQUIRED),
+        .replicas = replicas,
+        .replicas_count = -1};
+    struct alter_partition_reassignments_request_topics topic = {
+        .name = body_text(request, "topic", TOPIC_NAME_LENGTH_MAX, REQUIRED),
+        .partitions = &partition,
+        .partitions_count = 1};
+    const struct alter_partition_reassignments_request body = {
+        .timeout_ms = CHANGE_TIMEOUT_MS, .allow_replication_factor_change = true, .topics = &topic, .topics_count = 1};
+
+    if (list == NULL) {
+        (void)request_invalid(request, "replicas is required; null cancels a reassignment.");
+    } else if (list->kind != JSON_NULL) {
+        const struct json_value *item = list->first;
+
+        partition.replicas_count = (int32_t)value_count(request, list, "replicas", JSON_ARRAY, METADATA_REPLICAS_MAX);
+        for (int32_t i = 0; i < partition.replicas_count; i++, item = item->next) {
+            replicas[i] = (int32_t)value_integer(request, item, "A replica", id, REQUIRED);
+        }
+    }
+    (void)request_change(
+        request, &(struct kafka_call){API_ALTER_PARTITION_REASSIGNMENTS, 0, &body, reassignment_outcome, true}, false);
+    respond_done(request);
+}
+
+/* Without the active controller's report only the voters are known. */
+static struct table *quorum_members(struct request *request)
+{
+    const struct link_settings *links = &request->service->links;
+    const struct table *reported = request_pulse(request)->members;
+    struct table *members = table_create(request->scratch, &voter_rows);
+
+    for (size_t i = 0; i < reported->count && request->loop.active >= 0; i++) {
+        table_add(members, table_row(reported, i));
+    }
+    const bool unreported = members->count == 0;
+
+    for (int v = 0; v < links->voter_count; v++) {
+        const struct quorum_voter *voter = &links->voters[v];
+
+        if (unreported) {
+            table_add(members,
+                      &(struct voter_row){.id = voter->id,
+                                          .role = string_of(voter->id == request->loop.active ? "leader" : "follower"),
+                                          .end_offset = UNKNOWN,
+                                          .lag = UNKNOWN,
+                                          .lag_ms = UNKNOWN,
+                                          .last_contact = UNKNOWN});
+        }
+        for (size_t i = 0; i < members->count; i++) {
+            struct voter_row *row = table_row(members, i);
+
+            if (row->id == voter->id && !string_is(row->role, "observer")) {
+                row->address = address_of(request->arena, string_of(voter->host), voter->port);
+            }
+        }
+    }
+    members->incomplete = unreported;
+    return members;
+}
+
+void get_quorum(struct request *request)
+{
+    struct table *members = quorum_members(request);
+    struct viewer viewer = request->viewer;
+
+    if (members->incomplete && viewer.sight == SIGHT_CLUSTER) {
+        viewer.sight = SIGHT_USER; /* shows `online` as null */
+    }
+    json_begin_object(request->json);
+    member_count(request->json, "leader", request->loop.active);
+    member_count(request->json, "epoch", request->loop.epoch);
+    member_count(request->json, "high_watermark",
+                 viewer.sight == SIGHT_CLUSTER ? request_pulse(request)->high_watermark : UNKNOWN);
+    json_name(request->json, "members");
+    (void)table_write(members, &viewer, &(struct page){.limit = SIZE_MAX}, request->json);
+    json_end_object(request->json);
+}

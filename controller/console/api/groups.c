@@ -1,0 +1,258 @@
+/* Groups and their members. */
+#include "controller/console/api/groups.h"
+
+#include "common/wire/error.h"
+#include "controller/console/api/handlers.h"
+#include "wire/consumer_group_describe.h"
+#include "wire/delete_groups.h"
+#include "wire/describe_groups.h"
+#include "wire/find_coordinator.h"
+#include "wire/streams_group_describe.h"
+
+OUTCOME_OF_FIRST(coordinator_outcome, find_coordinator_response, coordinators)
+OUTCOME_OF_FIRST(classic_outcome, describe_groups_response, groups)
+OUTCOME_OF_FIRST(consumer_outcome, consumer_group_describe_response, groups)
+OUTCOME_OF_FIRST(streams_outcome, streams_group_describe_response, groups)
+OUTCOME_OF_FIRST(deletion_outcome, delete_groups_response, results)
+
+/* Each kind of group has its own request. */
+struct group_kind {
+    const char *name;
+    void (*summarize)(struct named_group *group);
+    void (*write_member)(struct request *request, const void *description, int32_t index);
+};
+
+/* Leaves the member's object and its assignment open. */
+static void member_begin(struct json_writer *json, struct string id, struct string instance, struct string client,
+                         struct string host)
+{
+    json_begin_object(json);
+    json_member_string(json, "id", id);
+    json_member_string(json, "instance_id", instance);
+    json_member_string(json, "client_id", client);
+    json_member_string(json, "host", host);
+    json_name(json, "assignment");
+    json_begin_array(json);
+}
+
+static void write_assignment(struct request *request, struct string topic, const int32_t *partitions, int32_t count)
+{
+    if (acl_view_allows(request->viewer.acls, ACL_DESCRIBE, ACL_TOPIC, topic)) {
+        json_begin_object(request->json);
+        json_member_string(request->json, "topic", topic);
+        json_name(request->json, "partitions");
+        json_begin_array(request->json);
+        for (int32_t i = 0; i < count; i++) {
+            json_number(request->json, partitions[i]);
+        }
+        json_end_array(request->json);
+        json_end_object(request->json);
+    }
+}
+
+static void summarize_classic(struct named_group *group)
+{
+    const struct describe_groups_response *response = group->description;
+
+    group->row.state = response->groups->group_state;
+    group->assignor = response->groups->protocol_data;
+    group->member_count = response->groups->members_count;
+}
+
+/* The assignment is in the consumer protocol, written by a client: a version, then topics with their partitions. */
+static void write_classic_member(struct request *request, const void *description, int32_t index)
+{
+    const struct describe_groups_response_groups *group =
+        ((const struct describe_groups_response *)description)->groups;
+    const struct describe_groups_response_groups_members *member = &group->members[index];
+    struct reader reader;
+
+    member_begin(request->json, member->member_id, member->group_instance_id, member->client_id, member->client_host);
+    if (!string_is(group->protocol_type, "consumer") || member->member_assignment.size == 0) {
+        return;
+    }
+    reader_init(&reader, member->member_assignment, request->arena);
+    (void)read_int16(&reader);
+    for (int32_t left = read_array_count(&reader, false, false, 6, READER_ARRAY_MAX); left > 0; left--) {
+        const struct string topic = read_string(&reader, false);
+        const int32_t count = read_array_count(&reader, false, false, sizeof(int32_t), READER_ARRAY_MAX);
+
+        if (!reader_ok(&reader)) {
+            return;
+        }
+        int32_t *partitions = arena_need(request->arena, (size_t)count + 1, sizeof(*partitions));
+
+        for (int32_t i = 0; i < count; i++) {
+            partitions[i] = read_int32(&reader);
+        }
+        write_assignment(request, topic, partitions, count);
+    }
+}
+
+static void summarize_consumer(struct named_group *group)
+{
+    const struct consumer_group_describe_response *response = group->description;
+
+    group->row.state = response->groups->group_state;
+    group->assignor = response->groups->assignor_name;
+    group->member_count = response->groups->members_count;
+}
+
+static void write_consumer_member(struct request *request, const void *description, int32_t index)
+{
+    const struct consumer_group_describe_response_groups_members *member =
+        &((const struct consumer_group_describe_response *)description)->groups->members[index];
+
+    member_begin(request->json, member->member_id, member->instance_id, member->client_id, member->client_host);
+    for (int32_t i = 0; i < member->assignment.topic_partitions_count; i++) {
+        write_assignment(request, member->assignment.topic_partitions[i].topic_name,
+                         member->assignment.topic_partitions[i].partitions,
+                         member->assignment.topic_partitions[i].partitions_count);
+    }
+}
+
+static void summarize_streams(struct named_group *group)
+{
+    const struct streams_group_describe_response *response = group->description;
+
+    group->row.state = response->groups->group_state;
+    group->member_count = response->groups->members_count;
+}
+
+/* A task is shown as its partition of each source topic of its subtopology. */
+static void write_streams_member(struct request *request, const void *description, int32_t index)
+{
+    const struct streams_group_describe_response_groups *group =
+        ((const struct streams_group_describe_response *)description)->groups;
+    const struct streams_group_describe_response_groups_members *member = &group->members[index];
+
+    member_begin(request->json, member->member_id, member->instance_id, member->client_id, member->client_host);
+    for (int32_t s = 0; group->topology != NULL && s < group->topology->subtopologies_count; s++) {
+        const struct streams_group_describe_response_groups_topology_subtopologies *part =
+            &group->topology->subtopologies[s];
+
+        for (int32_t i = 0; i < member->assignment.active_tasks_count; i++) {
+            const bool own = string_equal(member->assignment.active_tasks[i].subtopology_id, part->subtopology_id);
+
+            for (int32_t t = 0; own && t < part->source_topics_count; t++) {
+                write_assignment(request, part->source_topics[t], member->assignment.active_tasks[i].partitions,
+                                 member->assignment.active_tasks[i].partitions_count);
+            }
+        }
+    }
+}
+
+static struct outcome find_coordinator(struct request *request, struct named_group *group)
+{
+    const struct find_coordinator_request body = {.coordinator_keys = &group->row.id, .coordinator_keys_count = 1};
+    const int32_t node = request_any_node(request);
+    const struct find_coordinator_response *response =
+        node >= 0 ? request_call(request, node_server(node),
+                                 &(struct kafka_call){API_FIND_COORDINATOR, 4, &body, coordinator_outcome, false})
+                  : NULL;
+
+    if (response == NULL) {
+        return (struct outcome){ERROR_COORDINATOR_NOT_AVAILABLE, STRING("No node responds.")};
+    }
+    group->row.coordinator = response->coordinators_count > 0 ? response->coordinators->node_id : UNKNOWN;
+    return coordinator_outcome(response);
+}
+
+static struct outcome describe(struct request *request, struct named_group *group)
+{
+    static const struct group_kind kinds[] = {{"classic", summarize_classic, write_classic_member},
+                                              {"consumer", summarize_consumer, write_consumer_member},
+                                              {"streams", summarize_streams, write_streams_member}};
+    struct string *id = &group->row.id;
+    const struct describe_groups_request classic = {.groups = id, .groups_count = 1};
+    const struct consumer_group_describe_request consumer = {.group_ids = id, .group_ids_count = 1};
+    const struct streams_group_describe_request streams = {.group_ids = id, .group_ids_count = 1};
+    const struct kafka_call calls[] = {{API_DESCRIBE_GROUPS, 6, &classic, classic_outcome, false},
+                                       {API_CONSUMER_GROUP_DESCRIBE, 0, &consumer, consumer_outcome, false},
+                                       {API_STREAMS_GROUP_DESCRIBE, 0, &streams, streams_outcome, false}};
+
+    for (size_t i = 0; i < ARRAY_COUNT(kinds); i++) {
+        const void *response = request_call(request, node_server((int32_t)group->row.coordinator), &calls[i]);
+        const struct outcome outcome =
+            response != NULL ? calls[i].outcome(response) : (struct outcome){ERROR_NETWORK_EXCEPTION, STRING_NULL};
+
+        if (outcome.code == ERROR_NONE) {
+            group->kind = &kinds[i];
+            group->description = response;
+            group->row.type = string_of(kinds[i].name);
+            kinds[i].summarize(group);
+        }
+        if (outcome.code != ERROR_GROUP_ID_NOT_FOUND && outcome.code != ERROR_UNSUPPORTED_VERSION) {
+            return outcome;
+        }
+    }
+    return (struct outcome){ERROR_NONE, STRING_NULL};
+}
+
+bool group_find(struct request *request, struct named_group *group)
+{
+    struct outcome outcome;
+
+    *group = (struct named_group){.row.id = query_text(request, "id", INT16_MAX, REQUIRED)};
+    do {
+        outcome = find_coordinator(request, group);
+        outcome = outcome.code == ERROR_NONE ? describe(request, group) : outcome;
+    } while (kafka_error_retriable(outcome.code) && request_retry(request));
+    return request_check(request, outcome.code, outcome.message);
+}
+
+bool group_need(struct request *request, struct named_group *group)
+{
+    return group_find(request, group) &&
+           (group->kind != NULL || request_check(request, ERROR_GROUP_ID_NOT_FOUND, STRING_NULL));
+}
+
+void list_groups(struct request *request)
+{
+    const struct string topic = query_text(request, "topic", TOPIC_NAME_LENGTH_MAX, OPTIONAL);
+
+    respond_list(request, request_catalog(request)->survey->groups, topic.size > 0 ? topic : STRING_NULL);
+}
+
+void get_group(struct request *request)
+{
+    struct json_writer *json = request->json;
+    struct named_group group;
+    size_t count = 0;
+    struct position *positions = group_need(request, &group) ? group_positions(request, &group, &count) : NULL;
+
+    if (positions == NULL) {
+        return;
+    }
+    positions_measure(request->link, positions, count, CALL_TIMEOUT_MS);
+    positions_sum(positions, count, request->arena, &group.row);
+    json_begin_object(json);
+    json_name(json, "group");
+    row_write(&group_rows, &group.row, &request->viewer, json);
+    json_member_string(json, "assignor", group.assignor.size > 0 ? group.assignor : STRING_NULL);
+    json_name(json, "members");
+    json_begin_array(json);
+    for (int32_t i = 0; i < group.member_count; i++) {
+        group.kind->write_member(request, group.description, i);
+        json_end_array(json);
+        json_end_object(json);
+    }
+    json_end_array(json);
+    member_operations(request, "operations", ACL_GROUP, group.row.id);
+    json_end_object(json);
+}
+
+void delete_group(struct request *request)
+{
+    struct named_group group;
+    const struct delete_groups_request body = {.groups_names = &group.row.id, .groups_names_count = 1};
+    const void *response = group_need(request, &group)
+                               ? request_call(request, node_server((int32_t)group.row.coordinator),
+                                              &(struct kafka_call){API_DELETE_GROUPS, 2, &body, deletion_outcome, true})
+                               : NULL;
+
+    if (response != NULL && request_check(request, deletion_outcome(response).code, STRING_NULL)) {
+        watch_refresh(request->service->watch);
+        respond_done(request);
+    }
+}

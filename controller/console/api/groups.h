@@ -1,0 +1,24 @@
+/* What the handlers for groups and for their offsets share. */
+#ifndef CONSOLE_GROUPS_H
+#define CONSOLE_GROUPS_H
+
+#include "controller/console/api/request.h"
+#include "controller/console/sample/offsets.h"
+
+/* The group that the query names. */
+struct named_group {
+    struct group_row row;
+    struct string assignor;
+    int32_t member_count;
+    const struct group_kind *kind; /* NULL: the group does not exist */
+    const void *description;       /* the kind's response */
+};
+
+/* Finds the coordinator and describes the group. False if the request has failed; a missing group is no failure. */
+bool group_find(struct request *request, struct named_group *group);
+/* The same, and fails if the group is missing. */
+bool group_need(struct request *request, struct named_group *group);
+/* The committed offsets that the caller may see, in the request's arena and not measured. */
+struct position *group_positions(struct request *request, const struct named_group *group, size_t *count);
+
+#endif

@@ -1,0 +1,64 @@
+/* The handlers of the API, by their operationId in openapi.json. The route table has checked the caller's access and
+ * the route's right on the cluster, and has parsed the body. */
+#ifndef CONSOLE_HANDLERS_H
+#define CONSOLE_HANDLERS_H
+
+#include "controller/console/api/request.h"
+
+/* overview.c */
+void get_overview(struct request *request);
+void get_series(struct request *request);
+void list_events(struct request *request);
+
+/* cluster.c */
+void list_nodes(struct request *request);
+void list_disks(struct request *request);
+void list_clients(struct request *request);
+void list_transactions(struct request *request);
+void list_reassignments(struct request *request);
+void reassign_partition(struct request *request);
+void get_quorum(struct request *request);
+
+/* topics.c */
+void list_topics(struct request *request);
+void create_topic(struct request *request);
+void get_topic(struct request *request);
+void delete_topic(struct request *request);
+void list_partitions(struct request *request);
+void add_partitions(struct request *request);
+
+/* settings.c */
+void list_topic_settings(struct request *request);
+void change_topic_settings(struct request *request);
+void list_node_settings(struct request *request);
+void change_node_settings(struct request *request);
+/* The body's member "settings", in the request's arena. A value may be null. */
+struct config_image *body_settings(struct request *request, size_t *count);
+
+/* messages.c, produce.c */
+void read_messages(struct request *request);
+void produce_message(struct request *request);
+
+/* groups.c, group_offsets.c */
+void list_groups(struct request *request);
+void get_group(struct request *request);
+void delete_group(struct request *request);
+void list_group_offsets(struct request *request);
+void reset_group_offsets(struct request *request);
+
+/* users.c */
+void list_users(struct request *request);
+void set_user(struct request *request);
+void delete_user(struct request *request);
+
+/* acls.c */
+void list_acls(struct request *request);
+void create_acl(struct request *request);
+void delete_acl(struct request *request);
+void test_acl(struct request *request);
+
+/* quotas.c */
+void list_quotas(struct request *request);
+void change_quotas(struct request *request);
+
+#endif

@@ -1,0 +1,133 @@
+/* Producing one message. It is sent again only after an error that proves that it was not appended. */
+#include "common/base/base64.h"
+#include "common/batch/batch_builder.h"
+#include "common/batch/murmur2.h"
+#include "common/runtime/runtime.h"
+#include "common/wire/error.h"
+#include "controller/console/api/handlers.h"
+#include "controller/console/sample/clock.h"
+#include "wire/produce.h"
+
+#define PRODUCE_VERSION 12
+#define HEADERS_MAX 1000
+
+static struct bytes read_data(struct request *request, const struct json_value *object, const char *name, bool base64)
+{
+    const struct string text = value_text(request, json_find(object, name), name, SIZE_MAX, NULLABLE);
+    struct bytes bytes = bytes_of_string(text);
+
+    if (base64 && text.size > 0 && base64_read(text, request->arena, &bytes) != STATUS_OK) {
+        (void)request_invalid(request, "%s is not base64.", name);
+    }
+    return bytes;
+}
+
+static struct record_draft read_draft(struct request *request)
+{
+    static const char *const encodings[] = {"utf8", "base64", NULL};
+    const bool base64 = body_word(request, "encoding", encodings, OPTIONAL) == 1;
+    const struct json_value *list = json_find(request->body, "headers");
+    const size_t count = value_count(request, list, "headers", JSON_ARRAY, HEADERS_MAX);
+    struct record_header *headers = arena_need(request->arena, count + 1, sizeof(*headers));
+    const struct json_value *item = count > 0 ? list->first : NULL;
+
+    for (size_t i = 0; item != NULL && value_has_only(request, item, "key value"); i++, item = item->next) {
+        headers[i].key = value_text(request, json_find(item, "key"), "A header's key", SIZE_MAX, OPTIONAL);
+        headers[i].value = read_data(request, item, "value", base64);
+        if (headers[i].key.data == NULL) {
+            (void)request_invalid(request, "A header needs a key.");
+        }
+    }
+    return (struct record_draft){
+        .timestamp = body_integer(request, "timestamp", (struct bounds){0, INT64_MAX, clock_wall_ms()}, OPTIONAL),
+        .key = read_data(request, request->body, "key", base64),
+        .value = read_data(request, request->body, "value", base64),
+        .headers = headers,
+        .header_count = count};
+}
+
+/* Without a key: any partition, but one with a leader if there is one. */
+static int32_t choose_partition(const struct topic_image *topic, struct bytes key)
+{
+    const int32_t count = topic_image_partition_count(topic);
+    struct partition_image partition;
+    uint32_t index;
+
+    if (key.data != NULL) {
+        return murmur2_partition(key, count);
+    }
+    runtime_fill_random(&index, sizeof(index));
+    index %= (uint32_t)count;
+    for (int32_t tried = 0; tried < count; tried++, index = (index + 1) % (uint32_t)count) {
+        if (topic_image_partition(topic, (int32_t)index, &partition) && partition.leader >= 0) {
+            break;
+        }
+    }
+    return (int32_t)index;
+}
+
+/* NULL if the request has failed. */
+static const struct produce_response_responses_partition_responses *send_batch(struct request *request, int32_t index,
+                                                                               struct space batch)
+{
+    struct produce_request_topic_data_partition_data data = {.index = index,
+                                                             .records = {.data = batch.data, .size = batch.size}};
+    struct produce_request_topic_data topic = {
+        .name = request->name, .partition_data = &data, .partition_data_count = 1};
+    const struct produce_request body = {
+        .acks = -1, .timeout_ms = CHANGE_TIMEOUT_MS / 2, .topic_data = &topic, .topic_data_count = 1};
+    const struct produce_response_responses_partition_responses *result = NULL;
+    struct outcome outcome;
+
+    do {
+        const struct topic_image *known = image_topic_by_name(request->loop.image, request->name);
+        struct partition_image partition = {.leader = -1};
+
+        outcome = (struct outcome){ERROR_LEADER_NOT_AVAILABLE, STRING_NULL};
+        if (known != NULL && topic_image_partition(known, index, &partition) && partition.leader >= 0) {
+            const struct produce_response *response = request_call(
+                request, node_server(partition.leader),
+                &(struct kafka_call){API_PRODUCE, PRODUCE_VERSION, &body, NULL, true});
+
+            if (response != NULL && response->responses_count == 1 &&
+                response->responses->partition_responses_count == 1) {
+                result = response->responses->partition_responses;
+                outcome = (struct outcome){result->error_code, result->error_message};
+            }
+        }
+    } while ((outcome.code == ERROR_LEADER_NOT_AVAILABLE || outcome.code == ERROR_UNKNOWN_TOPIC_OR_PARTITION) &&
+             request_retry(request));
+    return request_check(request, outcome.code, outcome.message) ? result : NULL;
+}
+
+void produce_message(struct request *request)
+{
+    const struct record_draft draft = read_draft(request);
+    const int64_t given = body_integer(request, "partition", (struct bounds){0, INT32_MAX, UNKNOWN}, OPTIONAL);
+    const struct topic_image *topic = request_topic(request, request->name, ACL_WRITE);
+    const struct batch_options options = batch_options_default();
+    const struct produce_response_responses_partition_responses *result = NULL;
+    struct batch_builder builder;
+
+    if (topic == NULL || !request_within_quota(request, API_PRODUCE)) {
+        return;
+    }
+    batch_builder_init(&builder, &options);
+    if (given >= topic_image_partition_count(topic)) {
+        (void)request_check(request, ERROR_UNKNOWN_TOPIC_OR_PARTITION, STRING_NULL);
+    } else if (batch_builder_append(&builder, &draft) != STATUS_OK) {
+        (void)request_check(request, ERROR_MESSAGE_TOO_LARGE, STRING_NULL);
+    } else {
+        result = send_batch(request, given != UNKNOWN ? (int32_t)given : choose_partition(topic, draft.key),
+                            batch_builder_finish(&builder));
+    }
+    batch_builder_deinit(&builder);
+    if (result != NULL) {
+        json_begin_object(request->json);
+        json_member_number(request->json, "partition", result->index);
+        json_member_number(request->json, "offset", result->base_offset);
+        json_member_number(request->json, "timestamp",
+                           result->log_append_time_ms >= 0 ? result->log_append_time_ms : draft.timestamp);
+        json_end_object(request->json);
+    }
+}

@@ -1,0 +1,321 @@
+/* See scan.h. A message's rank is its timestamp, inverted when scanning backwards, and raised to that of the
+ * partition's previous match. The lowest ranks are kept. */
+#include "controller/console/api/scan.h"
+
+#include "common/base/memory.h"
+#include "common/wire/error.h"
+
+#include <inttypes.h>
+
+/* Bytes of records that one scan_feed examines, counting each record as at least RECORD_COST. */
+#define FEED_BUDGET (64 << 20)
+#define RECORD_COST 64
+/* The next window is larger or smaller if the last one had fewer or more bytes of records than these. */
+#define WINDOW_BYTES_LOW (4 << 20)
+#define WINDOW_BYTES_HIGH (32 << 20)
+#define WINDOW_GROWTH 4
+
+void scan_init(struct scan *scan, const struct scan_options *options, struct scan_partition *partitions, size_t count)
+{
+    *scan = (struct scan){.options = *options, .partitions = partitions, .partition_count = count};
+    scan->messages = memory_alloc_zero(options->limit, sizeof(struct scan_message *));
+    scan->window.ring = memory_alloc_zero(options->limit + 1, sizeof(struct scan_message *));
+    consumer_init(&scan->consumer);
+    for (struct scan_partition *partition = partitions; partition < partitions + count; partition++) {
+        partition->rank = INT64_MIN;
+        partition->window = (int64_t)options->limit;
+        if (partition->error == ERROR_NONE) {
+            partition->position = partition->position < partition->start ? partition->start : partition->position;
+            partition->position = partition->position > partition->end ? partition->end : partition->position;
+        }
+    }
+}
+
+static void window_discard(struct scan *scan)
+{
+    for (size_t i = 0; i <= scan->options.limit; i++) {
+        memory_free(scan->window.ring[i]);
+        scan->window.ring[i] = NULL;
+    }
+    scan->window.open = false;
+}
+
+void scan_deinit(struct scan *scan)
+{
+    window_discard(scan);
+    for (size_t i = 0; i < scan->message_count; i++) {
+        memory_free(scan->messages[i]);
+    }
+    memory_free(scan->messages);
+    memory_free(scan->window.ring);
+    buffer_deinit(&scan->header);
+    consumer_deinit(&scan->consumer);
+}
+
+int64_t scan_remaining(const struct scan *scan, const struct scan_partition *partition)
+{
+    if (partition->start < 0 || partition->end < 0 || partition->position > partition->end) {
+        return 0;
+    }
+    return scan->options.backward ? partition->position - partition->start : partition->end - partition->position;
+}
+
+bool scan_is_in_window(const struct scan *scan)
+{
+    return scan->window.open;
+}
+
+static void begin_partition(struct scan *scan, struct scan_partition *partition)
+{
+    const int64_t left = scan_remaining(scan, partition);
+
+    scan->current = partition;
+    scan->next = partition->position;
+    if (scan->options.backward) {
+        scan->next -= partition->window < left ? partition->window : left;
+        scan->window.open = true;
+        scan->window.low = scan->next;
+        scan->window.bytes = 0;
+        scan->window.matches = 0;
+        scan->window.oldest_rank = INT64_MIN;
+    }
+}
+
+struct scan_partition *scan_next(struct scan *scan, int64_t *offset)
+{
+    bool found = scan->window.open;
+
+    for (size_t tried = 0; !found && tried < scan->partition_count; tried++) {
+        struct scan_partition *partition = &scan->partitions[scan->turn++ % scan->partition_count];
+
+        found = partition->error == ERROR_NONE && !partition->closed && scan_remaining(scan, partition) > 0;
+        if (found) {
+            begin_partition(scan, partition);
+        }
+    }
+    *offset = scan->next;
+    return found ? scan->current : NULL;
+}
+
+static bool contains(struct bytes bytes, struct string part)
+{
+    return part.size == 0 || (bytes.size > 0 && memmem(bytes.data, bytes.size, part.data, part.size) != NULL);
+}
+
+static bool matches(struct scan *scan, const struct record *record)
+{
+    struct bytes rest = record->headers;
+    struct record_header header;
+    bool found = scan->options.header.size == 0;
+
+    while (!found && record_header_next(&rest, &header)) {
+        buffer_clear(&scan->header);
+        buffer_append(&scan->header, header.key.data, header.key.size);
+        buffer_append(&scan->header, "=", 1);
+        buffer_append(&scan->header, header.value.size > 0 ? (const void *)header.value.data : "", header.value.size);
+        found = contains(buffer_bytes(&scan->header), scan->options.header);
+    }
+    return found && contains(record->key, scan->options.key) && contains(record->value, scan->options.value);
+}
+
+static struct bytes copy_part(struct bytes bytes, size_t size, uint8_t **to)
+{
+    if (bytes.data == NULL) {
+        return bytes;
+    }
+    memcpy(*to, bytes.data, size);
+    *to += size;
+    return bytes_of(*to - size, size);
+}
+
+static struct scan_message *message_copy(const struct scan *scan, const struct batch_header *batch,
+                                         const struct record *record)
+{
+    const size_t room = scan->options.bytes_max;
+    const size_t key = record->key.size < room ? record->key.size : room;
+    const size_t value = record->value.size < room ? record->value.size : room;
+    struct bytes rest = record->headers;
+    struct record_header header;
+    size_t headers = 0;
+
+    for (int i = 0; i < SCAN_HEADERS_MAX && record_header_next(&rest, &header); i++) {
+        if (record->headers.size - rest.size > room - key) {
+            break;
+        }
+        headers = record->headers.size - rest.size;
+    }
+    struct scan_message *message = memory_alloc(sizeof(*message) + key + value + headers);
+    uint8_t *to = message->data;
+
+    *message = (struct scan_message){.record = *record,
+                                     .key_size = record->key.size,
+                                     .value_size = record->value.size,
+                                     .partition = scan->current,
+                                     .compression = batch->compression,
+                                     .transactional = batch->transactional};
+    message->record.key = copy_part(record->key, key, &to);
+    message->record.value = copy_part(record->value, value, &to);
+    message->record.headers = copy_part(record->headers, headers, &to);
+    return message;
+}
+
+static int64_t rank_of(const struct scan *scan, int64_t timestamp)
+{
+    return scan->options.backward ? ~timestamp : timestamp;
+}
+
+/* Whether a message of the current partition with this rank would be kept. */
+static bool is_wanted(const struct scan *scan, int64_t rank)
+{
+    const int64_t raised = rank > scan->current->rank ? rank : scan->current->rank;
+
+    return scan->message_count < scan->options.limit || raised < scan->messages[scan->message_count - 1]->rank;
+}
+
+/* The next page begins with this record. */
+static void close_at(const struct scan *scan, struct scan_partition *partition, int64_t offset)
+{
+    partition->closed = true;
+    partition->position = scan->options.backward ? offset + 1 : offset;
+}
+
+/* Takes a wanted message. The one that it displaces has a higher rank, so it is of another partition, and its last. */
+static void keep(struct scan *scan, struct scan_message *message)
+{
+    const int64_t rank = rank_of(scan, message->record.timestamp);
+    size_t at = scan->message_count;
+
+    message->rank = rank > scan->current->rank ? rank : scan->current->rank;
+    scan->current->rank = message->rank;
+    if (at == scan->options.limit) {
+        close_at(scan, scan->messages[at - 1]->partition, scan->messages[at - 1]->record.offset);
+        memory_free(scan->messages[--at]);
+    } else {
+        scan->message_count++;
+    }
+    for (; at > 0 && scan->messages[at - 1]->rank > message->rank; at--) {
+        scan->messages[at] = scan->messages[at - 1];
+    }
+    scan->messages[at] = message;
+}
+
+static enum consumer_verdict on_record(void *context, const struct batch_header *batch, const struct record *record)
+{
+    struct scan *scan = context;
+    const int64_t size = (int64_t)(record->key.size + record->value.size + record->headers.size);
+    const int64_t rank = rank_of(scan, record->timestamp);
+
+    if (!scan->options.backward && !is_wanted(scan, rank)) {
+        close_at(scan, scan->current, record->offset);
+        return CONSUMER_ENOUGH;
+    }
+    scan->scanned_records++;
+    scan->scanned_bytes += size;
+    scan->budget -= size + RECORD_COST;
+    scan->window.oldest_rank = rank > scan->window.oldest_rank ? rank : scan->window.oldest_rank;
+    if (scan->options.backward && matches(scan, record)) {
+        struct scan_message **slot = &scan->window.ring[scan->window.matches++ % (scan->options.limit + 1)];
+
+        memory_free(*slot);
+        *slot = message_copy(scan, batch, record);
+    } else if (!scan->options.backward && matches(scan, record)) {
+        keep(scan, message_copy(scan, batch, record));
+    }
+    return scan->budget > 0 ? CONSUMER_MORE : CONSUMER_ENOUGH;
+}
+
+/* If the ring has lost matches it holds one more than can be kept, so the partition closes before the gap. */
+static void window_finish(struct scan *scan)
+{
+    struct scan_partition *partition = scan->current;
+    const size_t capacity = scan->options.limit + 1;
+
+    partition->position = scan->window.low;
+    for (size_t i = 0; i < scan->window.matches && i < capacity && !partition->closed; i++) {
+        struct scan_message **slot = &scan->window.ring[(scan->window.matches - 1 - i) % capacity];
+
+        if (is_wanted(scan, rank_of(scan, (*slot)->record.timestamp))) {
+            keep(scan, *slot);
+            *slot = NULL;
+        } else {
+            close_at(scan, partition, (*slot)->record.offset);
+        }
+    }
+    partition->closed = partition->closed || !is_wanted(scan, scan->window.oldest_rank);
+    if (scan->window.bytes < WINDOW_BYTES_LOW && partition->window < INT64_MAX / WINDOW_GROWTH) {
+        partition->window *= WINDOW_GROWTH;
+    } else if (scan->window.bytes > WINDOW_BYTES_HIGH && partition->window >= WINDOW_GROWTH) {
+        partition->window /= WINDOW_GROWTH;
+    }
+    window_discard(scan);
+}
+
+void scan_fail(struct scan *scan, int16_t error)
+{
+    scan->current->error = error;
+    window_discard(scan);
+}
+
+void scan_feed(struct scan *scan, struct bytes records, struct aborted_transaction *aborted, size_t aborted_count)
+{
+    struct scan_partition *partition = scan->current;
+    const struct consumer_limits limits = {.check_crcs = true,
+                                           .offset_stop = scan->options.backward ? partition->position : partition->end,
+                                           .aborted = aborted,
+                                           .aborted_count = aborted_count,
+                                           .records_max = SCAN_BATCH_MAX};
+    const int64_t from = scan->next;
+    enum status status;
+
+    scan->budget = FEED_BUDGET;
+    status = consumer_read(&scan->consumer, records, &limits, &scan->next, on_record, scan);
+    scan->window.bytes += FEED_BUDGET - scan->budget;
+    scan->next = scan->next < limits.offset_stop ? scan->next : limits.offset_stop;
+    if (!scan->options.backward && !partition->closed) {
+        partition->position = scan->next;
+    }
+    if (status != STATUS_OK) {
+        scan_fail(scan, status == STATUS_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : ERROR_CORRUPT_MESSAGE);
+    } else if (scan->next == from) {
+        scan_fail(scan, ERROR_OFFSET_NOT_AVAILABLE);
+    } else if (scan->options.backward && scan->next == limits.offset_stop) {
+        window_finish(scan);
+    }
+}
+
+void scan_cursor_write(const struct scan_partition *partitions, size_t count, bool backward, struct buffer *out)
+{
+    buffer_append(out, backward ? "b" : "f", 1);
+    for (size_t i = 0; i < count; i++) {
+        buffer_append(out, ".", i > 0 ? 1 : 0);
+        if (partitions[i].position != SCAN_AT_END) {
+            buffer_append_format(out, "%" PRId64, partitions[i].position);
+        }
+    }
+}
+
+bool scan_cursor_read(struct string text, struct scan_partition *partitions, size_t count, bool *backward)
+{
+    size_t index = 0;
+
+    if (text.size == 0 || count == 0 || (text.data[0] != 'f' && text.data[0] != 'b')) {
+        return false;
+    }
+    *backward = text.data[0] == 'b';
+    for (size_t i = 0; i < count; i++) {
+        partitions[i].position = i == 0 ? SCAN_AT_END : 0;
+    }
+    for (size_t at = 1; at < text.size; at++) {
+        const int digit = text.data[at] - '0';
+        const int64_t before = partitions[index].position != SCAN_AT_END ? partitions[index].position : 0;
+
+        if (text.data[at] == '.' && index + 1 < count) {
+            partitions[++index].position = SCAN_AT_END;
+        } else if (digit >= 0 && digit <= 9 && before <= (INT64_MAX - 1 - digit) / 10) {
+            partitions[index].position = before * 10 + digit;
+        } else {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,94 @@
+/* Chooses one page of messages from a topic's partitions, forwards or backwards, without I/O: the caller fetches where
+ * scan_next says and feeds the result.
+ *
+ * Only the best `limit` matches are held, by timestamp. Those of a partition are always the first in scan order, so
+ * one offset for each partition continues the scan without loss or repetition, wherever it was interrupted. Kafka
+ * fetches forwards only, so a backward scan reads windows of offsets that grow while they hold little. */
+#ifndef CONSOLE_SCAN_H
+#define CONSOLE_SCAN_H
+
+#include "common/batch/consumer.h"
+
+/* A batch that is larger when decompressed makes its partition unavailable. */
+#define SCAN_BATCH_MAX (32U << 20)
+#define SCAN_HEADERS_MAX 100
+
+struct scan_options {
+    struct string key; /* each a part that matches must contain; may be empty. Borrowed */
+    struct string value;
+    struct string header; /* of KEY=VALUE */
+    size_t limit;
+    size_t bytes_max; /* of a message's value, and of its key and headers together */
+    bool backward;
+};
+
+struct scan_partition {
+    int32_t index;
+    int16_t error; /* Kafka's code; unless 0, the partition is left alone */
+    int64_t start; /* of the log */
+    int64_t end;
+    /* What is left is from here to `end` or, backwards, from `start` to before here. The caller may set any value. */
+    int64_t position;
+    /* Private. */
+    bool closed; /* its further messages would not be among the best */
+    int64_t rank;
+    int64_t window;
+};
+
+struct scan_message {
+    struct record record; /* with the kept parts of key, value and headers */
+    size_t key_size;      /* of the whole */
+    size_t value_size;
+    struct scan_partition *partition;
+    uint8_t compression;
+    bool transactional;
+    /* Private. */
+    int64_t rank;
+    uint8_t data[];
+};
+
+struct scan {
+    struct scan_options options;
+    struct scan_partition *partitions;
+    size_t partition_count;
+    struct scan_message **messages; /* in the order of the response */
+    size_t message_count;
+    int64_t scanned_records;
+    int64_t scanned_bytes; /* decompressed keys, values and headers */
+    /* Private. */
+    struct consumer consumer;
+    struct buffer header;
+    size_t turn;
+    int64_t budget;
+    struct scan_partition *current;
+    int64_t next; /* the offset to fetch */
+    struct {
+        bool open;
+        int64_t low;
+        int64_t bytes;
+        int64_t oldest_rank;
+        struct scan_message **ring; /* its last limit + 1 matches */
+        size_t matches;
+    } window;
+};
+
+/* Borrows `partitions`, and keeps the positions of those without an error within their logs. */
+void scan_init(struct scan *scan, const struct scan_options *options, struct scan_partition *partitions, size_t count);
+void scan_deinit(struct scan *scan);
+/* The partition to fetch next, from *offset; NULL if the page is complete. Follow it by scan_feed or scan_fail. */
+struct scan_partition *scan_next(struct scan *scan, int64_t *offset);
+/* `aborted` as for consumer_read. Takes bounded time, however well the records are compressed. */
+void scan_feed(struct scan *scan, struct bytes records, struct aborted_transaction *aborted, size_t aborted_count);
+void scan_fail(struct scan *scan, int16_t error);
+/* Whether stopping now would waste a partly read window. */
+bool scan_is_in_window(const struct scan *scan);
+/* Offsets that are left in a partition. */
+int64_t scan_remaining(const struct scan *scan, const struct scan_partition *partition);
+
+/* A cursor is 'f' or 'b' and the partitions' positions, separated by dots; an empty one stands for the end. */
+#define SCAN_AT_END INT64_MAX
+void scan_cursor_write(const struct scan_partition *partitions, size_t count, bool backward, struct buffer *out);
+/* Sets the positions. Partitions that were added since get 0. False if `text` is no cursor of at most `count`. */
+bool scan_cursor_read(struct string text, struct scan_partition *partitions, size_t count, bool *backward);
+
+#endif

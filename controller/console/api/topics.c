@@ -1,0 +1,105 @@
+/* Topics and their partitions. */
+#include "common/wire/error.h"
+#include "controller/console/api/handlers.h"
+#include "wire/create_partitions.h"
+#include "wire/create_topics.h"
+#include "wire/delete_topics.h"
+
+OUTCOME_OF_FIRST(creation_outcome, create_topics_response, topics)
+OUTCOME_OF_FIRST(deletion_outcome, delete_topics_response, responses)
+OUTCOME_OF_FIRST(growth_outcome, create_partitions_response, results)
+
+void list_topics(struct request *request)
+{
+    static const char *const truths[] = {"true", "false", NULL};
+    const bool internal = query_word(request, "internal", truths) == 0;
+
+    respond_list(request, request_catalog(request)->topics, internal ? STRING_NULL : STRING("external"));
+}
+
+void create_topic(struct request *request)
+{
+    size_t count;
+    const struct config_image *settings = body_settings(request, &count);
+    struct create_topics_request_topics topic = {
+        .name = body_text(request, "name", TOPIC_NAME_LENGTH_MAX, REQUIRED),
+        .num_partitions = (int32_t)body_integer(request, "partitions", (struct bounds){1, INT32_MAX, -1}, OPTIONAL),
+        .replication_factor =
+            (int16_t)body_integer(request, "replication_factor", (struct bounds){1, INT16_MAX, -1}, OPTIONAL),
+        .configs = arena_need(request->arena, count + 1, sizeof(*topic.configs))};
+    const struct create_topics_request body = {.topics = &topic,
+                                               .topics_count = 1,
+                                               .timeout_ms = CHANGE_TIMEOUT_MS,
+                                               .validate_only = body_flag(request, "validate_only")};
+
+    for (size_t i = 0; i < count; i++) {
+        if (settings[i].value.data != NULL) {
+            topic.configs[topic.configs_count].name = settings[i].name;
+            topic.configs[topic.configs_count++].value = settings[i].value;
+        }
+    }
+    (void)request_change(request, &(struct kafka_call){API_CREATE_TOPICS, 7, &body, creation_outcome, true},
+                         body.validate_only);
+    respond_done(request);
+}
+
+/* Makes the catalog's image the request's, which may be a moment newer, and finds the path's topic in it. */
+static const struct topic_image *cataloged_topic(struct request *request, struct topic_config *settings)
+{
+    request->loop.image = request_catalog(request)->dataset.image;
+    topic_settings(request->loop.image, request->service->config, request->name, settings);
+    return request_topic(request, request->name, ACL_DESCRIBE);
+}
+
+void get_topic(struct request *request)
+{
+    struct topic_config settings;
+    const struct topic_image *topic = cataloged_topic(request, &settings);
+    char id[UUID_TEXT_SIZE + 1];
+
+    if (topic == NULL) {
+        return;
+    }
+    json_begin_object(request->json);
+    json_name(request->json, "topic");
+    row_write(&topic_rows,
+              table_row(request_catalog(request)->topics, image_topic_lower_bound(request->loop.image, request->name)),
+              &request->viewer, request->json);
+    json_member_text(request->json, "id", uuid_format(topic_image_id(topic), id));
+    json_member_number(request->json, "min_insync_replicas", settings.min_insync_replicas);
+    member_operations(request, "operations", ACL_TOPIC, request->name);
+    json_end_object(request->json);
+}
+
+void delete_topic(struct request *request)
+{
+    struct delete_topics_request_topics topic = {.name = request->name};
+    const struct delete_topics_request body = {.topics = &topic, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS};
+
+    (void)request_change(request, &(struct kafka_call){API_DELETE_TOPICS, 6, &body, deletion_outcome, true}, false);
+    respond_done(request);
+}
+
+void list_partitions(struct request *request)
+{
+    struct topic_config settings;
+    const struct topic_image *topic = cataloged_topic(request, &settings);
+
+    if (topic != NULL) {
+        respond_list(request, catalog_partitions(request_catalog(request), topic, settings.min_insync_replicas),
+                     STRING_NULL);
+    }
+}
+
+void add_partitions(struct request *request)
+{
+    struct create_partitions_request_topics topic = {
+        .name = request->name,
+        .count = (int32_t)body_integer(request, "count", (struct bounds){1, INT32_MAX, 1}, REQUIRED),
+        .assignments_count = -1};
+    const struct create_partitions_request body = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = CHANGE_TIMEOUT_MS};
+
+    (void)request_change(request, &(struct kafka_call){API_CREATE_PARTITIONS, 3, &body, growth_outcome, true}, false);
+    respond_done(request);
+}

@@ -1,0 +1,238 @@
+/* Takes a request from the listener to its handler; see console.h. */
+#include "controller/console/console.h"
+
+#include "common/base/memory.h"
+#include "common/base/version.h"
+#include "common/config/members.h"
+#include "common/config/server_config.h"
+#include "common/runtime/runtime.h"
+#include "controller/console/admission.h"
+#include "controller/console/assets.h"
+#include "controller/console/logins.h"
+#include "controller/console/routes.h"
+
+#include <strings.h>
+
+#define WORKERS 8
+#define BODY_MAX (2 << 20)
+/* Memory for a parsed body. It suffices for the largest strings, but not for hundreds of thousands of values. */
+#define BODY_TREE_MAX (8 << 20)
+
+struct console {
+    struct api_service service;
+    struct http_application application;
+    struct admission admission;
+    struct logins *logins;
+    struct assets *assets;
+    struct link *links[WORKERS];
+    struct arena arena;
+    bool started;
+};
+
+static bool claims(const struct http_request *request)
+{
+    return strncmp(request->path, "/api/", strlen("/api/")) == 0 || assets_claim(request);
+}
+
+static bool is_json(const char *type)
+{
+    static const char json[] = "application/json";
+
+    return type != NULL && strncasecmp(type, json, strlen(json)) == 0 && strchr("; ", type[strlen(json)]) != NULL;
+}
+
+/* A page of another site cannot send this content type without a preflight request, which is never granted. */
+static bool read_body(struct request *request, const struct route *route, struct arena *tree)
+{
+    const struct bytes body = request->http->body;
+    struct json_value *value = NULL;
+    size_t error_at = 0;
+    enum status status;
+
+    if (route->members == NULL) {
+        return true;
+    }
+    if (!is_json(http_request_header(request->http, "Content-Type"))) {
+        return request_fail(request, 415, "INVALID_REQUEST", "The body must have Content-Type: application/json.");
+    }
+    status = json_read(body.size > 0 ? (struct string){(const char *)body.data, body.size} : STRING(""), tree, &value,
+                       &error_at);
+    if (status == STATUS_TOO_LARGE) {
+        return request_fail(request, 413, "TOO_LARGE", "The body has more than %d levels or too many values.",
+                            JSON_DEPTH_MAX);
+    }
+    if (status != STATUS_OK) {
+        return request_invalid(request, "The body is not JSON, at byte %zu.", error_at);
+    }
+    request->body = value;
+    return value_has_only(request, value, route->members);
+}
+
+/* Finds out who the caller is, and what the listener offers it. */
+static struct caller identify(struct console *console, struct request *request, const struct route *route)
+{
+    struct caller caller = {.login_required = admission_requires_login(&console->admission, request->loop.image)};
+
+    if (!caller.login_required) {
+        caller.access = admission_anonymous_access(&console->admission, request->http, &caller.note);
+        request_act_as(request, PRINCIPAL_ANONYMOUS);
+    } else {
+        caller.user = route->action == LOG_IN ? logins_log_in(console->logins, request)
+                                              : logins_identify(console->logins, request);
+    }
+    if (caller.user.data != NULL) {
+        caller.access = ACCESS_WRITE;
+        request_act_as(request, arena_format(request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(caller.user)));
+    }
+    if (caller.access <= ACCESS_METRICS) {
+        request->viewer.sight = SIGHT_METRICS;
+    }
+    return caller;
+}
+
+static void write_session(struct request *request, const struct caller *caller)
+{
+    static const char *const levels[] = {"none", "metrics", "read", "write"};
+    struct json_writer *json = request->json;
+
+    json_begin_object(json);
+    json_member_bool(json, "login_required", caller->login_required);
+    json_member_string(json, "user", caller->user);
+    json_member_text(json, "access", levels[caller->access]);
+    json_member_string(json, "access_note", string_of(caller->note));
+    json_member_bool(json, "authorizer", caller->access > ACCESS_METRICS && request->service->acls.enabled);
+    member_operations(request, "cluster_operations", ACL_CLUSTER, ACL_CLUSTER_NAME);
+    json_member_string(json, "cluster_id",
+                       caller->access > ACCESS_METRICS ? string_of(request->service->cluster_id) : STRING_NULL);
+    json_member_number(json, "controller_id", request->service->id);
+    json_member_text(json, "version", MILLRACE_VERSION);
+    json_end_object(json);
+}
+
+static void run_route(struct console *console, struct request *request, const struct route *route, struct arena *tree)
+{
+    if (route->action == LOG_IN && !read_body(request, route, tree)) {
+        return;
+    }
+    if (route->action == LOG_OUT) {
+        logins_log_out(console->logins, request);
+        respond_done(request);
+        return;
+    }
+    const struct caller caller = identify(console, request, route);
+
+    if (route->action == LOG_IN && !caller.login_required) {
+        (void)request_fail(request, 409, "SECURITY_DISABLED", "The cluster has no authentication.");
+    } else if (request->failed) {
+        return;
+    } else if (route->action != HANDLE) {
+        write_session(request, &caller);
+    } else if (caller.access == ACCESS_NONE) {
+        (void)request_fail(request, 401, "LOGIN_REQUIRED", "Log in, or send a user and password with HTTP Basic.");
+    } else if (caller.access < route->access) {
+        (void)request_fail(request, 403, "ACCESS_DISABLED", "%s", caller.note);
+    } else if ((route->needs == 0 || request_authorize(request, route->needs, ACL_CLUSTER, ACL_CLUSTER_NAME)) &&
+               read_body(request, route, tree) && request_within_quota(request, API_METADATA)) {
+        if (caller.access > ACCESS_METRICS) {
+            watch_wake(console->service.watch);
+        }
+        route->handle(request);
+    }
+}
+
+static void handle(void *context, unsigned worker, const struct http_request *http, struct http_response *answer)
+{
+    struct console *console = context;
+    const struct route *route = NULL;
+    struct request request;
+    struct arena tree;
+
+    admission_add_headers(answer);
+    request_init(&request, &console->service, console->links[worker], http, answer);
+    arena_init(&tree, BODY_TREE_MAX);
+    if (admission_admits(&console->admission, &request) && !assets_serve(console->assets, &request)) {
+        route = route_find(&request);
+    }
+    if (route != NULL && request.loop.image == NULL) {
+        (void)request_fail(&request, 503, "UNAVAILABLE",
+                           "This controller has not loaded the current metadata: it is starting, or no controller has "
+                           "been active since its start.");
+    } else if (route != NULL) {
+        run_route(console, &request, route, &tree);
+    }
+    if (answer->code == 401) {
+        /* Not Basic, for which a browser would open a dialog of its own. */
+        http_response_add_header(answer, "WWW-Authenticate", "Session realm=\"millrace\"");
+    }
+    request_deinit(&request);
+    arena_deinit(&tree);
+}
+
+struct console *console_create(const struct console_options *options)
+{
+    const struct config *config = options->server.config;
+
+    if (!config_boolean(config, "console.enable") || config_int32(config, "http.port") == 0) {
+        return NULL;
+    }
+    struct console *console = memory_alloc_zero(1, sizeof(*console));
+    struct api_service *service = &console->service;
+
+    arena_init(&console->arena, SIZE_MAX / 2);
+    console->application = (struct http_application){claims, handle, console, WORKERS, BODY_MAX};
+    console->assets = assets_create();
+    console->logins = logins_create(&options->server);
+    admission_init(&console->admission, config, &console->arena);
+    *service = (struct api_service){
+        .config = config,
+        .links = {.keystore = options->server.keystore,
+                  .credentials = options->server.credentials,
+                  .voters = options->voters,
+                  .voter_count = options->voter_count,
+                  .protocol = server_config_controller_protocol(config),
+                  .node_listener = string_of(config_string(config, "console.node.listener.name")),
+                  .workers = runtime_workers_create(NULL)},
+        .audit = options->server.audit,
+        .acls = members_acl_settings(config),
+        .members = logins_members(console->logins, &console->arena),
+        .cluster_id = options->cluster_id,
+        .id = config_int32(config, "node.id")};
+    pthread_mutex_init(&service->throttle_lock, NULL);
+    service->watch =
+        watch_create(&(struct watch_options){config, &service->links, options->env, options->look, options->context});
+    for (int i = 0; i < WORKERS; i++) {
+        console->links[i] = link_create(&service->links);
+    }
+    console->started = watch_start(service->watch);
+    return console;
+}
+
+const struct http_application *console_application(const struct console *console)
+{
+    return console != NULL && console->started ? &console->application : NULL;
+}
+
+void console_stop(struct console *console)
+{
+    if (console != NULL) {
+        atomic_store(&console->service.links.stopping, true);
+        watch_stop(console->service.watch);
+    }
+}
+
+void console_destroy(struct console *console)
+{
+    if (console == NULL) {
+        return;
+    }
+    for (int i = 0; i < WORKERS; i++) {
+        link_destroy(console->links[i]);
+    }
+    watch_destroy(console->service.watch);
+    runtime_workers_destroy(console->service.links.workers);
+    pthread_mutex_destroy(&console->service.throttle_lock);
+    logins_destroy(console->logins);
+    assets_destroy(console->assets);
+    arena_deinit(&console->arena);
+    memory_free(console);
+}

@@ -1,0 +1,215 @@
+/* See logins.h. */
+#include "controller/console/logins.h"
+
+#include "common/base/hash.h"
+#include "common/base/memory.h"
+#include "common/config/monitoring_config.h"
+#include "common/config/server_config.h"
+#include "common/http/basic_auth.h"
+#include "common/runtime/runtime.h"
+#include "common/security/credentials.h"
+#include "controller/console/sample/clock.h"
+
+#include <stdio.h>
+
+#define TOKEN_BYTES 24
+#define TOKEN_LENGTH ((size_t)2 * TOKEN_BYTES)
+#define SESSION_SECONDS (SESSION_HOURS * 3600)
+
+struct session {
+    char token[TOKEN_LENGTH + 1];
+    char *user; /* NULL: the slot is free */
+    uint64_t credentials;
+    int64_t until_ms;
+};
+
+struct logins {
+    pthread_mutex_t password_lock; /* held while a password is hashed, which must not delay sessions */
+    struct basic_auth *auth;
+    char cookie[32]; /* its name. Cookies do not tell ports apart, and a machine may have several controllers */
+    bool encrypted;
+    pthread_mutex_t lock;
+    struct session sessions[SESSIONS_MAX];
+};
+
+struct logins *logins_create(const struct monitor_server *server)
+{
+    struct logins *logins = memory_alloc_zero(1, sizeof(*logins));
+    const struct sasl_rules *const *rules = credentials_rules(server->credentials);
+    struct arena arena;
+    size_t count;
+
+    logins->auth = monitor_auth_create(server);
+    arena_init(&arena, SIZE_MAX / 2);
+    (void)server_config_listeners(server->config, &arena, &count);
+    arena_deinit(&arena);
+    for (size_t i = 0; i < count && logins->auth->plain == NULL; i++) {
+        logins->auth->plain = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
+    }
+    logins->encrypted = monitoring_config_http_tls(server->config);
+    (void)snprintf(logins->cookie, sizeof(logins->cookie), "millrace_%d", config_int32(server->config, "http.port"));
+    pthread_mutex_init(&logins->password_lock, NULL);
+    pthread_mutex_init(&logins->lock, NULL);
+    return logins;
+}
+
+static void session_end(struct session *session)
+{
+    memory_free(session->user);
+    *session = (struct session){0};
+}
+
+void logins_destroy(struct logins *logins)
+{
+    for (size_t i = 0; i < SESSIONS_MAX; i++) {
+        session_end(&logins->sessions[i]);
+    }
+    pthread_mutex_destroy(&logins->password_lock);
+    pthread_mutex_destroy(&logins->lock);
+    memory_free(logins->auth);
+    memory_free(logins);
+}
+
+struct string logins_members(const struct logins *logins, struct arena *arena)
+{
+    const struct basic_auth *auth = logins->auth;
+
+    if (auth->member.name.size == 0) {
+        return auth->members;
+    }
+    return arena_format(arena, PRINCIPAL_PREFIX "%.*s%s%.*s", STRING_ARGS(auth->member.name),
+                        auth->members.size > 0 ? ";" : "", STRING_ARGS(auth->members));
+}
+
+static struct string check_password(struct logins *logins, struct request *request, struct string user,
+                                    struct string password)
+{
+    enum basic_auth_result result = BASIC_AUTH_FAILED;
+
+    if (user.size <= TEXT_MAX && password.size <= TEXT_MAX && memchr(user.data, 0, user.size) == NULL &&
+        memchr(password.data, 0, password.size) == NULL) {
+        user = arena_copy_string(request->arena, user);
+        password = arena_copy_string(request->arena, password);
+        pthread_mutex_lock(&logins->password_lock);
+        result = basic_auth_authenticate(logins->auth,
+                                         &(struct basic_auth_request){user.data, password.data, request->http->address,
+                                                                      request->loop.image,
+                                                                      (uint64_t)clock_now_ms() * NS_PER_MS});
+        pthread_mutex_unlock(&logins->password_lock);
+        scram_cleanse((char *)(uintptr_t)password.data, password.size);
+    }
+    if (result == BASIC_AUTH_TOO_SOON) {
+        (void)request_fail(request, 429, "TOO_MANY_REQUESTS", "A login has just failed; try again in a second.");
+    } else if (result != BASIC_AUTH_ALLOWED) {
+        (void)request_fail(request, 401, "LOGIN_FAILED", "The user name or the password is wrong.");
+    }
+    return result == BASIC_AUTH_ALLOWED ? user : STRING_NULL;
+}
+
+/* Changes when the user gets another password or is deleted. */
+static uint64_t credentials_mark(const struct image *image, const char *user)
+{
+    uint64_t mark = 0;
+
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+        const struct credential_image *credential = image_credential(image, string_of(user), mechanism);
+
+        mark += credential != NULL ? hash_keyed(credential->stored_key.data, credential->stored_key.size) : 0;
+    }
+    return mark;
+}
+
+/* With the lock held. */
+static struct session *session_of(struct logins *logins, const struct request *request)
+{
+    const char *token = http_request_cookie(request->http, logins->cookie);
+
+    for (size_t i = 0; token != NULL && strlen(token) == TOKEN_LENGTH && i < SESSIONS_MAX; i++) {
+        if (logins->sessions[i].user != NULL && scram_equal(logins->sessions[i].token, token, TOKEN_LENGTH)) {
+            return &logins->sessions[i];
+        }
+    }
+    return NULL;
+}
+
+struct string logins_identify(struct logins *logins, struct request *request)
+{
+    struct string user = STRING_NULL;
+    const struct session *session;
+
+    pthread_mutex_lock(&logins->lock);
+    session = session_of(logins, request);
+    if (session != NULL && clock_now_ms() < session->until_ms &&
+        session->credentials == credentials_mark(request->loop.image, session->user)) {
+        user = arena_copy_string(request->arena, string_of(session->user));
+    }
+    pthread_mutex_unlock(&logins->lock);
+    if (user.data == NULL && request->http->user != NULL) {
+        return check_password(logins, request, string_of(request->http->user), string_of(request->http->password));
+    }
+    return user;
+}
+
+static void set_cookie(const struct logins *logins, struct request *request, const char *token, int seconds)
+{
+    http_response_add_header(request->answer, "Set-Cookie",
+                             arena_format(request->arena, "%s=%s; Path=/api/; Max-Age=%d; HttpOnly; SameSite=Strict%s",
+                                          logins->cookie, token, seconds, logins->encrypted ? "; Secure" : "")
+                                 .data);
+}
+
+/* With the lock held. A free slot has the earliest end of all. */
+static struct session *session_to_replace(struct logins *logins, struct string user)
+{
+    struct session *oldest = logins->sessions;
+    struct session *own = NULL;
+    int own_count = 0;
+
+    for (struct session *session = logins->sessions; session < logins->sessions + SESSIONS_MAX; session++) {
+        oldest = session->until_ms < oldest->until_ms ? session : oldest;
+        if (string_is(user, session->user)) {
+            own = own == NULL || session->until_ms < own->until_ms ? session : own;
+            own_count++;
+        }
+    }
+    return own != NULL && own_count >= SESSIONS_PER_USER ? own : oldest;
+}
+
+struct string logins_log_in(struct logins *logins, struct request *request)
+{
+    const struct string name = body_text(request, "user", TEXT_MAX, REQUIRED);
+    const struct string password = body_text(request, "password", TEXT_MAX, REQUIRED);
+    const struct string user = request->failed ? STRING_NULL : check_password(logins, request, name, password);
+    uint8_t secret[TOKEN_BYTES];
+    struct session *session;
+
+    if (user.data == NULL) {
+        return user;
+    }
+    runtime_fill_random(secret, sizeof(secret));
+    pthread_mutex_lock(&logins->lock);
+    session = session_to_replace(logins, user);
+    session_end(session);
+    for (size_t i = 0; i < TOKEN_BYTES; i++) {
+        (void)snprintf(session->token + 2 * i, 3, "%02x", secret[i]);
+    }
+    session->user = memory_copy_text(user.data, user.size);
+    session->credentials = credentials_mark(request->loop.image, session->user);
+    session->until_ms = clock_now_ms() + (int64_t)SESSION_SECONDS * 1000;
+    set_cookie(logins, request, session->token, SESSION_SECONDS);
+    pthread_mutex_unlock(&logins->lock);
+    return user;
+}
+
+void logins_log_out(struct logins *logins, struct request *request)
+{
+    struct session *session;
+
+    pthread_mutex_lock(&logins->lock);
+    session = session_of(logins, request);
+    if (session != NULL) {
+        session_end(session);
+    }
+    pthread_mutex_unlock(&logins->lock);
+    set_cookie(logins, request, "", 0);
+}

@@ -1,0 +1,30 @@
+/* Who a caller is: by the password of HTTP Basic, or by the cookie of a session. Users are the cluster's SCRAM users,
+ * the PLAIN users of this controller's configuration, and the members' user. No password is kept. A session ends after
+ * SESSION_HOURS, with its user's password, or with the process. Thread-safe.
+ *
+ * The functions that return a user return null if there is none, and fail the request if credentials are wrong. */
+#ifndef CONSOLE_LOGINS_H
+#define CONSOLE_LOGINS_H
+
+#include "common/http/monitor.h"
+#include "controller/console/api/request.h"
+
+#define SESSION_HOURS 12
+/* Beyond these, a login ends the user's oldest session, or the oldest of all. */
+#define SESSIONS_PER_USER 16
+#define SESSIONS_MAX 1024
+
+struct logins;
+
+/* Borrows the server's parts. */
+struct logins *logins_create(const struct monitor_server *server);
+void logins_destroy(struct logins *logins);
+/* The principals that are cluster members, in the format of super.users. */
+struct string logins_members(const struct logins *logins, struct arena *arena);
+
+struct string logins_identify(struct logins *logins, struct request *request);
+/* Checks the body's user and password, and sets the cookie of a new session. */
+struct string logins_log_in(struct logins *logins, struct request *request);
+void logins_log_out(struct logins *logins, struct request *request);
+
+#endif

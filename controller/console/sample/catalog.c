@@ -1,0 +1,278 @@
+/* See catalog.h. */
+#include "controller/console/sample/catalog.h"
+
+static struct ranked health_word(enum partition_health health)
+{
+    static const char *const names[HEALTH_STATES] = {"healthy", "under_replicated", "under_min_isr", "offline"};
+
+    return (struct ranked){string_of(names[health]), health};
+}
+
+void topic_settings(const struct image *image, const struct config *config, struct string topic,
+                    struct topic_config *settings)
+{
+    topic_config_effective(
+        &(struct topic_config_sources){.image = image, .config = config, .broker_id = -1, .topic = topic}, settings);
+}
+
+/* Replicas that a reassignment is still adding are not expected to be in sync. */
+static int32_t settled_replicas(const struct partition_image *partition)
+{
+    return partition->replica_count - partition->adding_count;
+}
+
+static int32_t effective_min_isr(const struct partition_image *partition, int32_t min_isr)
+{
+    return min_isr < settled_replicas(partition) ? min_isr : settled_replicas(partition);
+}
+
+static enum partition_health health_of(const struct partition_image *partition, int32_t min_isr)
+{
+    if (partition->leader < 0) {
+        return OFFLINE;
+    }
+    if (partition->isr_count < effective_min_isr(partition, min_isr)) {
+        return UNDER_MIN_ISR;
+    }
+    return partition->isr_count < settled_replicas(partition) ? UNDER_REPLICATED : HEALTHY;
+}
+
+static int64_t messages_of(const struct partition_sample *sample)
+{
+    return sample->start >= 0 && sample->end >= sample->start ? sample->end - sample->start : UNKNOWN;
+}
+
+static double bytes_per_second(const struct partition_sample *sample)
+{
+    if (sample->messages_per_second < 0 || sample->size < 0) {
+        return UNKNOWN;
+    }
+    return messages_of(sample) > 0 ? sample->messages_per_second * (double)sample->size / (double)messages_of(sample)
+                                   : 0;
+}
+
+static struct partition_row partition_describe(const struct topic_image *topic, int32_t index, int32_t min_isr,
+                                               const struct topic_sample *sample)
+{
+    const struct partition_sample *measured = survey_partition(sample, index);
+    struct partition_image partition;
+
+    (void)topic_image_partition(topic, index, &partition);
+    return (struct partition_row){.topic = topic_image_name(topic),
+                                  .partition = index,
+                                  .health = health_word(health_of(&partition, min_isr)),
+                                  .leader = partition.leader,
+                                  .preferred = partition.leader == partition.replicas[0],
+                                  .leader_epoch = partition.leader_epoch,
+                                  .replicas = {partition.replicas, (size_t)partition.replica_count},
+                                  .isr = {partition.isr, (size_t)partition.isr_count},
+                                  .start_offset = measured->start,
+                                  .end_offset = measured->end,
+                                  .size = measured->size,
+                                  .messages_per_second = measured->messages_per_second,
+                                  .bytes_per_second = bytes_per_second(measured)};
+}
+
+static void add_reassignment(const struct catalog *catalog, struct string topic, int32_t index,
+                             const struct partition_image *partition, const struct partition_sample *sample)
+{
+    const int64_t total = sample->size >= 0 ? sample->size * partition->adding_count : UNKNOWN;
+    const int64_t copied = total >= 0 && sample->copied > total ? total : sample->copied;
+    /* Producers add to what is left meanwhile. */
+    const double inflow = bytes_per_second(sample) > 0 ? bytes_per_second(sample) : 0;
+    const double gain = sample->copied_per_second - inflow * partition->adding_count;
+
+    table_add(catalog->reassignments,
+              &(struct reassignment_row){
+                  .topic = topic,
+                  .partition = index,
+                  .replicas = {partition->replicas, (size_t)partition->replica_count},
+                  .adding = {partition->adding, (size_t)partition->adding_count},
+                  .removing = {partition->removing, (size_t)partition->removing_count},
+                  .copied_bytes = copied,
+                  .total_bytes = total,
+                  .bytes_per_second = sample->copied_per_second,
+                  .seconds_left = gain > 0 && total >= 0 ? (double)(total - copied) / gain : UNKNOWN});
+}
+
+static void count_restart_blockers(const struct catalog *catalog, const struct partition_image *partition)
+{
+    const struct image *image = catalog->dataset.image;
+
+    for (size_t n = 0; n < image_broker_count(image); n++) {
+        for (int16_t i = 0; i < partition->isr_count; i++) {
+            catalog->restart_blockers[n] += partition->isr[i] == image_broker_at(image, n)->id ? 1 : 0;
+        }
+    }
+}
+
+static bool has_id(const int32_t *ids, int16_t count, int32_t id)
+{
+    while (count > 0 && ids[count - 1] != id) {
+        count--;
+    }
+    return count > 0;
+}
+
+static void count_catching_up(struct catalog *catalog, const struct partition_image *partition)
+{
+    for (int16_t i = 0; i < partition->replica_count; i++) {
+        const struct broker_image *node = image_broker(catalog->dataset.image, partition->replicas[i]);
+
+        if (node != NULL && !node->fenced && !node->in_controlled_shutdown &&
+            !has_id(partition->isr, partition->isr_count, node->id) &&
+            !has_id(partition->adding, partition->adding_count, node->id)) {
+            catalog->catching_up++;
+        }
+    }
+}
+
+/* A node's file may set other defaults than this controller's, so those come from the survey. */
+static struct string cleanup_policy_of(const struct catalog *catalog, struct string topic)
+{
+    const struct string own = image_config(catalog->dataset.image, CONFIG_TOPIC, topic, STRING("cleanup.policy"));
+
+    return own.data != NULL ? own : catalog->survey->cleanup_policy;
+}
+
+static int64_t retention_of(const struct catalog *catalog, struct string topic, const struct topic_config *settings)
+{
+    return image_config(catalog->dataset.image, CONFIG_TOPIC, topic, STRING("retention.ms")).data != NULL
+               ? settings->retention_ms
+               : catalog->survey->retention_ms;
+}
+
+static void add_count(int64_t *sum, int64_t value)
+{
+    *sum = value >= 0 ? (*sum > 0 ? *sum : 0) + value : *sum;
+}
+
+static void add_real(double *sum, double value)
+{
+    *sum = value >= 0 ? (*sum > 0 ? *sum : 0) + value : *sum;
+}
+
+static void add_totals(struct partition_totals *sum, const struct partition_totals *more)
+{
+    sum->topics += more->topics;
+    sum->partitions += more->partitions;
+    for (int i = 0; i < HEALTH_STATES; i++) {
+        sum->by_health[i] += more->by_health[i];
+    }
+}
+
+static void add_topic(struct catalog *catalog, const struct topic_image *topic, const struct topic_config *settings)
+{
+    const struct topic_sample *sample = survey_topic(catalog->survey, topic);
+    const struct string name = topic_image_name(topic);
+    struct partition_totals *totals = &catalog->of_topic[catalog->topics->count];
+    struct topic_row row = {.name = name,
+                            .internal = string_is(name, "__consumer_offsets") || string_is(name, "__transaction_state"),
+                            .partitions = topic_image_partition_count(topic),
+                            .messages = UNKNOWN,
+                            .size = UNKNOWN,
+                            .messages_per_second = UNKNOWN,
+                            .bytes_per_second = UNKNOWN,
+                            .max_lag = sample != NULL ? sample->max_lag : UNKNOWN,
+                            .cleanup_policy = cleanup_policy_of(catalog, name),
+                            .retention_ms = retention_of(catalog, name, settings)};
+    enum partition_health worst = HEALTHY;
+    struct partition_image partition;
+
+    *totals = (struct partition_totals){.topics = 1, .partitions = row.partitions};
+    for (int32_t p = 0; topic_image_partition(topic, p, &partition); p++) {
+        const struct partition_sample *measured = survey_partition(sample, p);
+        const enum partition_health health = health_of(&partition, settings->min_insync_replicas);
+
+        totals->by_health[health]++;
+        worst = health > worst ? health : worst;
+        row.replication_factor = p == 0 ? settled_replicas(&partition) : row.replication_factor;
+        add_count(&row.messages, messages_of(measured));
+        add_count(&row.size, measured->size);
+        add_real(&row.messages_per_second, measured->messages_per_second);
+        add_real(&row.bytes_per_second, bytes_per_second(measured));
+        if (measured->messages_per_second > 0 && !row.internal) {
+            const struct partition_row busy = partition_describe(topic, p, settings->min_insync_replicas, sample);
+
+            table_add(catalog->busy_partitions, &busy);
+        }
+        if (partition.adding_count + partition.removing_count > 0) {
+            add_reassignment(catalog, name, p, &partition, measured);
+        }
+        if (health == UNDER_REPLICATED || health == UNDER_MIN_ISR) {
+            count_catching_up(catalog, &partition);
+        }
+        if (partition.leader >= 0 &&
+            partition.isr_count <= effective_min_isr(&partition, settings->min_insync_replicas)) {
+            count_restart_blockers(catalog, &partition);
+        }
+    }
+    row.health = health_word(worst);
+    row.unhealthy_partitions = row.partitions - totals->by_health[HEALTHY];
+    add_totals(&catalog->totals, totals);
+    table_add(catalog->topics, &row);
+}
+
+struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct config *config)
+{
+    struct catalog *catalog = dataset_create(sizeof(*catalog), image);
+    struct arena *arena = &catalog->dataset.arena;
+    struct topic_config defaults;
+
+    catalog->survey = dataset_ref(&survey->dataset);
+    catalog->dataset.base = &survey->dataset;
+    catalog->topics = table_create(&catalog->dataset, &topic_rows);
+    catalog->topics->incomplete = survey->disks->incomplete;
+    catalog->busy_partitions = table_create(&catalog->dataset, &partition_rows);
+    catalog->reassignments = table_create(&catalog->dataset, &reassignment_rows);
+    catalog->of_topic = arena_need(arena, image_topic_count(image) + 1, sizeof(*catalog->of_topic));
+    catalog->partitions = arena_need(arena, image_topic_count(image) + 1, sizeof(struct table *));
+    catalog->restart_blockers = arena_need(arena, image_broker_count(image) + 1, sizeof(int64_t));
+    topic_settings(image, config, STRING(""), &defaults);
+    for (size_t i = 0; i < image_topic_count(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+        struct topic_config settings = defaults;
+
+        if (image_config_count(image, CONFIG_TOPIC, topic_image_name(topic)) > 0) {
+            topic_settings(image, config, topic_image_name(topic), &settings);
+        }
+        add_topic(catalog, topic, &settings);
+    }
+    return catalog;
+}
+
+struct table *catalog_partitions(struct catalog *catalog, const struct topic_image *topic, int32_t min_isr)
+{
+    const size_t index = image_topic_lower_bound(catalog->dataset.image, topic_image_name(topic));
+    const struct topic_sample *sample = survey_topic(catalog->survey, topic);
+    struct table *table;
+
+    pthread_mutex_lock(&catalog->dataset.lock);
+    if (catalog->partitions[index] == NULL) {
+        catalog->partitions[index] = table_create(&catalog->dataset, &partition_rows);
+        catalog->partitions[index]->incomplete = catalog->topics->incomplete;
+        for (int32_t p = 0; p < topic_image_partition_count(topic); p++) {
+            const struct partition_row row = partition_describe(topic, p, min_isr, sample);
+
+            table_add(catalog->partitions[index], &row);
+        }
+    }
+    table = catalog->partitions[index];
+    pthread_mutex_unlock(&catalog->dataset.lock);
+    return table;
+}
+
+struct partition_totals catalog_totals(const struct catalog *catalog, const struct viewer *viewer)
+{
+    struct partition_totals totals = {0};
+
+    if (viewer->acls == NULL) {
+        return catalog->totals;
+    }
+    for (size_t i = 0; i < catalog->topics->count; i++) {
+        if (topic_rows.visible(table_row(catalog->topics, i), viewer->acls)) {
+            add_totals(&totals, &catalog->of_topic[i]);
+        }
+    }
+    return totals;
+}

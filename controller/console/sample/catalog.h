@@ -1,0 +1,39 @@
+/* The lists and totals that follow from one metadata image and one survey. A catalog is built when either has changed
+ * and a request needs it, and serves all users until then. */
+#ifndef CONSOLE_CATALOG_H
+#define CONSOLE_CATALOG_H
+
+#include "common/config/topic_config.h"
+#include "controller/console/sample/survey.h"
+
+enum partition_health { HEALTHY, UNDER_REPLICATED, UNDER_MIN_ISR, OFFLINE, HEALTH_STATES };
+
+struct partition_totals {
+    int64_t topics;
+    int64_t partitions;
+    int64_t by_health[HEALTH_STATES];
+};
+
+struct catalog {
+    struct dataset dataset;
+    struct survey *survey;
+    struct table *topics;              /* in the order of the image */
+    struct partition_totals *of_topic; /* likewise */
+    struct partition_totals totals;
+    struct table *busy_partitions; /* those that receive messages */
+    struct table *reassignments;
+    int64_t *restart_blockers; /* for each node of the image */
+    int64_t catching_up;       /* replicas on nodes that are up, which are neither in sync nor being added */
+    struct table **partitions; /* private: for each topic, or NULL */
+};
+
+/* Takes a reference to both. */
+struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct config *config);
+/* Of the topics that the viewer may describe. */
+struct partition_totals catalog_totals(const struct catalog *catalog, const struct viewer *viewer);
+/* The partitions of a topic of the catalog's image. Built on first use; on any thread. */
+struct table *catalog_partitions(struct catalog *catalog, const struct topic_image *topic, int32_t min_isr);
+void topic_settings(const struct image *image, const struct config *config, struct string topic,
+                    struct topic_config *settings);
+
+#endif

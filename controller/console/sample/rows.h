@@ -1,0 +1,219 @@
+/* The rows of the API's lists. Each member is the property of that name in openapi.json, which says what it means. */
+#ifndef CONSOLE_ROWS_H
+#define CONSOLE_ROWS_H
+
+#include "controller/console/sample/table.h"
+
+struct reason_row {
+    struct string text;
+    int64_t since;
+    struct string link;
+    struct string target;
+};
+extern const struct row_type reason_rows;
+
+struct event_row {
+    int64_t id;
+    int64_t time;
+    struct string severity;
+    struct string text;
+    struct string link;
+    struct string target;
+    struct string topic; /* that the text names, or empty; not shown */
+};
+extern const struct row_type event_rows;
+
+struct work_row {
+    struct string kind;
+    struct string text;
+    int64_t done;
+    int64_t total;
+    double bytes_per_second;
+    double seconds_left;
+    struct string link;
+    struct string target;
+};
+extern const struct row_type work_rows;
+
+struct node_row {
+    int64_t id;
+    struct string state;
+    struct string address;
+    struct string rack;
+    int64_t down_since;
+    int64_t replicas;
+    int64_t leaders;
+    int64_t size;
+    double disk_percent;
+    double bytes_in_per_second;
+    double bytes_out_per_second;
+    double produce_p99_ms;
+    int64_t connections;
+    int64_t restart_blockers;
+    bool drained;
+};
+extern const struct row_type node_rows;
+
+struct disk_row {
+    int64_t node;
+    struct string path;
+    int64_t replicas;
+    int64_t size;
+    int64_t total_bytes;
+    int64_t usable_bytes;
+    double used_percent;
+    bool online;
+};
+extern const struct row_type disk_rows;
+
+struct topic_row {
+    struct string name;
+    int64_t partitions;
+    int64_t replication_factor;
+    struct ranked health;
+    int64_t unhealthy_partitions;
+    int64_t messages;
+    int64_t size;
+    double messages_per_second;
+    double bytes_per_second;
+    int64_t max_lag;
+    struct string cleanup_policy;
+    int64_t retention_ms;
+    bool internal;
+};
+extern const struct row_type topic_rows;
+
+struct partition_row {
+    struct string topic;
+    int64_t partition;
+    struct ranked health;
+    int64_t leader;
+    int64_t leader_epoch;
+    struct ids replicas;
+    struct ids isr;
+    int64_t start_offset;
+    int64_t end_offset;
+    int64_t size;
+    double messages_per_second;
+    double bytes_per_second;
+    bool preferred;
+};
+extern const struct row_type partition_rows;
+
+struct setting_row {
+    struct string name;
+    struct string value;
+    struct ranked source;
+    struct string standard; /* "default" */
+    struct string documentation;
+    bool read_only;
+    bool sensitive;
+};
+extern const struct row_type setting_rows;
+
+struct group_row {
+    struct string id;
+    struct string state;
+    struct string type;
+    int64_t coordinator;
+    struct texts topics;
+    int64_t partitions;
+    int64_t lag;
+    double lag_seconds;
+};
+extern const struct row_type group_rows;
+
+struct offset_row {
+    struct string topic;
+    int64_t partition;
+    int64_t committed;
+    int64_t start_offset;
+    int64_t end_offset;
+    int64_t lag;
+    double lag_seconds;
+};
+extern const struct row_type offset_rows;
+
+struct transaction_row {
+    struct string id;
+    struct string state;
+    int64_t coordinator;
+    int64_t producer_id;
+    int64_t producer_epoch;
+    int64_t timeout_ms;
+    int64_t started;
+    struct texts topics;
+    int64_t partitions;
+};
+extern const struct row_type transaction_rows;
+
+struct reassignment_row {
+    struct string topic;
+    int64_t partition;
+    struct ids replicas;
+    struct ids adding;
+    struct ids removing;
+    int64_t copied_bytes;
+    int64_t total_bytes;
+    double bytes_per_second;
+    double seconds_left;
+};
+extern const struct row_type reassignment_rows;
+
+struct voter_row {
+    int64_t id;
+    struct string role;
+    struct string address;
+    int64_t end_offset;
+    int64_t lag;
+    int64_t lag_ms;
+    int64_t last_contact;
+    bool online;
+};
+extern const struct row_type voter_rows;
+
+struct user_row {
+    struct string name;
+    struct texts mechanisms;
+};
+extern const struct row_type user_rows;
+
+struct acl_row {
+    struct string principal;
+    struct string host;
+    struct string permission;
+    struct string operation;
+    struct string resource_type;
+    struct string pattern_type;
+    struct string resource_name;
+};
+extern const struct row_type acl_rows;
+
+struct quota_row {
+    struct string user;
+    struct string client_id;
+    struct string ip;
+    double producer_byte_rate;
+    double consumer_byte_rate;
+    double request_percentage;
+    double controller_mutation_rate;
+    double connection_creation_rate;
+};
+extern const struct row_type quota_rows;
+
+struct client_row {
+    int64_t node;
+    struct string principal;
+    struct string address;
+    struct string client_id;
+    struct string software;
+    int64_t age_ms;
+    double requests_per_second;
+    double bytes_in_per_second;
+    double bytes_out_per_second;
+    double bytes_per_second;
+    int64_t throttled_ms;
+};
+extern const struct row_type client_rows;
+
+#endif

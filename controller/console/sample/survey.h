@@ -1,0 +1,58 @@
+/* What the console asks the nodes every few seconds, for all users at once: offsets and sizes of all partitions, disks,
+ * connections, groups and transactions. Lists are served from the last survey, so their cost does not grow with the
+ * cluster, and a slow node delays none of them. */
+#ifndef CONSOLE_SURVEY_H
+#define CONSOLE_SURVEY_H
+
+#include "controller/console/sample/link.h"
+#include "controller/console/sample/rows.h"
+
+#define SURVEY_TIMEOUT_MS 3000
+
+/* Each may be UNKNOWN. */
+struct partition_sample {
+    int64_t start;
+    int64_t end;
+    int64_t size;   /* bytes of the leader's log */
+    int64_t copied; /* bytes of the replicas that a reassignment is adding */
+    double messages_per_second;
+    double copied_per_second;
+};
+
+struct topic_sample {
+    struct partition_sample *partitions;
+    int32_t partition_count;
+    int64_t max_lag;
+};
+
+struct survey {
+    struct dataset dataset;
+    int64_t taken_ms;            /* monotonic; 0: this is the empty survey */
+    size_t cost;                 /* partitions, committed offsets and transactional ids */
+    struct topic_sample *topics; /* by index in the dataset's image */
+    struct table *disks;
+    struct table *clients;
+    struct table *groups;
+    struct table *transactions;
+    int64_t rebalancing;          /* groups */
+    struct string cleanup_policy; /* a node's defaults for topics; null and UNKNOWN_SIGNED if not known */
+    int64_t retention_ms;
+};
+
+struct survey *survey_create_empty(void);
+struct survey *survey_take(struct link *link, const struct image *image, const struct survey *previous);
+/* `topic` may be of any image. NULL if the survey does not know it. */
+struct topic_sample *survey_topic(const struct survey *survey, const struct topic_image *topic);
+/* Never NULL; `topic` may be. */
+const struct partition_sample *survey_partition(const struct topic_sample *topic, int32_t partition);
+
+/* Internal to the survey. */
+
+/* Sends the request to every node and waits. Returns a call for each node of the image, then NULL. Marks `table` as
+ * incomplete if a node that is not fenced has not responded. */
+struct call **survey_ask_nodes(struct link *link, struct table *table, int16_t key, int16_t version,
+                               const void *request);
+void survey_groups(struct survey *survey, struct link *link);
+void survey_transactions(struct survey *survey, struct link *link);
+
+#endif

@@ -1,0 +1,184 @@
+/* The survey's groups and transactions; see survey.h. */
+#include "common/wire/error.h"
+#include "controller/console/sample/offsets.h"
+#include "controller/console/sample/survey.h"
+#include "wire/describe_transactions.h"
+#include "wire/list_groups.h"
+#include "wire/list_transactions.h"
+
+#include <stdlib.h>
+
+#define LIST_GROUPS_VERSION 5
+#define NAMES_PER_REQUEST 200
+/* Committed offsets beyond it are left out, which bounds a survey's memory. */
+#define POSITIONS_MAX 500000
+
+/* Appends the committed offsets of the groups from row `first` on, which one node coordinates. */
+static void fetch_positions(const struct survey *survey, struct link *link, size_t first, struct buffer *positions)
+{
+    struct offset_fetch_request_groups groups[NAMES_PER_REQUEST];
+    struct table *table = survey->groups;
+
+    for (size_t at = first; at < table->count; at += NAMES_PER_REQUEST) {
+        struct offset_fetch_request request = {.groups = groups};
+        const struct group_row *rows = table_row(table, at);
+
+        if (positions->size / sizeof(struct position) >= POSITIONS_MAX) {
+            table->incomplete = true;
+            return;
+        }
+        for (size_t i = 0; i < NAMES_PER_REQUEST && at + i < table->count; i++) {
+            groups[request.groups_count++] =
+                (struct offset_fetch_request_groups){.group_id = rows[i].id, .member_epoch = -1, .topics_count = -1};
+        }
+        struct call *call =
+            link_add(link, node_server((int32_t)rows->coordinator), API_OFFSET_FETCH, OFFSET_FETCH_VERSION, &request);
+
+        link_wait(link, SURVEY_TIMEOUT_MS);
+        const struct offset_fetch_response *response = call->response;
+
+        table->incomplete = table->incomplete || response == NULL;
+        for (int32_t i = 0; response != NULL && i < response->groups_count && i < request.groups_count; i++) {
+            if (response->groups[i].error_code == ERROR_NONE &&
+                string_equal(response->groups[i].group_id, rows[i].id)) {
+                positions_append(positions, survey->dataset.image, &response->groups[i], at + (size_t)i);
+                ((struct group_row *)table_row(table, at + (size_t)i))->partitions = 0;
+            }
+        }
+        call_release(call);
+    }
+}
+
+static int compare_owners(const void *left, const void *right)
+{
+    const struct position *a = left;
+    const struct position *b = right;
+
+    return a->owner != b->owner ? (a->owner > b->owner) - (a->owner < b->owner)
+                                : string_compare(a->row.topic, b->row.topic);
+}
+
+/* `positions` are sorted by owner and topic. */
+static void sum_groups(struct survey *survey, const struct position *positions, size_t count)
+{
+    size_t at = 0;
+
+    for (size_t owner = 0; owner < survey->groups->count; owner++) {
+        struct group_row *group = table_row(survey->groups, owner);
+        const size_t first = at;
+        int64_t lag = 0;
+
+        for (; at < count && positions[at].owner == owner; at++) {
+            lag += positions[at].row.lag > 0 ? positions[at].row.lag : 0;
+            if (at + 1 == count || compare_owners(&positions[at], &positions[at + 1]) != 0) {
+                struct topic_sample *topic = survey_topic(survey, positions[at].topic);
+
+                topic->max_lag = lag > topic->max_lag ? lag : topic->max_lag;
+                lag = 0;
+            }
+        }
+        if (group->partitions != UNKNOWN) {
+            positions_sum(positions + first, at - first, &survey->dataset.arena, group);
+        }
+    }
+}
+
+static bool is_rebalancing(struct string state)
+{
+    return string_is(state, "PreparingRebalance") || string_is(state, "CompletingRebalance") ||
+           string_is(state, "Assigning") || string_is(state, "Reconciling");
+}
+
+void survey_groups(struct survey *survey, struct link *link)
+{
+    const struct list_groups_request request = {0};
+    struct call **calls = survey_ask_nodes(link, survey->groups, API_LIST_GROUPS, LIST_GROUPS_VERSION, &request);
+    struct arena *arena = &survey->dataset.arena;
+    struct buffer found;
+
+    buffer_init(&found);
+    for (; *calls != NULL; call_release(*calls++)) {
+        const struct list_groups_response *response = (*calls)->response;
+        const size_t first = survey->groups->count;
+
+        survey->groups->incomplete = survey->groups->incomplete || (response != NULL && response->error_code != 0);
+        for (int32_t i = 0; response != NULL && i < response->groups_count; i++) {
+            const struct list_groups_response_groups *group = &response->groups[i];
+
+            survey->rebalancing += is_rebalancing(group->group_state) ? 1 : 0;
+            table_add(survey->groups, &(struct group_row){.id = arena_copy_string(arena, group->group_id),
+                                                          .state = arena_copy_string(arena, group->group_state),
+                                                          .type = arena_copy_string(arena, group->group_type),
+                                                          .coordinator = (*calls)->server.id,
+                                                          .partitions = UNKNOWN,
+                                                          .lag = UNKNOWN,
+                                                          .lag_seconds = UNKNOWN});
+        }
+        fetch_positions(survey, link, first, &found);
+    }
+    (void)buffer_reserve(&found, 1);
+    struct position *positions = (void *)found.data;
+    const size_t count = found.size / sizeof(*positions);
+
+    positions_measure(link, positions, count, SURVEY_TIMEOUT_MS);
+    qsort(positions, count, sizeof(*positions), compare_owners);
+    sum_groups(survey, positions, count);
+    survey->cost += count + survey->groups->count;
+    buffer_deinit(&found);
+}
+
+static void add_transaction(struct survey *survey, int32_t coordinator,
+                            const struct describe_transactions_response_transaction_states *state)
+{
+    struct arena *arena = &survey->dataset.arena;
+    struct string *topics = arena_need(arena, (size_t)state->topics_count + 1, sizeof(*topics));
+    const bool open = string_is(state->transaction_state, "Ongoing") || state->topics_count > 0;
+    struct transaction_row row = {.id = arena_copy_string(arena, state->transactional_id),
+                                  .state = arena_copy_string(arena, state->transaction_state),
+                                  .coordinator = coordinator,
+                                  .producer_id = state->producer_id,
+                                  .producer_epoch = state->producer_epoch,
+                                  .timeout_ms = state->transaction_timeout_ms,
+                                  .started = open ? state->transaction_start_time_ms : UNKNOWN,
+                                  .topics = {topics, (size_t)state->topics_count}};
+
+    for (int32_t i = 0; i < state->topics_count; i++) {
+        topics[i] = arena_copy_string(arena, state->topics[i].topic);
+        row.partitions += state->topics[i].partitions_count;
+    }
+    table_add(survey->transactions, &row);
+}
+
+void survey_transactions(struct survey *survey, struct link *link)
+{
+    const struct list_transactions_request request = {.duration_filter = -1};
+    struct table *table = survey->transactions;
+    struct call **calls = survey_ask_nodes(link, table, API_LIST_TRANSACTIONS, 0, &request);
+    struct string ids[NAMES_PER_REQUEST];
+
+    for (; *calls != NULL; call_release(*calls++)) {
+        const struct list_transactions_response *listed = (*calls)->response;
+
+        table->incomplete = table->incomplete || (listed != NULL && listed->error_code != ERROR_NONE);
+        for (int32_t at = 0; listed != NULL && at < listed->transaction_states_count;) {
+            struct describe_transactions_request describe = {.transactional_ids = ids};
+
+            while (at < listed->transaction_states_count && describe.transactional_ids_count < NAMES_PER_REQUEST) {
+                ids[describe.transactional_ids_count++] = listed->transaction_states[at++].transactional_id;
+            }
+            struct call *call = link_add(link, (*calls)->server, API_DESCRIBE_TRANSACTIONS, 0, &describe);
+
+            link_wait(link, SURVEY_TIMEOUT_MS);
+            const struct describe_transactions_response *response = call->response;
+
+            table->incomplete = table->incomplete || response == NULL;
+            for (int32_t i = 0; response != NULL && i < response->transaction_states_count; i++) {
+                if (response->transaction_states[i].error_code == ERROR_NONE) {
+                    add_transaction(survey, call->server.id, &response->transaction_states[i]);
+                }
+            }
+            call_release(call);
+        }
+    }
+    survey->cost += table->count;
+}

@@ -1,0 +1,367 @@
+/* See table.h. */
+#include "controller/console/sample/table.h"
+
+#include "common/base/assert.h"
+#include "common/base/hash.h"
+#include "common/base/memory.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+#define TEXTS_SHOWN 10
+
+void *dataset_create(size_t size, const struct image *image)
+{
+    struct dataset *dataset = memory_alloc_zero(1, size);
+
+    atomic_init(&dataset->references, 1);
+    arena_init(&dataset->arena, SIZE_MAX / 2);
+    pthread_mutex_init(&dataset->lock, NULL);
+    dataset->image = image != NULL ? image_ref(image) : NULL;
+    return dataset;
+}
+
+void *dataset_ref(struct dataset *dataset)
+{
+    atomic_fetch_add(&dataset->references, 1);
+    return dataset;
+}
+
+void dataset_unref(struct dataset *dataset)
+{
+    while (dataset != NULL && atomic_fetch_sub(&dataset->references, 1) == 1) {
+        struct dataset *base = dataset->base;
+
+        for (struct table *table = dataset->tables; table != NULL; table = table->next) {
+            buffer_deinit(&table->rows);
+            for (size_t i = 0; i < TABLE_SELECTIONS; i++) {
+                memory_free(table->selections[i].rows);
+            }
+        }
+        image_unref(dataset->image);
+        arena_deinit(&dataset->arena);
+        pthread_mutex_destroy(&dataset->lock);
+        memory_free(dataset);
+        dataset = base;
+    }
+}
+
+struct table *table_create(struct dataset *dataset, const struct row_type *type)
+{
+    struct table *table = arena_need(&dataset->arena, 1, sizeof(*table));
+
+    ASSERT(type->size <= ROW_SIZE_MAX);
+    *table = (struct table){.type = type, .dataset = dataset, .next = dataset->tables};
+    dataset->tables = table;
+    return table;
+}
+
+void table_add(struct table *table, const void *row)
+{
+    buffer_append(&table->rows, row, table->type->size);
+    table->count++;
+}
+
+void *table_row(const struct table *table, size_t index)
+{
+    return table->rows.data + index * table->type->size;
+}
+
+const struct column *table_sort_column(const struct row_type *type, struct string name)
+{
+    for (const struct column *column = type->columns; column->name != NULL; column++) {
+        if (string_is(name, column->name) && column->kind < COLUMN_IDS) {
+            return column;
+        }
+    }
+    return NULL;
+}
+
+/* --- output --- */
+
+void member_count(struct json_writer *json, const char *name, int64_t value)
+{
+    json_name(json, name);
+    if (value < 0) {
+        json_null(json);
+    } else {
+        json_number(json, value);
+    }
+}
+
+void value_real(struct json_writer *json, double value)
+{
+    if (!(value >= 0 && value < 1e300)) {
+        json_null(json);
+    } else {
+        json_real(json, value >= 1 && value < 1e12 ? (double)(int64_t)(value * 1000 + 0.5) / 1000 : value);
+    }
+}
+
+static const void *cell_of(const void *row, const struct column *column)
+{
+    return (const char *)row + column->offset;
+}
+
+static bool cell_is_null(const struct column *column, const void *cell)
+{
+    switch (column->kind) {
+    case COLUMN_NAME:
+    case COLUMN_TEXT:
+        return ((const struct string *)cell)->data == NULL;
+    case COLUMN_COUNT:
+        return *(const int64_t *)cell < 0;
+    case COLUMN_SIGNED:
+        return *(const int64_t *)cell == UNKNOWN_SIGNED;
+    case COLUMN_REAL:
+        return *(const double *)cell < 0;
+    default:
+        return false;
+    }
+}
+
+static void write_percent_encoded(struct json_writer *json, struct string text)
+{
+    struct buffer out;
+
+    buffer_init(&out);
+    (void)buffer_reserve(&out, text.size);
+    for (size_t i = 0; i < text.size; i++) {
+        const unsigned char byte = (unsigned char)text.data[i];
+
+        if (isalnum(byte) || byte == '-' || byte == '_' || byte == '.') {
+            buffer_append(&out, &byte, 1);
+        } else {
+            buffer_append_format(&out, "%%%02X", byte);
+        }
+    }
+    json_string(json, (struct string){(const char *)out.data, out.size});
+    buffer_deinit(&out);
+}
+
+static void cell_write(const struct column *column, const void *cell, struct json_writer *json)
+{
+    const struct ids *ids = cell;
+    const struct texts *texts = cell;
+
+    switch (column->kind) {
+    case COLUMN_NAME:
+    case COLUMN_TEXT:
+    case COLUMN_RANKED:
+        json_string(json, *(const struct string *)cell);
+        break;
+    case COLUMN_COUNT:
+    case COLUMN_SIGNED:
+        json_number(json, *(const int64_t *)cell);
+        break;
+    case COLUMN_REAL:
+        value_real(json, *(const double *)cell);
+        break;
+    case COLUMN_BOOL:
+        json_bool(json, *(const bool *)cell);
+        break;
+    case COLUMN_IDS:
+        json_begin_array(json);
+        for (size_t i = 0; i < ids->count; i++) {
+            json_number(json, ids->items[i]);
+        }
+        json_end_array(json);
+        break;
+    case COLUMN_TEXTS:
+        json_begin_array(json);
+        for (size_t i = 0; i < texts->count && i < TEXTS_SHOWN; i++) {
+            json_string(json, texts->items[i]);
+        }
+        json_end_array(json);
+        break;
+    case COLUMN_QUERY:
+        write_percent_encoded(json, *(const struct string *)cell);
+        break;
+    }
+}
+
+/* The row as the viewer may see it, which may be in `copy`. */
+static const void *row_seen(const struct row_type *type, const void *row, const struct viewer *viewer, void *copy)
+{
+    if (type->censor == NULL || viewer->acls == NULL) {
+        return row;
+    }
+    memcpy(copy, row, type->size);
+    type->censor(copy, viewer->acls);
+    return copy;
+}
+
+void row_write(const struct row_type *type, const void *row, const struct viewer *viewer, struct json_writer *json)
+{
+    max_align_t copy[ROW_SIZE_MAX / sizeof(max_align_t)];
+
+    row = row_seen(type, row, viewer, copy);
+    json_begin_object(json);
+    for (const struct column *column = type->columns; column->name != NULL; column++) {
+        json_name(json, column->name);
+        if (column->sight > viewer->sight || cell_is_null(column, cell_of(row, column))) {
+            json_null(json);
+        } else {
+            cell_write(column, cell_of(row, column), json);
+        }
+    }
+    json_end_object(json);
+}
+
+/* --- selecting --- */
+
+static bool contains_any_case(struct string text, struct string part)
+{
+    for (size_t at = 0; at + part.size <= text.size; at++) {
+        size_t same = 0;
+
+        while (same < part.size &&
+               tolower((unsigned char)text.data[at + same]) == tolower((unsigned char)part.data[same])) {
+            same++;
+        }
+        if (same == part.size) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool row_matches(const struct row_type *type, const void *row, const struct viewer *viewer, struct string search)
+{
+    for (const struct column *column = type->columns; search.size > 0 && column->name != NULL; column++) {
+        if (column->kind == COLUMN_NAME && column->sight <= viewer->sight &&
+            contains_any_case(*(const struct string *)cell_of(row, column), search)) {
+            return true;
+        }
+    }
+    return search.size == 0;
+}
+
+/* What a row is sorted by, as its viewer sees it: the order must not give away hidden values. */
+struct sort_key {
+    struct string text;
+    long double number; /* holds every int64_t */
+    uint32_t row;
+    bool null;
+};
+
+static struct sort_key sort_key_of(const struct column *column, const void *row, const struct viewer *viewer)
+{
+    const void *cell = cell_of(row, column);
+    struct sort_key key = {.null = column->sight > viewer->sight || cell_is_null(column, cell)};
+
+    if (key.null) {
+        return key;
+    }
+    if (column->kind == COLUMN_NAME || column->kind == COLUMN_TEXT) {
+        key.text = *(const struct string *)cell;
+    } else if (column->kind == COLUMN_RANKED) {
+        key.number = (long double)((const struct ranked *)cell)->rank;
+    } else if (column->kind == COLUMN_REAL) {
+        key.number = *(const double *)cell;
+    } else {
+        key.number = (long double)(column->kind == COLUMN_BOOL ? *(const bool *)cell : *(const int64_t *)cell);
+    }
+    return key;
+}
+
+static int compare_keys(const void *left, const void *right, void *descending)
+{
+    const struct sort_key *a = left;
+    const struct sort_key *b = right;
+    int order = (a->number > b->number) - (a->number < b->number);
+
+    if (a->null != b->null) {
+        return a->null ? 1 : -1;
+    }
+    order = order != 0 ? order : string_compare(a->text, b->text);
+    if (order == 0) {
+        return (a->row > b->row) - (a->row < b->row);
+    }
+    return *(const bool *)descending ? -order : order;
+}
+
+static void select_rows(const struct table *table, const struct viewer *viewer, const struct page *page,
+                        struct selection *selection)
+{
+    const struct row_type *type = table->type;
+    const struct column *sort = page->sort == NULL && type->unordered ? type->columns : page->sort;
+    struct sort_key *keys = memory_resize(NULL, table->count + 1, sizeof(*keys));
+    max_align_t copy[ROW_SIZE_MAX / sizeof(max_align_t)];
+    bool descending = page->descending;
+    size_t count = 0;
+
+    for (size_t i = 0; i < table->count; i++) {
+        const void *row = table_row(table, i);
+
+        if (!row_matches(type, row, viewer, page->search) ||
+            (viewer->acls != NULL && type->visible != NULL && !type->visible(row, viewer->acls))) {
+            continue;
+        }
+        row = row_seen(type, row, viewer, copy);
+        keys[count] = sort != NULL ? sort_key_of(sort, row, viewer) : (struct sort_key){.number = (long double)i};
+        keys[count].row = (uint32_t)i;
+        if ((page->filter.data == NULL || type->passes(row, page->filter)) &&
+            (!page->only_positive || keys[count].number > 0)) {
+            count++;
+        }
+    }
+    if (sort != NULL || descending) {
+        qsort_r(keys, count, sizeof(*keys), compare_keys, &descending);
+    }
+    selection->rows = memory_resize(selection->rows, count + 1, sizeof(*selection->rows));
+    selection->count = count;
+    for (size_t i = 0; i < count; i++) {
+        selection->rows[i] = keys[i].row;
+    }
+    memory_free(keys);
+}
+
+static uint64_t hash_text(struct string text)
+{
+    return text.data != NULL ? hash_keyed(text.data, text.size) : 0;
+}
+
+/* Covers everything that a selection depends on. Users cannot provoke a collision, because the hash has a secret. */
+static uint64_t selection_key(const struct viewer *viewer, const struct page *page)
+{
+    const struct acl_view *acls = viewer->acls;
+    const uint64_t parts[] = {(uintptr_t)page->sort,
+                              page->descending,
+                              page->only_positive,
+                              hash_text(page->search),
+                              hash_text(page->filter),
+                              viewer->sight,
+                              acls != NULL ? acl_set_hash(acls->set) : 0,
+                              acls != NULL ? hash_text(acls->principal) : 0,
+                              acls != NULL ? hash_text(acls->address) : 0};
+
+    return hash_keyed(parts, sizeof(parts));
+}
+
+size_t table_write(struct table *table, const struct viewer *viewer, const struct page *page, struct json_writer *json)
+{
+    const uint64_t key = selection_key(viewer, page);
+    struct selection *selection = NULL;
+    size_t total;
+
+    pthread_mutex_lock(&table->dataset->lock);
+    for (size_t i = 0; i < TABLE_SELECTIONS; i++) {
+        if (table->selections[i].rows != NULL && table->selections[i].key == key) {
+            selection = &table->selections[i];
+        }
+    }
+    if (selection == NULL) {
+        selection = &table->selections[table->selections_made++ % TABLE_SELECTIONS];
+        selection->key = key;
+        select_rows(table, viewer, page, selection);
+    }
+    total = selection->count;
+    json_begin_array(json);
+    for (size_t i = page->offset; i < total && i - page->offset < page->limit; i++) {
+        row_write(table->type, table_row(table, selection->rows[i]), viewer, json);
+    }
+    json_end_array(json);
+    pthread_mutex_unlock(&table->dataset->lock);
+    return total;
+}
