@@ -41,8 +41,11 @@ LAYERS = {
     "common/rpc/client": 7,
     "controller/quorum": 8,
     "controller/state": 9,
+    "controller/console/sample": 9,
     "controller/machine": 10,
+    "controller/console/api": 10,
     "controller/api": 11,
+    "controller/console": 11,
     "controller": 12,
     "storage-node/log/segment": 8,
     "storage-node/log/producers": 9,
@@ -100,7 +103,8 @@ LIBRARY_HEADERS = {
 }
 
 # Who puts a program together, and so may name the real world.
-RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "storage-node")
+RUNTIME_USERS = ("cli", "cli/client", "cli/cluster", "cli/consume", "cli/produce", "controller", "controller/console",
+                 "controller/console/api", "controller/console/sample", "storage-node")
 
 # Folders that reach the world through common/env only, and the headers that would go around it.
 PURE = ("cli/text", "common/balance", "common/base", "common/batch", "common/config", "common/env", "common/json",
