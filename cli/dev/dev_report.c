@@ -5,7 +5,10 @@
 #include "cli/text/text.h"
 
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+
+#define PROPERTIES_READ_MAX 16384
 
 void dev_report_ports(const struct dev_cluster *cluster, const struct dev_layout *layout)
 {
@@ -91,11 +94,41 @@ static void report_next(struct cli *cli, const struct dev_cluster *cluster, cons
     buffer_deinit(&text);
 }
 
+/* The address of the first controller's console, by its file, which the user may have changed; "" if it has none. */
+static void console_address(const struct dev_cluster *cluster, char *address, size_t size)
+{
+    const struct dev_member *member = cluster->members;
+    char path[DEV_PATH_MAX];
+    char text[PROPERTIES_READ_MAX];
+
+    while (member + 1 < cluster->members + cluster->member_count && member->role != DEV_CONTROLLER) {
+        member++;
+    }
+    dev_member_path(cluster, member, ".properties", path);
+    FILE *file = fopen(path, "re");
+    const struct string lines = {text, file != NULL ? fread(text, 1, sizeof(text), file) : 0};
+    const struct string port = properties_find(lines, "http.port");
+    const struct string host = properties_find(lines, "http.host");
+    const bool named = host.size > 0 && !string_is(host, "0.0.0.0") && memchr(host.data, ':', host.size) == NULL;
+
+    if (file != NULL) {
+        (void)fclose(file);
+    }
+    address[0] = '\0';
+    if (port.size > 0 && !string_is(port, "0") && !string_is(properties_find(lines, "console.enable"), "false")) {
+        (void)snprintf(address, size, "http%s://%.*s:%.*s/",
+                       string_is(properties_find(lines, "http.ssl.enable"), "true") ? "s" : "",
+                       STRING_ARGS(named ? host : STRING(DEV_HOST)), STRING_ARGS(port));
+    }
+}
+
 void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t took_ms, bool passing)
 {
     struct buffer nodes;
     struct buffer controllers;
+    char console[ADDRESS_TEXT_MAX + 16];
 
+    console_address(cluster, console, sizeof(console));
     buffer_init(&nodes);
     buffer_init(&controllers);
     dev_cluster_addresses(cluster, DEV_NODE, &nodes);
@@ -105,6 +138,7 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
 
         json_member_string(json, "bootstrap", (struct string){(const char *)nodes.data, nodes.size});
         json_member_string(json, "controllers", (struct string){(const char *)controllers.data, controllers.size});
+        json_member_string(json, "console", console[0] != '\0' ? string_of(console) : STRING_NULL);
         json_member_text(json, "cluster_id", cluster->cluster_id);
         json_member_text(json, "directory", cluster->directory);
         json_member_number(json, "ready_ms", (int64_t)took_ms);
@@ -113,6 +147,9 @@ void dev_report(struct cli *cli, const struct dev_cluster *cluster, uint64_t too
         buffer_append_format(&cli->text, "Ready in %.1f s\nClients      %.*s\nControllers  %.*s\nData, logs   %s\n",
                              (double)took_ms / 1000, (int)nodes.size, (const char *)nodes.data, (int)controllers.size,
                              (const char *)controllers.data, cluster->directory);
+        if (console[0] != '\0') {
+            buffer_append_format(&cli->text, "Console      %s\n", console);
+        }
         if (cluster->secure) {
             buffer_append_format(&cli->text, "Credentials  %s/client.properties\n", cluster->directory);
         }
