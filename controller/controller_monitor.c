@@ -154,10 +154,12 @@ static void console_look(void *context, struct loop_view *view)
     view->image = monitor->has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
     view->active = quorum.leader_id;
     view->epoch = (int64_t)quorum.term;
+    view->stored = quorum.last_index;
+    view->applied = quorum.applied_index;
 }
 
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
-                                                    const struct config *config)
+                                                    const struct config *config, uint64_t console_descriptors)
 {
     static const struct monitor_pages pages = {
         .health = controller_health, .metrics = controller_metrics, .image = monitor_image};
@@ -179,8 +181,9 @@ struct controller_monitor *controller_monitor_start(struct env *env, struct cont
     monitor->draft = &monitor->metrics[1];
     handoffs_init(&monitor->handoffs);
     handoffs_add(&monitor->handoffs, &monitor->handoff);
-    monitor->console = console_create(&(struct console_options){
-        server, machine->quorum.voters, machine->quorum.voter_count, machine->cluster_id, env, console_look, monitor});
+    monitor->console = console_create(&(struct console_options){server, machine->quorum.voters,
+                                                                machine->quorum.voter_count, machine->cluster_id,
+                                                                console_descriptors, env, console_look, monitor});
     server.application = console_application(monitor->console);
     monitor->pages = monitor_start(&server, &pages, monitor);
     return monitor;

@@ -10,7 +10,7 @@ struct env;
 
 /* Call after controller_create and before the loop starts. Borrows the controller and its config. */
 struct controller_monitor *controller_monitor_start(struct env *env, struct controller *controller,
-                                                    const struct config *config);
+                                                    const struct config *config, uint64_t console_descriptors);
 /* Call when the loop has ended and no longer responds, before it is drained for the last time. */
 void controller_monitor_stop(struct controller_monitor *monitor);
 /* Call after that last drain, before controller_destroy. */

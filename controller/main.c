@@ -6,6 +6,7 @@
 #include "common/runtime/runtime.h"
 #include "common/runtime/service.h"
 #include "common/trace/trace.h"
+#include "controller/console/console.h"
 #include "controller/controller.h"
 #include "controller/controller_monitor.h"
 
@@ -100,6 +101,7 @@ static void on_fatal(void *context, const char *what, enum status why)
 static int serve(struct program *program, struct controller_options *options, struct config_problem *problem)
 {
     const uint64_t descriptors = program->descriptor_limit;
+    const uint64_t for_console = console_descriptors(program->config, descriptors);
     struct controller_monitor *monitor;
     enum status status;
 
@@ -109,8 +111,8 @@ static int serve(struct program *program, struct controller_options *options, st
     if (descriptors < DESCRIPTORS_MIN) {
         return complain("the open file limit is below 256: raise it (ulimit -n, LimitNOFILE)", EXIT_FAILURE);
     }
-    if (options->connections_max > descriptors - DESCRIPTORS_OWN) {
-        options->connections_max = (uint32_t)(descriptors - DESCRIPTORS_OWN);
+    if (options->connections_max > descriptors - DESCRIPTORS_OWN - for_console) {
+        options->connections_max = (uint32_t)(descriptors - DESCRIPTORS_OWN - for_console);
         options->connections_limit = "the open file limit (ulimit -n, LimitNOFILE)";
     }
     if (controller_create(runtime_loop_env(program->loop), options, &program->controller, problem) != STATUS_OK) {
@@ -128,7 +130,8 @@ static int serve(struct program *program, struct controller_options *options, st
     } else {
         program->watch = service_watch_create(&program->loop, 1, on_report, program);
     }
-    monitor = controller_monitor_start(runtime_loop_env(program->loop), program->controller, program->config);
+    monitor =
+        controller_monitor_start(runtime_loop_env(program->loop), program->controller, program->config, for_console);
     runtime_loop_run(program->loop);
     controller_monitor_stop(monitor);
     runtime_loop_drain(program->loop);

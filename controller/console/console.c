@@ -134,7 +134,7 @@ static void run_route(struct console *console, struct request *request, const st
     } else if ((route->needs == 0 || request_authorize(request, route->needs, ACL_CLUSTER, ACL_CLUSTER_NAME)) &&
                read_body(request, route, tree) && request_within_quota(request, API_METADATA)) {
         if (caller.access > ACCESS_METRICS) {
-            watch_wake(console->service.watch);
+            sampler_wake(console->service.sampler);
         }
         route->handle(request);
     }
@@ -168,11 +168,16 @@ static void handle(void *context, unsigned worker, const struct http_request *ht
     arena_deinit(&tree);
 }
 
+uint64_t console_descriptors(const struct config *config, uint64_t limit)
+{
+    return config_boolean(config, "console.enable") && config_int32(config, "http.port") != 0 ? limit / 8 : 0;
+}
+
 struct console *console_create(const struct console_options *options)
 {
     const struct config *config = options->server.config;
 
-    if (!config_boolean(config, "console.enable") || config_int32(config, "http.port") == 0) {
+    if (options->descriptors == 0) {
         return NULL;
     }
     struct console *console = memory_alloc_zero(1, sizeof(*console));
@@ -197,13 +202,15 @@ struct console *console_create(const struct console_options *options)
         .members = logins_members(console->logins, &console->arena),
         .cluster_id = options->cluster_id,
         .id = config_int32(config, "node.id")};
+    atomic_init(&service->links.descriptors, (long)options->descriptors);
     pthread_mutex_init(&service->throttle_lock, NULL);
-    service->watch =
-        watch_create(&(struct watch_options){config, &service->links, options->env, options->look, options->context});
+    service->sampler =
+        sampler_create(&(struct sampler_options){
+            config, &service->links, options->env, options->look, options->context});
     for (int i = 0; i < WORKERS; i++) {
         console->links[i] = link_create(&service->links);
     }
-    console->started = watch_start(service->watch);
+    console->started = sampler_start(service->sampler);
     return console;
 }
 
@@ -216,7 +223,7 @@ void console_stop(struct console *console)
 {
     if (console != NULL) {
         atomic_store(&console->service.links.stopping, true);
-        watch_stop(console->service.watch);
+        sampler_stop(console->service.sampler);
     }
 }
 
@@ -228,7 +235,7 @@ void console_destroy(struct console *console)
     for (int i = 0; i < WORKERS; i++) {
         link_destroy(console->links[i]);
     }
-    watch_destroy(console->service.watch);
+    sampler_destroy(console->service.sampler);
     runtime_workers_destroy(console->service.links.workers);
     pthread_mutex_destroy(&console->service.throttle_lock);
     logins_destroy(console->logins);

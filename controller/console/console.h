@@ -5,7 +5,7 @@
 
 #include "common/http/http.h"
 #include "common/http/monitor.h"
-#include "controller/console/sample/watch.h"
+#include "controller/console/sample/sampler.h"
 
 struct console;
 
@@ -15,11 +15,14 @@ struct console_options {
     const struct quorum_voter *voters;
     int voter_count;
     const char *cluster_id;
-    struct env *env; /* as in struct watch_options, like the next two */
+    uint64_t descriptors; /* from console_descriptors */
+    struct env *env; /* as in struct sampler_options, like the next two */
     void (*look)(void *context, struct loop_view *view);
     void *context;
 };
 
+/* How many of the process's `limit` of descriptors the console may open; 0 if it is disabled. */
+uint64_t console_descriptors(const struct config *config, uint64_t limit);
 /* NULL if console.enable is false or there is no HTTP listener. */
 struct console *console_create(const struct console_options *options);
 /* The next three accept NULL. There is no application if the system has refused a thread. */

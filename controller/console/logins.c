@@ -111,7 +111,7 @@ static uint64_t credentials_mark(const struct image *image, const char *user)
 {
     uint64_t mark = 0;
 
-    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512; mechanism++) {
         const struct credential_image *credential = image_credential(image, string_of(user), mechanism);
 
         mark += credential != NULL ? hash_keyed(credential->stored_key.data, credential->stored_key.size) : 0;

@@ -95,7 +95,7 @@ static void look_again(struct request *request)
 {
     struct dataset *held = dataset_create(sizeof(*held), NULL);
 
-    request->loop = watch_look(request->service->watch);
+    request->loop = sampler_look(request->service->sampler);
     held->image = request->loop.image;
     held->base = request->scratch->base;
     request->scratch->base = held;
@@ -118,6 +118,7 @@ const void *request_change(struct request *request, const struct kafka_call *cal
     const int64_t offset = image_offset(request->loop.image);
     struct outcome outcome = {ERROR_NOT_CONTROLLER, STRING_NULL};
     const void *response = NULL;
+    uint64_t stored = 0;
 
     do {
         if (request->loop.active >= 0) {
@@ -128,11 +129,14 @@ const void *request_change(struct request *request, const struct kafka_call *cal
     if (!request_check(request, outcome.code, outcome.message)) {
         return NULL;
     }
-    /* The first pause also lets the nodes fetch the change, before the client asks for its effect. */
+    /* The first pause also lets the nodes fetch the change, before the client asks for its effect. By then a standby
+     * has stored it as a rule, but learns that it is committed only with the next heartbeat. */
     for (int waited_ms = 0; !validate_only && waited_ms < SETTLE_MS; waited_ms += SETTLE_PAUSE_MS) {
         clock_sleep_ms(SETTLE_PAUSE_MS);
         look_again(request);
-        if (request->loop.active == request->service->id || image_offset(request->loop.image) > offset) {
+        stored = stored == 0 ? request->loop.stored : stored;
+        if (request->loop.active == request->service->id ||
+            (image_offset(request->loop.image) > offset && request->loop.applied >= stored)) {
             break;
         }
     }

@@ -48,8 +48,8 @@ static struct node_row describe_node(struct request *request, const struct catal
         .restart_blockers = catalog->restart_blockers[index]};
 
     if (node->fenced) {
-        row.down_since = journal_down_since(watch_lock_journal(request->service->watch), node->id);
-        watch_unlock(request->service->watch);
+        row.down_since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);
+        sampler_unlock(request->service->sampler);
     }
     for (size_t i = 0; i < catalog->survey->disks->count; i++) {
         const struct disk_row *disk = table_row(catalog->survey->disks, i);

@@ -160,7 +160,7 @@ static void commit(struct request *request, const struct reset *reset)
         }
     }
     if (!request->failed) {
-        watch_refresh(request->service->watch);
+        sampler_refresh(request->service->sampler);
     }
 }
 

@@ -252,7 +252,7 @@ void delete_group(struct request *request)
                                : NULL;
 
     if (response != NULL && request_check(request, deletion_outcome(response).code, STRING_NULL)) {
-        watch_refresh(request->service->watch);
+        sampler_refresh(request->service->sampler);
         respond_done(request);
     }
 }

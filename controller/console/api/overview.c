@@ -21,9 +21,9 @@ struct overview {
 
 static struct table *events_of(struct request *request)
 {
-    struct table *events = journal_events(watch_lock_journal(request->service->watch), request->scratch);
+    struct table *events = journal_events(sampler_lock_journal(request->service->sampler), request->scratch);
 
-    watch_unlock(request->service->watch);
+    sampler_unlock(request->service->sampler);
     return events;
 }
 
@@ -71,8 +71,8 @@ static void judge_node(struct overview *overview, const struct broker_image *nod
 
     if (node->fenced) {
         reason.text = arena_format(request->arena, "node %d is down", node->id);
-        reason.since = journal_down_since(watch_lock_journal(request->service->watch), node->id);
-        watch_unlock(request->service->watch);
+        reason.since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);
+        sampler_unlock(request->service->sampler);
     } else if (pulse_is_unreachable(pulse)) {
         reason.text = arena_format(request->arena, "node %d %s", node->id,
                                    pulse->silence == STATUS_LOGIN_REFUSED
@@ -253,8 +253,8 @@ void get_series(struct request *request)
     const int64_t since_ms = query_integer(request, "since", (struct bounds){0, INT64_MAX, 0});
 
     if (!request->failed) {
-        journal_write_series(watch_lock_journal(request->service->watch), since_ms, request->json);
-        watch_unlock(request->service->watch);
+        journal_write_series(sampler_lock_journal(request->service->sampler), since_ms, request->json);
+        sampler_unlock(request->service->sampler);
     }
 }
 

@@ -19,7 +19,7 @@ void request_init(struct request *request, struct api_service *service, struct l
 {
     *request = (struct request){.service = service, .http = http, .answer = answer, .link = link};
     request->begun_ms = clock_now_ms();
-    request->loop = watch_look(service->watch);
+    request->loop = sampler_look(service->sampler);
     request->scratch = dataset_create(sizeof(*request->scratch), NULL);
     request->scratch->image = request->loop.image;
     request->arena = &request->scratch->arena;
@@ -168,7 +168,7 @@ const struct topic_image *request_topic(struct request *request, struct string n
 struct pulse *request_pulse(struct request *request)
 {
     if (request->pulse == NULL) {
-        request->pulse = watch_pulse(request->service->watch);
+        request->pulse = sampler_pulse(request->service->sampler);
     }
     return request->pulse;
 }
@@ -176,7 +176,7 @@ struct pulse *request_pulse(struct request *request)
 struct catalog *request_catalog(struct request *request)
 {
     if (request->catalog == NULL) {
-        request->catalog = watch_catalog(request->service->watch, request->loop.image);
+        request->catalog = sampler_catalog(request->service->sampler, request->loop.image);
     }
     return request->catalog;
 }

@@ -7,7 +7,7 @@
 
 #include "common/http/http.h"
 #include "common/rpc/server/authorizer.h"
-#include "controller/console/sample/watch.h"
+#include "controller/console/sample/sampler.h"
 
 /* Of a call to a server, and of repeating one while a leader or coordinator moves. */
 #define CALL_TIMEOUT_MS 2000
@@ -18,7 +18,7 @@
 struct api_service {
     const struct config *config;
     struct link_settings links;
-    struct watch *watch;
+    struct sampler *sampler;
     struct audit_log *audit; /* may be NULL */
     struct acl_settings acls;
     struct string members; /* principals, in the format of super.users */

@@ -66,7 +66,7 @@ void delete_user(struct request *request)
     bool asked = false;
 
     /* The controller is asked at least once: it checks the right before it says that there is no such user. */
-    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= SASL_SCRAM_SHA_512; mechanism++) {
+    for (int8_t mechanism = SASL_SCRAM_SHA_256; mechanism <= (int8_t)SASL_SCRAM_SHA_512; mechanism++) {
         struct alter_user_scram_credentials_request_deletions deletion = {.name = name, .mechanism = mechanism};
 
         if (image_credential(image, name, mechanism) != NULL || (mechanism == SASL_SCRAM_SHA_512 && !asked)) {

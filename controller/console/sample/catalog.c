@@ -262,17 +262,25 @@ struct table *catalog_partitions(struct catalog *catalog, const struct topic_ima
     return table;
 }
 
-struct partition_totals catalog_totals(const struct catalog *catalog, const struct viewer *viewer)
+struct partition_totals catalog_totals(struct catalog *catalog, const struct viewer *viewer)
 {
-    struct partition_totals totals = {0};
+    const uint64_t key = viewer_key(viewer);
+    struct viewer_totals *seen = &catalog->seen[key % CATALOG_VIEWERS];
+    struct partition_totals totals;
 
     if (viewer->acls == NULL) {
         return catalog->totals;
     }
-    for (size_t i = 0; i < catalog->topics->count; i++) {
-        if (topic_rows.visible(table_row(catalog->topics, i), viewer->acls)) {
-            add_totals(&totals, &catalog->of_topic[i]);
+    pthread_mutex_lock(&catalog->dataset.lock);
+    if (seen->key != key) {
+        *seen = (struct viewer_totals){.key = key};
+        for (size_t i = 0; i < catalog->topics->count; i++) {
+            if (topic_rows.visible(table_row(catalog->topics, i), viewer->acls)) {
+                add_totals(&seen->totals, &catalog->of_topic[i]);
+            }
         }
     }
+    totals = seen->totals;
+    pthread_mutex_unlock(&catalog->dataset.lock);
     return totals;
 }

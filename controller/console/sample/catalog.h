@@ -6,6 +6,9 @@
 #include "common/config/topic_config.h"
 #include "controller/console/sample/survey.h"
 
+/* The totals of so many restricted viewers are remembered. */
+#define CATALOG_VIEWERS 64
+
 enum partition_health { HEALTHY, UNDER_REPLICATED, UNDER_MIN_ISR, OFFLINE, HEALTH_STATES };
 
 struct partition_totals {
@@ -24,13 +27,18 @@ struct catalog {
     struct table *reassignments;
     int64_t *restart_blockers; /* for each node of the image */
     int64_t catching_up;       /* replicas on nodes that are up, which are neither in sync nor being added */
-    struct table **partitions; /* private: for each topic, or NULL */
+    /* Private, under the dataset's lock. */
+    struct table **partitions; /* for each topic, or NULL */
+    struct viewer_totals {
+        uint64_t key;
+        struct partition_totals totals;
+    } seen[CATALOG_VIEWERS];
 };
 
 /* Takes a reference to both. */
 struct catalog *catalog_create(const struct image *image, struct survey *survey, const struct config *config);
 /* Of the topics that the viewer may describe. */
-struct partition_totals catalog_totals(const struct catalog *catalog, const struct viewer *viewer);
+struct partition_totals catalog_totals(struct catalog *catalog, const struct viewer *viewer);
 /* The partitions of a topic of the catalog's image. Built on first use; on any thread. */
 struct table *catalog_partitions(struct catalog *catalog, const struct topic_image *topic, int32_t min_isr);
 void topic_settings(const struct image *image, const struct config *config, struct string topic,

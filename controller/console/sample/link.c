@@ -14,6 +14,7 @@
 #define SLICE_NS (50 * NS_PER_MS)
 /* Longer than any wait: link_wait keeps the time itself. */
 #define RPC_TIMEOUT_MS 60000
+#define LOOP_DESCRIPTORS 6
 
 struct peer {
     struct list link;
@@ -26,7 +27,7 @@ struct peer {
 };
 
 struct link {
-    const struct link_settings *settings;
+    struct link_settings *settings;
     struct runtime_loop *loop; /* NULL until the first call */
     const struct image *image;
     const struct rpc_request *sender;
@@ -39,7 +40,7 @@ struct link {
     uint32_t throttle_ms;
 };
 
-struct link *link_create(const struct link_settings *settings)
+struct link *link_create(struct link_settings *settings)
 {
     struct link *link = memory_alloc_zero(1, sizeof(*link));
 
@@ -49,6 +50,15 @@ struct link *link_create(const struct link_settings *settings)
     list_init(&link->pending);
     list_init(&link->finished);
     return link;
+}
+
+static bool take_descriptors(const struct link *link, long count)
+{
+    if (atomic_fetch_sub(&link->settings->descriptors, count) >= count) {
+        return true;
+    }
+    atomic_fetch_add(&link->settings->descriptors, count);
+    return false;
 }
 
 static void call_finish(struct link *link, struct call *call, enum status status)
@@ -122,6 +132,7 @@ static void on_closed(void *context, struct rpc_client *client, enum status why)
     (void)client;
     peer->failure = peer->closing ? STATUS_TIMEOUT : why;
     peer->owner->closing -= peer->closing ? 1 : 0;
+    atomic_fetch_add(&peer->owner->settings->descriptors, 1);
     peer->client = NULL;
     peer->open = false;
     peer->closing = false;
@@ -196,6 +207,9 @@ static enum status peer_connect(struct peer *peer)
             status = STATUS_OK;
         }
     }
+    if (status == STATUS_OK && !take_descriptors(link, 1)) {
+        return STATUS_NO_DESCRIPTORS;
+    }
     if (status == STATUS_OK) {
         peer->client = rpc_client_open(runtime_loop_env(link->loop), &options, &handler, peer);
     }
@@ -261,8 +275,9 @@ static void link_run(const struct link *link, uint64_t ns)
 /* Notices the connections that servers have closed while the loop stood still; that is no failure of this request. */
 static void link_catch_up(struct link *link)
 {
-    if (link->loop == NULL) {
+    if (link->loop == NULL && take_descriptors(link, LOOP_DESCRIPTORS)) {
         link->loop = runtime_loop_create(&(struct runtime_options){.workers = link->settings->workers});
+        atomic_fetch_add(&link->settings->descriptors, link->loop == NULL ? LOOP_DESCRIPTORS : 0);
     }
     for (int turn = 0; link->loop != NULL && turn < 2; turn++) {
         link_run(link, 0);

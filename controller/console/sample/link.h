@@ -17,7 +17,7 @@
 
 struct link;
 
-/* Shared by all links; everything is borrowed. */
+/* Shared by all links; what it points to is borrowed. */
 struct link_settings {
     const struct keystore *keystore;
     const struct credentials *credentials;
@@ -26,7 +26,8 @@ struct link_settings {
     enum security_protocol protocol; /* of the controllers */
     struct string node_listener;     /* console.node.listener.name; may be null */
     struct runtime_workers *workers;
-    atomic_bool stopping; /* ends all waits */
+    atomic_bool stopping;    /* ends all waits */
+    atomic_long descriptors; /* that the links may still open; beyond that, calls fail with STATUS_NO_DESCRIPTORS */
 };
 
 struct server_id {
@@ -61,7 +62,7 @@ struct call {
 };
 
 /* Opens nothing yet. */
-struct link *link_create(const struct link_settings *settings);
+struct link *link_create(struct link_settings *settings);
 void link_destroy(struct link *link);
 
 /* Borrows both until link_end or the next link_begin. Servers are looked up in `image`. Calls go in an Envelope that

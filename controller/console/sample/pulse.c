@@ -222,7 +222,8 @@ struct pulse *pulse_take(struct link *link, const struct link_settings *settings
     pulse->nodes = arena_need(&pulse->dataset.arena, nodes + 1, sizeof(*pulse->nodes));
     link_begin(link, image, NULL);
     for (size_t i = 0; i < count; i++) {
-        const struct server_id server = i < 2 * nodes ? node_server(image_broker_at(image, i % nodes)->id)
+        const size_t node = i < nodes ? i : i - nodes;
+        const struct server_id server = i < 2 * nodes ? node_server(image_broker_at(image, node)->id)
                                                       : controller_server_id(settings->voters[i - 2 * nodes].id);
 
         calls[i] =

@@ -16,7 +16,8 @@
 /* Connections beyond it are left out. */
 #define CLIENTS_MAX 100000
 
-static const struct partition_sample unknown_partition = {UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN};
+static const struct partition_sample unknown_partition = {UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN,
+                                                          UNKNOWN, UNKNOWN, UNKNOWN, UNKNOWN};
 
 struct survey *survey_create_empty(void)
 {
@@ -236,9 +237,13 @@ static void survey_rates(const struct survey *survey, const struct survey *previ
         for (int32_t p = 0; p < survey->topics[t].partition_count; p++) {
             const struct partition_sample *before = survey_partition(earlier, p);
             struct partition_sample *sample = &survey->topics[t].partitions[p];
+            const bool same_copy = before->copied >= 0 && sample->copied >= before->copied;
 
             sample->messages_per_second = rate(sample->end, before->end, seconds);
-            sample->copied_per_second = rate(sample->copied, before->copied, seconds);
+            sample->first_copied = same_copy ? before->first_copied : sample->copied;
+            sample->first_ms = same_copy ? before->first_ms : survey->taken_ms;
+            sample->copied_per_second =
+                rate(sample->copied, sample->first_copied, (double)(survey->taken_ms - sample->first_ms) / 1000);
         }
     }
 }

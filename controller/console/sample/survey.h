@@ -16,7 +16,9 @@ struct partition_sample {
     int64_t size;   /* bytes of the leader's log */
     int64_t copied; /* bytes of the replicas that a reassignment is adding */
     double messages_per_second;
-    double copied_per_second;
+    double copied_per_second; /* since `first_ms`: a throttled copy advances in bursts, many surveys apart */
+    int64_t first_copied;     /* of the first survey that saw this copy */
+    int64_t first_ms;
 };
 
 struct topic_sample {

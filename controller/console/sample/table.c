@@ -322,19 +322,20 @@ static uint64_t hash_text(struct string text)
     return text.data != NULL ? hash_keyed(text.data, text.size) : 0;
 }
 
-/* Covers everything that a selection depends on. Users cannot provoke a collision, because the hash has a secret. */
-static uint64_t selection_key(const struct viewer *viewer, const struct page *page)
+uint64_t viewer_key(const struct viewer *viewer)
 {
     const struct acl_view *acls = viewer->acls;
-    const uint64_t parts[] = {(uintptr_t)page->sort,
-                              page->descending,
-                              page->only_positive,
-                              hash_text(page->search),
-                              hash_text(page->filter),
-                              viewer->sight,
-                              acls != NULL ? acl_set_hash(acls->set) : 0,
+    const uint64_t parts[] = {viewer->sight, acls != NULL ? acl_set_hash(acls->set) : 0,
                               acls != NULL ? hash_text(acls->principal) : 0,
                               acls != NULL ? hash_text(acls->address) : 0};
+
+    return hash_keyed(parts, sizeof(parts));
+}
+
+static uint64_t selection_key(const struct viewer *viewer, const struct page *page)
+{
+    const uint64_t parts[] = {viewer_key(viewer),  (uintptr_t)page->sort,   page->descending,
+                              page->only_positive, hash_text(page->search), hash_text(page->filter)};
 
     return hash_keyed(parts, sizeof(parts));
 }

@@ -23,6 +23,9 @@ struct viewer {
     enum sight sight;
 };
 
+/* Equal for viewers who see the same. Users cannot provoke a collision, because the hash has a secret. */
+uint64_t viewer_key(const struct viewer *viewer);
+
 /* A word that sorts by its rank. */
 struct ranked {
     struct string text;

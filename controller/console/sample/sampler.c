@@ -1,0 +1,299 @@
+/* See sampler.h. */
+#include "controller/console/sample/sampler.h"
+
+#include "common/base/memory.h"
+#include "common/http/snapshot_handoff.h"
+#include "common/http/workers.h"
+#include "controller/console/sample/clock.h"
+
+#define LOOK_TIMEOUT_NS (100 * NS_PER_MS)
+#define PULSE_MS 1000
+/* The pause after a survey grows with its cost, so that the nodes' share of it is the same in a cluster of any size. */
+#define SURVEY_PAUSE_MS 2000
+#define SURVEY_COST_PER_MS 5
+/* How long a request waits for a sample. */
+#define PATIENCE_MS 1200
+
+struct sampler {
+    struct sampler_options options;
+    pthread_t threads[2];
+    int thread_count;
+
+    pthread_mutex_t look_lock; /* of this group; `draft` belongs to the loop while a view is requested */
+    struct handoffs handoffs;
+    struct handoff handoff;
+    struct loop_view draft;
+    struct loop_view view;
+
+    pthread_mutex_t catalog_lock; /* held while one is built; taken before `lock` */
+    struct catalog *catalog;
+
+    pthread_mutex_t lock; /* of the rest */
+    pthread_cond_t changed;
+    int64_t woken_ms; /* when sampling began */
+    int64_t awake_until_ms;
+    int64_t survey_wanted_ms; /* a survey that began before this time does not do */
+    struct pulse *pulse;
+    struct survey *survey;
+    struct journal journal;
+};
+
+static void gather(struct handoff *handoff)
+{
+    struct sampler *sampler = CONTAINER_OF(handoff, struct sampler, handoff);
+
+    sampler->options.look(sampler->options.context, &sampler->draft);
+    handoff_give(handoff);
+}
+
+static void take_view(struct sampler *sampler)
+{
+    if (handoff_take(&sampler->handoff)) {
+        image_unref(sampler->view.image);
+        sampler->view = sampler->draft;
+        sampler->draft.image = NULL;
+    }
+}
+
+struct loop_view sampler_look(struct sampler *sampler)
+{
+    struct loop_view view;
+
+    pthread_mutex_lock(&sampler->look_lock);
+    /* Only if nothing is pending can no view arrive between taking the last one and requesting the next. */
+    const bool pending = handoff_is_pending(&sampler->handoff);
+
+    take_view(sampler);
+    if (!pending && !atomic_load(&sampler->options.links->stopping)) {
+        handoffs_request(&sampler->handoffs, LOOK_TIMEOUT_NS);
+        take_view(sampler);
+    }
+    view = sampler->view;
+    view.image = view.image != NULL ? image_ref(view.image) : NULL;
+    pthread_mutex_unlock(&sampler->look_lock);
+    return view;
+}
+
+static bool is_stopping(const struct sampler *sampler)
+{
+    return atomic_load(&sampler->options.links->stopping);
+}
+
+/* With the lock held: waits for a change. False if the time has come or the sampler is stopping. */
+static bool wait_until(struct sampler *sampler, int64_t until_ms)
+{
+    const struct timespec until = clock_timespec(until_ms);
+
+    return !is_stopping(sampler) &&
+           pthread_cond_clockwait(&sampler->changed, &sampler->lock, CLOCK_MONOTONIC, &until) == 0;
+}
+
+static void add_events(struct sampler *sampler, const struct loop_view *before, const struct loop_view *view)
+{
+    if (before->image != NULL && before->active != view->active) {
+        journal_add_election(&sampler->journal, view->active, clock_wall_ms());
+    }
+    if (before->image != NULL && before->image != view->image) {
+        journal_compare(&sampler->journal, before->image, view->image, clock_wall_ms());
+    }
+}
+
+/* This thread alone replaces `pulse`, so it reads that without the lock. The same holds for `survey` below. */
+static void *run_pulses(void *context)
+{
+    struct sampler *sampler = context;
+    struct link *link = link_create(sampler->options.links);
+    struct loop_view before = {0};
+    bool awake = false;
+
+    http_thread_in_background("console-pulse");
+    while (!is_stopping(sampler)) {
+        const int64_t next_ms = clock_now_ms() + PULSE_MS;
+        const struct loop_view view = sampler_look(sampler);
+        struct pulse *pulse = awake && view.image != NULL
+                                  ? pulse_take(link, sampler->options.links, view.image, view.active, sampler->pulse)
+                                  : pulse_create_empty();
+
+        pthread_mutex_lock(&sampler->lock);
+        add_events(sampler, &before, &view);
+        if (pulse->taken_ms != 0) {
+            journal_add_point(&sampler->journal, pulse->measures, clock_wall_ms());
+        }
+        dataset_unref(&sampler->pulse->dataset);
+        sampler->pulse = pulse;
+        pthread_cond_broadcast(&sampler->changed);
+        while ((awake || clock_now_ms() >= sampler->awake_until_ms) && wait_until(sampler, next_ms)) {
+        }
+        awake = clock_now_ms() < sampler->awake_until_ms;
+        pthread_mutex_unlock(&sampler->lock);
+        image_unref(before.image);
+        before = view;
+    }
+    image_unref(before.image);
+    link_destroy(link);
+    return NULL;
+}
+
+static void drop_catalog(struct sampler *sampler)
+{
+    pthread_mutex_lock(&sampler->catalog_lock);
+    dataset_unref(sampler->catalog != NULL ? &sampler->catalog->dataset : NULL);
+    sampler->catalog = NULL;
+    pthread_mutex_unlock(&sampler->catalog_lock);
+}
+
+static void *run_surveys(void *context)
+{
+    struct sampler *sampler = context;
+    struct link *link = link_create(sampler->options.links);
+    bool awake = false;
+
+    http_thread_in_background("console-survey");
+    while (!is_stopping(sampler)) {
+        const int64_t begun_ms = clock_now_ms();
+        const struct loop_view view = awake ? sampler_look(sampler) : (struct loop_view){0};
+        struct survey *previous = sampler->survey;
+        struct survey *survey = view.image != NULL ? survey_take(link, view.image, previous) : survey_create_empty();
+        const int64_t pause_ms =
+            awake ? SURVEY_PAUSE_MS + (int64_t)survey->cost / SURVEY_COST_PER_MS : SAMPLER_AWAKE_MS;
+        const int64_t next_ms = clock_now_ms() + pause_ms;
+
+        image_unref(view.image);
+        pthread_mutex_lock(&sampler->lock);
+        sampler->survey = survey;
+        pthread_cond_broadcast(&sampler->changed);
+        pthread_mutex_unlock(&sampler->lock);
+        drop_catalog(sampler);
+        dataset_unref(&previous->dataset);
+        pthread_mutex_lock(&sampler->lock);
+        while ((awake ? sampler->survey_wanted_ms <= begun_ms : clock_now_ms() >= sampler->awake_until_ms) &&
+               wait_until(sampler, next_ms)) {
+        }
+        awake = clock_now_ms() < sampler->awake_until_ms;
+        pthread_mutex_unlock(&sampler->lock);
+    }
+    link_destroy(link);
+    return NULL;
+}
+
+void sampler_wake(struct sampler *sampler)
+{
+    const int64_t now_ms = clock_now_ms();
+
+    pthread_mutex_lock(&sampler->lock);
+    if (now_ms >= sampler->awake_until_ms) {
+        sampler->woken_ms = now_ms;
+        pthread_cond_broadcast(&sampler->changed);
+    }
+    sampler->awake_until_ms = now_ms + SAMPLER_AWAKE_MS;
+    while ((sampler->pulse->taken_ms == 0 || sampler->survey->taken_ms == 0) &&
+           wait_until(sampler, sampler->woken_ms + PATIENCE_MS)) {
+    }
+    pthread_mutex_unlock(&sampler->lock);
+}
+
+void sampler_refresh(struct sampler *sampler)
+{
+    const int64_t wanted_ms = clock_now_ms() + 1;
+
+    pthread_mutex_lock(&sampler->lock);
+    sampler->survey_wanted_ms = wanted_ms;
+    pthread_cond_broadcast(&sampler->changed);
+    while (sampler->survey->taken_ms < wanted_ms && wait_until(sampler, wanted_ms + PATIENCE_MS)) {
+    }
+    pthread_mutex_unlock(&sampler->lock);
+}
+
+struct pulse *sampler_pulse(struct sampler *sampler)
+{
+    struct pulse *pulse;
+
+    pthread_mutex_lock(&sampler->lock);
+    pulse = dataset_ref(&sampler->pulse->dataset);
+    pthread_mutex_unlock(&sampler->lock);
+    return pulse;
+}
+
+struct catalog *sampler_catalog(struct sampler *sampler, const struct image *image)
+{
+    struct catalog *catalog;
+    struct survey *survey;
+
+    pthread_mutex_lock(&sampler->catalog_lock);
+    pthread_mutex_lock(&sampler->lock);
+    survey = dataset_ref(&sampler->survey->dataset);
+    pthread_mutex_unlock(&sampler->lock);
+    catalog = sampler->catalog;
+    if (catalog == NULL || catalog->survey != survey || image_offset(catalog->dataset.image) < image_offset(image)) {
+        dataset_unref(catalog != NULL ? &catalog->dataset : NULL);
+        sampler->catalog = catalog_create(image, survey, sampler->options.config);
+    }
+    catalog = dataset_ref(&sampler->catalog->dataset);
+    pthread_mutex_unlock(&sampler->catalog_lock);
+    dataset_unref(&survey->dataset);
+    return catalog;
+}
+
+const struct journal *sampler_lock_journal(struct sampler *sampler)
+{
+    pthread_mutex_lock(&sampler->lock);
+    return &sampler->journal;
+}
+
+void sampler_unlock(struct sampler *sampler)
+{
+    pthread_mutex_unlock(&sampler->lock);
+}
+
+struct sampler *sampler_create(const struct sampler_options *options)
+{
+    struct sampler *sampler = memory_alloc_zero(1, sizeof(*sampler));
+
+    sampler->options = *options;
+    sampler->handoff = (struct handoff){.env = options->env, .gather = gather};
+    handoffs_init(&sampler->handoffs);
+    handoffs_add(&sampler->handoffs, &sampler->handoff);
+    pthread_mutex_init(&sampler->look_lock, NULL);
+    pthread_mutex_init(&sampler->catalog_lock, NULL);
+    pthread_mutex_init(&sampler->lock, NULL);
+    pthread_cond_init(&sampler->changed, NULL);
+    sampler->pulse = pulse_create_empty();
+    sampler->survey = survey_create_empty();
+    return sampler;
+}
+
+bool sampler_start(struct sampler *sampler)
+{
+    void *(*const runs[])(void *) = {run_pulses, run_surveys};
+
+    while (sampler->thread_count < 2 &&
+           pthread_create(&sampler->threads[sampler->thread_count], NULL, runs[sampler->thread_count], sampler) == 0) {
+        sampler->thread_count++;
+    }
+    return sampler->thread_count == 2;
+}
+
+void sampler_stop(struct sampler *sampler)
+{
+    pthread_mutex_lock(&sampler->lock);
+    pthread_cond_broadcast(&sampler->changed);
+    pthread_mutex_unlock(&sampler->lock);
+    while (sampler->thread_count > 0) {
+        (void)pthread_join(sampler->threads[--sampler->thread_count], NULL);
+    }
+}
+
+void sampler_destroy(struct sampler *sampler)
+{
+    drop_catalog(sampler);
+    dataset_unref(&sampler->survey->dataset);
+    dataset_unref(&sampler->pulse->dataset);
+    image_unref(sampler->view.image);
+    image_unref(sampler->draft.image);
+    handoffs_deinit(&sampler->handoffs);
+    pthread_cond_destroy(&sampler->changed);
+    pthread_mutex_destroy(&sampler->lock);
+    pthread_mutex_destroy(&sampler->catalog_lock);
+    pthread_mutex_destroy(&sampler->look_lock);
+    memory_free(sampler);
+}

@@ -1,0 +1,53 @@
+/* The console's knowledge of the cluster, and the two threads that keep it current. One compares metadata images each
+ * second for the journal. Pulses and surveys are taken only from the first sampler_wake until SAMPLER_AWAKE_MS after
+ * the last, so nodes pay nothing for a console that nobody uses. Thread-safe between sampler_start and sampler_stop. */
+#ifndef CONSOLE_SAMPLER_H
+#define CONSOLE_SAMPLER_H
+
+#include "controller/console/sample/catalog.h"
+#include "controller/console/sample/journal.h"
+
+#define SAMPLER_AWAKE_MS ((int64_t)15 * 60 * 1000)
+
+struct sampler;
+
+/* What the controller's loop hands out. */
+struct loop_view {
+    struct image *image; /* a reference; NULL until the controller has caught up for the first time */
+    int32_t active;      /* the active controller; negative if there is none */
+    int64_t epoch;
+    uint64_t stored; /* the last index of the quorum's log here, and the last one that the image has */
+    uint64_t applied;
+};
+
+struct sampler_options {
+    const struct config *config;
+    struct link_settings *links;
+    struct env *env;                                     /* of the controller's loop */
+    void (*look)(void *context, struct loop_view *view); /* on that loop, in constant time */
+    void *context;
+};
+
+/* Borrows what the options point to. */
+struct sampler *sampler_create(const struct sampler_options *options);
+/* False if the system refuses a thread. */
+MUST_USE bool sampler_start(struct sampler *sampler);
+/* Ends the threads. `stopping` of the links must be set. */
+void sampler_stop(struct sampler *sampler);
+/* After sampler_stop and the last drain of the controller's loop. */
+void sampler_destroy(struct sampler *sampler);
+
+/* The loop's current view, or its previous one if it is too busy. The caller releases the image. */
+struct loop_view sampler_look(struct sampler *sampler);
+/* Starts or prolongs sampling. If it was not running, waits briefly for the first pulse and survey. */
+void sampler_wake(struct sampler *sampler);
+/* Takes a survey out of turn, after a change that only a survey shows, and waits briefly for it. */
+void sampler_refresh(struct sampler *sampler);
+/* References, never NULL. The catalog is of `image` or a later one. */
+struct pulse *sampler_pulse(struct sampler *sampler);
+struct catalog *sampler_catalog(struct sampler *sampler, const struct image *image);
+/* Lends the journal until sampler_unlock. */
+const struct journal *sampler_lock_journal(struct sampler *sampler);
+void sampler_unlock(struct sampler *sampler);
+
+#endif
