@@ -21,6 +21,10 @@ static void batch_seed(const char *name, unsigned flags, struct bytes batch)
     buffer_append(&out, batch.data, batch.size);
     seed_write("cli_consumer", name, buffer_bytes(&out));
     buffer_clear(&out);
+    buffer_append(&out, flags % 2 == 0 ? "f0.1\n" : "b.99\n", 5);
+    buffer_append(&out, batch.data, batch.size);
+    seed_write("console_scan", name, buffer_bytes(&out));
+    buffer_clear(&out);
     seed_byte(&out, 3);
     seed_u16(&out, batch.size);
     buffer_append(&out, batch.data, batch.size);

@@ -14,8 +14,8 @@ set(box
 
 foreach(folder
         audit
-        balance base batch cli cluster config controller coordinator fetcher http lag log log_dirs metadata metrics
-        monitor peer quorum replica rpc runtime sasl server server/admin server/fetch server/group server/produce
+        balance base batch cli cluster config console controller coordinator fetcher http lag log log_dirs metadata
+        metrics monitor peer quorum replica rpc runtime sasl server server/admin server/fetch server/group server/produce
         server/shard oauth state tls trace wire)
     add_subdirectory(${folder})
 endforeach()

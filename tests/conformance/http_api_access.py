@@ -1,0 +1,205 @@
+"""Who may do what through the HTTP API: logins, ACLs, quotas and audit, and listeners without authentication."""
+import json
+import os
+import re
+import shutil
+import tempfile
+
+from api_client import Api
+from cluster import wait_until
+from guarded_cluster import MEMBER_PASSWORD, NODE, GuardedCluster
+from http_api import World
+from suite import BUILD, HANG_SECONDS, expect, expect_in
+
+PASSWORD = 'hidden 7e1f'
+
+
+def api_of(cluster, user=None, controller=1, **options):
+    return Api(cluster.port(controller, 1), user, MEMBER_PASSWORD if user == 'member' else PASSWORD, **options)
+
+
+def acl(user, operation, resource_type, name, host='*'):
+    return {'principal': 'User:' + user, 'host': host, 'permission': 'Allow', 'operation': operation,
+            'resource_type': resource_type, 'pattern_type': 'Literal', 'resource_name': name}
+
+
+def allow(cluster, *rule):
+    api_of(cluster, 'admin').must('POST', '/acls', acl(*rule))
+
+
+def await_status(api, code, method, path, body=None, /, **query):
+    """A node learns of a change a moment after the controllers."""
+    wait_until(f'{code} for {method} {path}', HANG_SECONDS, lambda: api.ask(method, path, body, **query)[0] == code)
+
+
+def every_operation_needs_a_login(cluster):
+    anonymous = api_of(cluster)
+    await_status(anonymous, 200, 'GET', '/session')
+    session = anonymous.get('/session')
+    expect('the session', (True, 'none', None), (session['login_required'], session['access'], session['cluster_id']))
+    for path, operations in anonymous.get('/openapi.json')['paths'].items():
+        for method in operations if not path.endswith(('/session', '.json')) else ():
+            anonymous.refuses(401, 'LOGIN_REQUIRED', method.upper(), re.sub(r'\{.*\}', '1', path[len('/api/v1'):]))
+    for user in ('admin', 'alice', 'bob'):
+        api_of(cluster, 'member').must('PUT', '/users', {'name': user, 'password': PASSWORD})
+    wait_until('the node to know the user', HANG_SECONDS, lambda: cluster.accepts('bob', PASSWORD))
+    expect('users', ['admin', 'alice', 'bob'], api_of(cluster, 'admin').column('/users', 'name'))
+    api_of(cluster, 'admin').refuses(403, 'CLUSTER_AUTHORIZATION_FAILED', 'PUT', '/users',
+                                     {'name': 'member', 'password': 'taken over'})
+
+
+def a_user_without_rights_sees_nothing(cluster):
+    admin, alice = api_of(cluster, 'admin'), api_of(cluster, 'alice')
+    for topic in ('open', 'secret'):
+        admin.must('POST', '/topics', {'name': topic})
+        admin.must('POST', f'/topics/{topic}/messages', {'value': f'text of {topic}'})
+        for group in (topic + '-readers', 'shared'):
+            admin.must('POST', '/group/offsets', {'topic': topic, 'to': 'earliest', 'apply': True}, id=group)
+    expect('the topics of alice', 0, alice.get('/topics')['total'])
+    allow(cluster, 'alice', 'Describe', 'Topic', 'open')
+    allow(cluster, 'alice', 'Describe', 'Group', 'shared')
+    await_status(alice, 200, 'GET', '/group', id='shared')
+    expect('her topics', [('open', None, None)],
+           [(row['name'], row['size'], row['retention_ms']) for row in alice.get('/topics')['items']])
+    expect('her groups', ['shared'], alice.column('/groups', 'id'))
+    expect('groups by a hidden topic', [], alice.column('/groups', 'id', topic='secret'))
+    expect('her offsets', ['open'], alice.column('/group/offsets', 'topic', id='shared'))
+    for path, operations in alice.get('/openapi.json')['paths'].items():
+        for group in ('shared', 'secret-readers') if 'get' in operations and 'openapi' not in path else ():
+            concrete = path[len('/api/v1'):].replace('{topic}', 'secret').replace('{node}', str(NODE))
+            code, result = alice.ask('GET', concrete, id=group)
+            expect(f'{concrete}: {code} {result}', True, code == 403 or 'secret' not in json.dumps(result))
+    for path in ('/series', '/events', '/disks', '/clients', '/users', '/acls', '/quotas', '/quorum', '/reassignments',
+                 f'/nodes/{NODE}/settings'):
+        alice.refuses(403, 'CLUSTER_AUTHORIZATION_FAILED', 'GET', path)
+    for method, path, body in (('GET', '/topics/open/messages', None), ('GET', '/topics/missing', None),
+                               ('POST', '/topics/open/messages', {}), ('DELETE', '/topics/open', None),
+                               ('POST', '/topics', {'name': 'hers'}), ('POST', '/topics/open/partitions', {'count': 2}),
+                               ('PATCH', '/topics/open/settings', {'settings': {'retention.ms': '1'}})):
+        alice.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', method, path, body)
+    alice.refuses(403, 'GROUP_AUTHORIZATION_FAILED', 'DELETE', '/group', id='shared')
+    alice.refuses(403, 'CLUSTER_AUTHORIZATION_FAILED', 'POST', '/acls', acl('alice', 'All', 'Topic', '*'))
+
+
+def acls_and_audit_see_the_clients_address(cluster):
+    admin = api_of(cluster, 'admin')
+    rule = acl('alice', 'Read', 'Topic', 'open', '127.0.0.2')
+    admin.must('POST', '/acls', rule)
+    allow(cluster, 'alice', 'Read', 'Topic', 'secret', '127.0.0.1')  # the controller's address
+    there = api_of(cluster, 'alice', source='127.0.0.2')
+    wait_until('the message', HANG_SECONDS, lambda: there.get('/topics/open/messages')['items'])
+    there.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'GET', '/topics/secret/messages')
+    api_of(cluster, 'alice').refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'GET', '/topics/open/messages')
+    there.refuses(403, 'GROUP_AUTHORIZATION_FAILED', 'GET', '/group', id='secret-readers')
+    cluster.await_record(1, event='denial', principal='User:alice', address='127.0.0.2', resource='secret')
+    cluster.await_record(NODE, event='denial', principal='User:alice', address='127.0.0.2', resource='secret-readers')
+    for controller in cluster.controllers:
+        api_of(cluster, 'admin', controller, source=f'127.0.1.{controller}').must('POST', '/topics',
+                                                                                  {'name': f'by-{controller}'})
+        cluster.await_record(api='CreateTopics', principal='User:admin', address=f'127.0.1.{controller}')
+    question = {key: rule[key] for key in ('principal', 'operation', 'resource_type', 'resource_name')}
+    expect('the deciding ACL', [rule], admin.get('/acls/test', **question, host='127.0.0.2')['rules'])
+    expect('the verdict for another host', False, admin.get('/acls/test', **question)['allowed'])
+    admin.must('DELETE', '/acls', **rule)
+    there.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'GET', '/topics/open/messages')
+    admin.refuses(404, 'NOT_FOUND', 'DELETE', '/acls', **rule)
+
+
+def quotas_slow_only_their_user(cluster):
+    admin, bob = api_of(cluster, 'admin'), api_of(cluster, 'bob')
+    message = {'value': 'x' * 500_000}
+    allow(cluster, 'bob', 'All', 'Topic', 'open')
+    admin.must('PATCH', '/quotas', {'user': 'bob', 'producer_byte_rate': 1000, 'consumer_byte_rate': 1000})
+    expect('quotas', [1000], admin.column('/quotas', 'producer_byte_rate'))
+    await_status(bob, 429, 'POST', '/topics/open/messages', message)
+    await_status(bob, 429, 'GET', '/topics/open/messages')
+    for _ in range(10):
+        admin.must('POST', '/topics/open/messages', message)
+    expect('messages of the others', 10, len(admin.get('/topics/open/messages', limit=10)['items']))
+    expect('his topics', ['open'], bob.column('/topics', 'name'))
+
+
+def log_in(cluster, user):
+    code, headers, _ = api_of(cluster).raw('POST', '/api/v1/session', json.dumps({'user': user, 'password': PASSWORD}),
+                                           {'Content-Type': 'application/json'})
+    expect('status of the login', 200, code)
+    expect_in('the cookie', 'HttpOnly; SameSite=Strict', headers['Set-Cookie'])
+    browser = api_of(cluster, Cookie=headers['Set-Cookie'].split(';')[0])
+    expect('the user', user, browser.get('/session')['user'])
+    return browser
+
+
+def sessions_end(cluster):
+    admin = api_of(cluster, 'admin')
+    for user, end in (('alice', lambda browser: browser.must('DELETE', '/session')),
+                      ('alice', lambda _: admin.must('PUT', '/users', {'name': 'alice', 'password': 'another'})),
+                      ('bob', lambda _: admin.must('DELETE', '/users', name='bob'))):
+        browser = log_in(cluster, user)
+        browser.get('/topics')
+        end(browser)
+        await_status(browser, 401, 'GET', '/topics')
+    guesser = api_of(cluster, source='127.0.0.3')
+    guesser.refuses(401, 'LOGIN_FAILED', 'POST', '/session', {'user': 'admin', 'password': 'wrong'})
+    await_status(guesser, 429, 'POST', '/session', {'user': 'admin', 'password': 'wrong'})
+    admin.get('/topics')
+    for server in (*cluster.controllers, NODE):
+        expect(f'a password in the logs of {server}', False,
+               PASSWORD in cluster.read(f'log-{server}') + cluster.read(f'audit-{server}'))
+
+
+def restart_open(cluster, *settings):
+    """Makes it a cluster without authentication, on every interface."""
+    for server in (NODE, *cluster.controllers):
+        expect(f'exit code of server {server}', 0, cluster.stop(server))
+    cluster.settings = ['listener.security.protocol.map=CONTROLLER:PLAINTEXT,SASL:PLAINTEXT,SSL:PLAINTEXT',
+                        'authorizer.class.name=', 'http.host=0.0.0.0', *settings]
+    cluster.start()
+    return api_of(cluster)
+
+
+def an_open_listener_offers_what_is_set(cluster):
+    api = restart_open(cluster)
+    wait_until('anonymous access', HANG_SECONDS, lambda: api.ask('GET', '/session')[1].get('access') == 'metrics')
+    row = api.get('/topics', search='open')['items'][0]
+    expect('what is shown of a topic', {'name', 'internal', 'partitions'}, {k for k in row if row[k] is not None})
+    for path, operations in api.get('/openapi.json')['paths'].items():
+        concrete = path[len('/api/v1'):].replace('{topic}', 'open').replace('{node}', str(NODE))
+        for method in operations if concrete not in ('/session', '/openapi.json') else ():
+            if (method, concrete) not in [('get', shown) for shown in ('/overview', '/topics', '/nodes', '/quorum')]:
+                api.refuses(403, 'ACCESS_DISABLED', method.upper(), concrete)
+    api = restart_open(cluster, 'console.anonymous.access=read', 'console.allowed.hosts=console.example')
+    await_status(api, 200, 'GET', '/topics/open/messages')
+    api.refuses(403, 'ACCESS_DISABLED', 'DELETE', '/topics/open')
+    api_of(cluster, Host='Console.example:80').get('/topics')
+    api = restart_open(cluster, 'console.enable=false')
+    expect('statuses', [404, 200], [api.raw('GET', path)[0] for path in ('/api/v1/topics', '/metrics')])
+
+
+def the_secure_local_cluster_admits_its_client():
+    """Its servers use TLS, and its user is a PLAIN user of their configuration."""
+    world = World('--secure', '--controllers', '1', '--nodes', '1')
+    try:
+        with open(os.path.join(world.directory, 'client.properties'), encoding='utf-8') as file:
+            api = Api(world.api.port, 'client', re.search(r'password="(.*)"', file.read())[1])
+        world.api.refuses(401, 'LOGIN_REQUIRED', 'GET', '/topics')
+        api.must('POST', '/topics', {'name': 'sealed'})
+        api.must('POST', '/topics/sealed/messages', {'value': 'x'})
+        expect('offsets', [0], api.column('/topics/sealed/messages', 'offset'))
+        expect('the verdict', 'Healthy', api.get('/overview')['verdict'])
+    finally:
+        world.stop(keep=False)
+
+
+def run(suite):
+    suite.test('the secure local cluster admits its client', the_secure_local_cluster_admits_its_client)
+    directory = tempfile.mkdtemp(prefix='api-', dir=BUILD)
+    cluster = GuardedCluster(directory, 3, ('offsets.topic.num.partitions=2',))
+    try:
+        cluster.start()
+        for test in (every_operation_needs_a_login, a_user_without_rights_sees_nothing,
+                     acls_and_audit_see_the_clients_address, quotas_slow_only_their_user, sessions_end,
+                     an_open_listener_offers_what_is_set):
+            suite.test(test.__name__.replace('_', ' '), test, cluster)
+    finally:
+        cluster.kill_all()
+        shutil.rmtree(directory, ignore_errors=True)

@@ -1,0 +1,160 @@
+/* Scans of random logs, interrupted at random: every match comes once, in its partition's order. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "common/base/prng.h"
+#include "common/batch/batch_builder.h"
+#include "common/wire/error.h"
+#include "controller/console/api/scan.h"
+
+#define PARTITIONS 4
+#define OFFSETS 120
+
+enum content { ABSENT, OTHER, MATCH };
+
+struct world {
+    struct prng prng;
+    enum content contents[PARTITIONS][OFFSETS];
+    int64_t times[PARTITIONS][OFFSETS];
+    struct scan_partition partitions[PARTITIONS];
+    int64_t last[PARTITIONS]; /* the offset of the last match that was returned */
+    int64_t last_time;
+    int matches_left;
+};
+
+static int below(struct world *world, int bound)
+{
+    return (int)(prng_next(&world->prng) % (uint64_t)bound);
+}
+
+static void world_init(struct world *world, uint64_t seed, bool backward, bool ordered)
+{
+    *world = (struct world){.last_time = backward ? INT64_MAX : 0};
+    prng_init(&world->prng, seed);
+    for (int p = 0; p < PARTITIONS; p++) {
+        const int rarity = 1 + below(world, 20);
+        struct scan_partition *partition = &world->partitions[p];
+        int64_t time = 0;
+
+        *partition = (struct scan_partition){.index = p, .start = below(world, 10), .position = backward ? OFFSETS : 0};
+        partition->end = partition->start + below(world, OFFSETS - 10);
+        world->last[p] = backward ? OFFSETS : -1;
+        for (int64_t offset = partition->start; offset < partition->end; offset++) {
+            const enum content present = below(world, rarity) == 0 ? MATCH : OTHER;
+
+            time = ordered ? time + below(world, 3) : below(world, 50);
+            world->times[p][offset] = time;
+            world->contents[p][offset] = below(world, 5) == 0 ? ABSENT : present;
+            world->matches_left += world->contents[p][offset] == MATCH ? 1 : 0;
+        }
+    }
+}
+
+/* One compacted batch around `offset`, which may begin before it and end after the window. */
+static void fetch(struct world *world, struct scan *scan, const struct scan_partition *partition, int64_t offset)
+{
+    struct batch_options options = batch_options_default();
+    const int64_t wanted_end = offset + 1 + below(world, 9);
+    const int64_t end = wanted_end < partition->end ? wanted_end : partition->end;
+    struct batch_builder builder;
+    struct space batch;
+
+    options.base_offset = offset > partition->start ? offset - below(world, 2) : offset;
+    batch_builder_init(&builder, &options);
+    for (int64_t at = options.base_offset; at < end; at++) {
+        const enum content content = world->contents[partition->index][at];
+        const struct record_draft draft = {.timestamp = world->times[partition->index][at],
+                                           .value = bytes_of(content == MATCH ? "a needle" : "only hay", 8)};
+
+        if (content != ABSENT) {
+            assert_int_equal(batch_builder_append_at(&builder, at, &draft), STATUS_OK);
+        }
+    }
+    batch_builder_extend(&builder, end - 1, 0);
+    batch = batch_builder_finish(&builder);
+    scan_feed(scan, bytes_of(batch.data, batch.size), NULL, 0);
+    batch_builder_deinit(&builder);
+}
+
+/* Returns the offsets that are left. Without interruptions, and with ordered logs, pages are ordered by time. */
+static int64_t read_page(struct world *world, bool backward, bool ordered)
+{
+    const struct scan_options options = {
+        .value = STRING("needle"), .limit = 1 + (size_t)below(world, 12), .bytes_max = 4, .backward = backward};
+    const struct scan_partition *partition;
+    struct scan scan;
+    int64_t remaining = 0;
+    int64_t offset;
+
+    scan_init(&scan, &options, world->partitions, PARTITIONS);
+    while ((partition = scan_next(&scan, &offset)) != NULL && (ordered || below(world, 15) != 0)) {
+        if (!ordered && below(world, 30) == 0) {
+            scan_fail(&scan, ERROR_BROKER_NOT_AVAILABLE);
+        } else {
+            fetch(world, &scan, partition, offset);
+        }
+    }
+    for (size_t i = 0; i < scan.message_count; i++) {
+        const struct record *record = &scan.messages[i]->record;
+        const int32_t index = scan.messages[i]->partition->index;
+
+        assert_int_equal(world->contents[index][record->offset], MATCH);
+        assert_true(backward ? record->offset < world->last[index] : record->offset > world->last[index]);
+        assert_true(!ordered ||
+                    (backward ? record->timestamp <= world->last_time : record->timestamp >= world->last_time));
+        assert_true(record->value.size == 4 && scan.messages[i]->value_size == 8);
+        world->last[index] = record->offset;
+        world->last_time = record->timestamp;
+        world->matches_left--;
+    }
+    for (struct scan_partition *at = world->partitions; at < world->partitions + PARTITIONS; at++) {
+        remaining += scan_remaining(&scan, at);
+        *at = (struct scan_partition){.index = at->index, .start = at->start, .end = at->end, .position = at->position};
+    }
+    scan_deinit(&scan);
+    return remaining;
+}
+
+static void every_match_comes_once(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        const bool backward = (seed & 1) != 0;
+        const bool ordered = (seed & 2) != 0;
+        struct world world;
+
+        world_init(&world, seed, backward, ordered);
+        for (int pages = 0; read_page(&world, backward, ordered) > 0; pages++) {
+            assert_true(pages < 10000);
+        }
+        assert_int_equal(world.matches_left, 0);
+    }
+}
+
+static void cursors_are_checked(void **state)
+{
+    static const char *const wrong[] = {"", "1", "x1", "f1.2.3.4", "f-1", "f1 ", "f9223372036854775807"};
+    struct scan_partition partitions[3] = {0};
+    bool backward = false;
+
+    (void)state;
+    for (size_t i = 0; i < ARRAY_COUNT(wrong); i++) {
+        assert_false(scan_cursor_read(string_of(wrong[i]), partitions, 3, &backward));
+    }
+    assert_true(scan_cursor_read(STRING("b9007199254740993."), partitions, 3, &backward));
+    assert_true(backward);
+    assert_int_equal(partitions[0].position, 9007199254740993);
+    assert_int_equal(partitions[1].position, SCAN_AT_END);
+    assert_int_equal(partitions[2].position, 0); /* added since */
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {cmocka_unit_test(every_match_comes_once), cmocka_unit_test(cursors_are_checked)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

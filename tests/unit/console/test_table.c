@@ -1,0 +1,100 @@
+/* Tables: sorting, searching, paging, hidden values, and the reuse of selections. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "controller/console/sample/table.h"
+
+struct row {
+    struct string name;
+    int64_t size;
+};
+
+static int examined;
+
+static bool passes(const void *row, struct string filter)
+{
+    examined++;
+    return !string_equal(((const struct row *)row)->name, filter);
+}
+
+static const struct column columns[] = {{"name", offsetof(struct row, name), COLUMN_NAME, SIGHT_USER},
+                                        {"size", offsetof(struct row, size), COLUMN_COUNT, SIGHT_CLUSTER},
+                                        {0}};
+static const struct row_type type = {.size = sizeof(struct row), .columns = columns, .passes = passes};
+
+static int set_up(void **state)
+{
+    struct table *table = table_create(dataset_create(sizeof(struct dataset), NULL), &type);
+
+    table_add(table, &(struct row){STRING("a"), UNKNOWN});
+    table_add(table, &(struct row){STRING("Ab"), INT64_MAX});
+    table_add(table, &(struct row){STRING("c\xff"), INT64_MAX - 1});
+    *state = table;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    dataset_unref(((struct table *)*state)->dataset);
+    return 0;
+}
+
+static void expect_page(struct table *table, enum sight sight, struct page page, size_t total, const char *expected)
+{
+    struct json_writer json;
+    struct buffer text;
+
+    buffer_init(&text);
+    json_writer_init(&json, &text);
+    assert_int_equal(table_write(table, &(struct viewer){.sight = sight}, &page, &json), total);
+    buffer_append(&text, "", 1);
+    assert_string_equal((const char *)text.data, expected);
+    buffer_deinit(&text);
+}
+
+static void numbers_sort_exactly_and_nulls_last(void **state)
+{
+    const struct column *size = table_sort_column(&type, STRING("size"));
+
+    expect_page(*state, SIGHT_CLUSTER, (struct page){.sort = size, .descending = true, .limit = 1}, 3,
+                "[{\"name\":\"Ab\",\"size\":9223372036854775807}]");
+    expect_page(*state, SIGHT_CLUSTER, (struct page){.sort = size, .offset = 1, .limit = 5}, 3,
+                "[{\"name\":\"Ab\",\"size\":9223372036854775807},{\"name\":\"a\",\"size\":null}]");
+    expect_page(*state, SIGHT_CLUSTER, (struct page){.offset = 3, .limit = 5}, 3, "[]");
+    assert_null(table_sort_column(&type, STRING("other")));
+}
+
+static void hidden_values_decide_no_order_and_no_search(void **state)
+{
+    const struct page by_size = {.sort = &columns[1], .descending = true, .search = STRING("A"), .limit = 1};
+
+    expect_page(*state, SIGHT_CLUSTER, by_size, 2, "[{\"name\":\"Ab\",\"size\":9223372036854775807}]");
+    expect_page(*state, SIGHT_USER, by_size, 2, "[{\"name\":\"a\",\"size\":null}]");
+    expect_page(*state, SIGHT_METRICS, by_size, 0, "[]");
+}
+
+static void a_further_page_examines_no_row(void **state)
+{
+    examined = 0;
+    expect_page(*state, SIGHT_USER, (struct page){.filter = STRING("a"), .limit = 1}, 2,
+                "[{\"name\":\"Ab\",\"size\":null}]");
+    expect_page(*state, SIGHT_USER, (struct page){.filter = STRING("a"), .offset = 2, .limit = 1}, 2, "[]");
+    assert_int_equal(examined, 3);
+    expect_page(*state, SIGHT_USER, (struct page){.filter = STRING("z")}, 3, "[]");
+    assert_int_equal(examined, 6);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(numbers_sort_exactly_and_nulls_last),
+        cmocka_unit_test(hidden_values_decide_no_order_and_no_search),
+        cmocka_unit_test(a_further_page_examines_no_row),
+    };
+
+    return cmocka_run_group_tests(tests, set_up, tear_down);
+}
