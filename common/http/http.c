@@ -36,6 +36,7 @@ struct http_server {
     uint16_t port;
     struct http_workers *workers; /* NULL without an application */
     uint32_t connections;         /* belongs to the daemon's thread */
+    uint32_t claimed;             /* likewise: the application's exchanges, from their head to their end */
     /* With TLS: */
     char *identity; /* PEM, which `daemon` borrows */
     pthread_t renewer;
@@ -106,7 +107,7 @@ static enum MHD_Result answer_send(struct exchange *exchange)
         add_default(response, MHD_HTTP_HEADER_RETRY_AFTER, "1");
     }
     /* Browsers keep several idle connections each, which must not lock out probes. */
-    if (exchange->claimed && server->connections > server->options.connections_max / 2) {
+    if (exchange->claimed && server->connections > server->options.connections_max / 4) {
         add_default(response, MHD_HTTP_HEADER_CONNECTION, "close");
     }
     result = MHD_queue_response(exchange->request.connection, answer->code, response);
@@ -120,6 +121,12 @@ static enum MHD_Result refuse(struct exchange *exchange, unsigned code, const ch
     exchange->answer.type = "application/json";
     buffer_append_format(&exchange->body, "{\"error\":\"%s\",\"message\":\"%s\"}\n", name, message);
     return answer_send(exchange);
+}
+
+static enum MHD_Result refuse_as_busy(struct exchange *exchange)
+{
+    return refuse(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
+                  "The controller is busy with other requests; try again.");
 }
 
 static const char *client_address(struct MHD_Connection *connection, char text[IP_ADDRESS_TEXT_MAX])
@@ -156,6 +163,7 @@ static void exchange_destroy(void *context, struct MHD_Connection *connection, v
     (void)connection;
     (void)why;
     if (exchange != NULL) {
+        exchange->request.server->claimed -= exchange->claimed ? 1 : 0;
         MHD_free(exchange->user);
         MHD_free(exchange->password);
         buffer_deinit(&exchange->upload);
@@ -180,6 +188,7 @@ static enum MHD_Result exchange_begin(struct exchange *exchange, const char *pat
 {
     struct http_request *request = &exchange->request;
     const struct http_application *application = request->server->options.application;
+    const uint32_t connections_max = request->server->options.connections_max;
     const char *accept = http_request_header(request, MHD_HTTP_HEADER_ACCEPT);
     const char *length = http_request_header(request, MHD_HTTP_HEADER_CONTENT_LENGTH);
 
@@ -192,6 +201,11 @@ static enum MHD_Result exchange_begin(struct exchange *exchange, const char *pat
     request->user = exchange->password != NULL ? exchange->user : NULL;
     request->password = exchange->password;
     exchange->claimed = application != NULL && application->claims(request);
+    /* Slow uploads and downloads hold connections too. Refusing before the body closes the connection, so this limit
+     * is a little above that of the workers. */
+    if (exchange->claimed && ++request->server->claimed > (connections_max + 1) / 2 + connections_max / 8) {
+        return refuse_as_busy(exchange);
+    }
     if (exchange->claimed && length != NULL && strtoull(length, NULL, 10) > application->body_max) {
         return refuse(exchange, MHD_HTTP_CONTENT_TOO_LARGE, "TOO_LARGE", "The request's body is too large.");
     }
@@ -224,10 +238,7 @@ static enum MHD_Result exchange_dispatch(struct exchange *exchange)
     if (exchange->claimed) {
         request->body = buffer_bytes(&exchange->upload);
         exchange->job = (struct http_job){.accepted = exchange_suspend, .run = exchange_run};
-        return http_workers_submit(server->workers, &exchange->job)
-                   ? MHD_YES
-                   : refuse(exchange, MHD_HTTP_TOO_MANY_REQUESTS, "TOO_MANY_REQUESTS",
-                            "The controller is busy with other requests; try again.");
+        return http_workers_submit(server->workers, &exchange->job) ? MHD_YES : refuse_as_busy(exchange);
     }
     if (strcmp(request->method, MHD_HTTP_METHOD_GET) != 0 && strcmp(request->method, MHD_HTTP_METHOD_HEAD) != 0) {
         exchange->answer.code = MHD_HTTP_METHOD_NOT_ALLOWED;

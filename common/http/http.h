@@ -29,8 +29,9 @@ struct http_response {
     struct buffer headers; /* private */
 };
 
-/* An application's pending requests take at most half of the listener's connections, and so do its idle ones. Further
- * requests get 429, and larger bodies 413, with the JSON {"error": NAME, "message": TEXT}. */
+/* Of the listener's connections, an application's pending requests take at most half, those in transfer a further
+ * eighth, and idle ones a quarter, which leaves room for probes. Further requests get 429, and larger bodies 413, with
+ * the JSON {"error": NAME, "message": TEXT}. */
 struct http_application {
     /* Whether the request, of which only the head has arrived, is the application's. On the listener's thread. */
     bool (*claims)(const struct http_request *request);
