@@ -71,7 +71,7 @@ static bool is_remembered(const struct basic_auth *auth, const struct scram_key 
 }
 
 static enum basic_auth_result authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
-                                           struct string principal, struct string plain)
+                                           struct string principal, struct string plain, bool begins_session)
 {
     struct audit_authentication login = {.actor = {principal, string_of(request->address), STRING_NULL},
                                          .mechanism = MECHANISM};
@@ -87,6 +87,9 @@ static enum basic_auth_result authenticate(struct basic_auth *auth, const struct
         }
     }
     if (is_remembered(auth, &digest)) {
+        if (begins_session) {
+            audit_log_authentication(auth->audit, &login);
+        }
         return BASIC_AUTH_ALLOWED;
     }
     if (unused == NULL) {
@@ -130,7 +133,8 @@ static bool may_describe(const struct basic_auth *auth, const struct basic_auth_
     return false;
 }
 
-enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request)
+enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
+                                               bool begins_session)
 {
     struct arena arena;
     struct string principal;
@@ -140,7 +144,7 @@ enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const st
     arena_init(&arena, SIZE_MAX / 2);
     principal = arena_format(&arena, PRINCIPAL_PREFIX "%s", request->user);
     plain = arena_format(&arena, "%c%s%c%s", 0, request->user, 0, request->password);
-    result = authenticate(auth, request, principal, plain);
+    result = authenticate(auth, request, principal, plain, begins_session);
     scram_cleanse((char *)(uintptr_t)plain.data, plain.size);
     arena_deinit(&arena);
     return result;
@@ -148,7 +152,7 @@ enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const st
 
 enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request)
 {
-    enum basic_auth_result result = basic_auth_authenticate(auth, request);
+    enum basic_auth_result result = basic_auth_authenticate(auth, request, false);
     struct arena arena;
 
     arena_init(&arena, SIZE_MAX / 2);

@@ -56,7 +56,8 @@ struct basic_auth_request {
 
 /* Takes milliseconds if it hashes the password. */
 enum basic_auth_result basic_auth_check(struct basic_auth *auth, const struct basic_auth_request *request);
-/* The same without the check of the ACLs. */
-enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request);
+/* The same without the check of the ACLs. A login that begins a session is audited even if it is remembered. */
+enum basic_auth_result basic_auth_authenticate(struct basic_auth *auth, const struct basic_auth_request *request,
+                                               bool begins_session);
 
 #endif

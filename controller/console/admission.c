@@ -39,7 +39,8 @@ void admission_init(struct admission *admission, const struct config *config, st
     const struct config_listener *listeners = server_config_listeners(config, arena, &count);
 
     for (size_t i = 0; i < count; i++) {
-        admission->authenticates = admission->authenticates || security_needs_sasl(listeners[i].protocol) ||
+        admission->sasl = admission->sasl || security_needs_sasl(listeners[i].protocol);
+        admission->authenticates = admission->authenticates || admission->sasl ||
                                    (listeners[i].protocol == SECURITY_SSL &&
                                     tls_config_client_auth(config, &listeners[i]) != TLS_CLIENT_AUTH_NONE);
     }
@@ -87,21 +88,30 @@ bool admission_admits(const struct admission *admission, struct request *request
     return true;
 }
 
-bool admission_requires_login(const struct admission *admission, const struct image *image)
+static bool nodes_use(const struct image *image, enum security_protocol protocol)
 {
     for (size_t n = 0; n < image_broker_count(image); n++) {
         const struct broker_image *node = image_broker_at(image, n);
 
         for (int32_t i = 0; i < node->endpoint_count; i++) {
-            const enum security_protocol protocol = (enum security_protocol)node->endpoints[i].security_protocol;
-
-            /* Nodes do not report whether they ask for certificates, so only the operator can say that they do not. */
-            if (security_needs_sasl(protocol) || (protocol == SECURITY_SSL && admission->configured == ACCESS_NONE)) {
+            if (node->endpoints[i].security_protocol == (int16_t)protocol) {
                 return true;
             }
         }
     }
-    return admission->authenticates;
+    return false;
+}
+
+static bool uses_sasl(const struct admission *admission, const struct image *image)
+{
+    return admission->sasl || nodes_use(image, SECURITY_SASL_PLAINTEXT) || nodes_use(image, SECURITY_SASL_SSL);
+}
+
+bool admission_requires_login(const struct admission *admission, const struct image *image)
+{
+    /* Nodes do not report whether they ask for certificates, so only the operator can say that they do not. */
+    return admission->authenticates || uses_sasl(admission, image) ||
+           (admission->configured == ACCESS_NONE && nodes_use(image, SECURITY_SSL));
 }
 
 enum access_level admission_anonymous_access(const struct admission *admission, const struct http_request *request,
@@ -120,6 +130,21 @@ enum access_level admission_anonymous_access(const struct admission *admission, 
         [ACCESS_WRITE] = NULL};
 
     *note = notes[level];
+    return level;
+}
+
+enum access_level admission_user_access(const struct admission *admission, const struct request *request,
+                                        const char **note)
+{
+    if (request->authorizer == AUTHORIZER_PRESENT || uses_sasl(admission, request->loop.image)) {
+        return ACCESS_WRITE;
+    }
+    const enum access_level level = admission_anonymous_access(admission, request->http, note);
+
+    if (level < ACCESS_WRITE) {
+        *note = "The cluster has neither a SASL listener nor an authorizer, so console.anonymous.access limits users "
+                "too. To offer more, set it to read or write, with http.authentication=basic to keep the login.";
+    }
     return level;
 }
 

@@ -10,7 +10,7 @@ enum access_level { ACCESS_NONE, ACCESS_METRICS, ACCESS_READ, ACCESS_WRITE };
 
 struct caller {
     enum access_level access;
-    const char *note;   /* why access is below ACCESS_WRITE although no login is required; else NULL */
+    const char *note;   /* why access is below ACCESS_WRITE for a caller that is admitted; else NULL */
     struct string user; /* null: anonymous */
     bool login_required;
 };
@@ -22,6 +22,7 @@ struct admission {
     enum access_level configured; /* console.anonymous.access; ACCESS_NONE for auto */
     bool loopback;                /* the listener is reachable from this machine only */
     bool authenticates;           /* this controller's own listeners do */
+    bool sasl;                    /* one of them with SASL */
 };
 
 /* Borrows both. */
@@ -32,6 +33,10 @@ bool admission_admits(const struct admission *admission, struct request *request
 bool admission_requires_login(const struct admission *admission, const struct image *image);
 enum access_level admission_anonymous_access(const struct admission *admission, const struct http_request *request,
                                              const char **note);
+/* For a user that has logged in. Without a SASL listener a password gives no access to the cluster and may have been
+ * meant for metrics only, so unless ACLs say what the user may do, it gets no more than an anonymous caller would. */
+enum access_level admission_user_access(const struct admission *admission, const struct request *request,
+                                        const char **note);
 /* The content security policy and its relatives, for every response. */
 void admission_add_headers(struct http_response *answer);
 

@@ -13,7 +13,6 @@
 
 #include <strings.h>
 
-#define WORKERS 8
 #define BODY_MAX (2 << 20)
 /* Memory for a parsed body. It suffices for the largest strings, but not for hundreds of thousands of values. */
 #define BODY_TREE_MAX (8 << 20)
@@ -24,7 +23,7 @@ struct console {
     struct admission admission;
     struct logins *logins;
     struct assets *assets;
-    struct link *links[WORKERS];
+    struct link *links[REQUEST_WORKERS];
     struct arena arena;
     bool started;
 };
@@ -77,12 +76,13 @@ static struct caller identify(struct console *console, struct request *request, 
         caller.access = admission_anonymous_access(&console->admission, request->http, &caller.note);
         request_act_as(request, PRINCIPAL_ANONYMOUS);
     } else {
+        logins_warn_of_plaintext(console->logins);
         caller.user = route->action == LOG_IN ? logins_log_in(console->logins, request)
                                               : logins_identify(console->logins, request);
     }
     if (caller.user.data != NULL) {
-        caller.access = ACCESS_WRITE;
         request_act_as(request, arena_format(request->arena, PRINCIPAL_PREFIX "%.*s", STRING_ARGS(caller.user)));
+        caller.access = admission_user_access(&console->admission, request, &caller.note);
     }
     if (caller.access <= ACCESS_METRICS) {
         request->viewer.sight = SIGHT_METRICS;
@@ -100,7 +100,7 @@ static void write_session(struct request *request, const struct caller *caller)
     json_member_string(json, "user", caller->user);
     json_member_text(json, "access", levels[caller->access]);
     json_member_string(json, "access_note", string_of(caller->note));
-    json_member_bool(json, "authorizer", caller->access > ACCESS_METRICS && request->service->acls.enabled);
+    json_member_bool(json, "authorizer", caller->access > ACCESS_METRICS && request->acls.enabled);
     member_operations(request, "cluster_operations", ACL_CLUSTER, ACL_CLUSTER_NAME);
     json_member_string(json, "cluster_id",
                        caller->access > ACCESS_METRICS ? string_of(request->service->cluster_id) : STRING_NULL);
@@ -133,9 +133,7 @@ static void run_route(struct console *console, struct request *request, const st
         (void)request_fail(request, 403, "ACCESS_DISABLED", "%s", caller.note);
     } else if ((route->needs == 0 || request_authorize(request, route->needs, ACL_CLUSTER, ACL_CLUSTER_NAME)) &&
                read_body(request, route, tree) && request_within_quota(request, API_METADATA)) {
-        if (caller.access > ACCESS_METRICS) {
-            sampler_wake(console->service.sampler);
-        }
+        sampler_wake(console->service.sampler, caller.access > ACCESS_METRICS);
         route->handle(request);
     }
 }
@@ -184,10 +182,13 @@ struct console *console_create(const struct console_options *options)
     struct api_service *service = &console->service;
 
     arena_init(&console->arena, SIZE_MAX / 2);
-    console->application = (struct http_application){claims, handle, console, WORKERS, BODY_MAX};
+    console->application = (struct http_application){claims, handle, console, REQUEST_WORKERS, BODY_MAX};
     console->assets = assets_create();
     console->logins = logins_create(&options->server);
     admission_init(&console->admission, config, &console->arena);
+    if (console->admission.authenticates && !console->admission.loopback) {
+        logins_warn_of_plaintext(console->logins);
+    }
     *service = (struct api_service){
         .config = config,
         .links = {.keystore = options->server.keystore,
@@ -203,11 +204,12 @@ struct console *console_create(const struct console_options *options)
         .cluster_id = options->cluster_id,
         .id = config_int32(config, "node.id")};
     atomic_init(&service->links.descriptors, (long)options->descriptors);
+    service->authorizers = authorizers_create(&service->links);
     pthread_mutex_init(&service->throttle_lock, NULL);
     service->sampler =
         sampler_create(&(struct sampler_options){
             config, &service->links, options->env, options->look, options->context});
-    for (int i = 0; i < WORKERS; i++) {
+    for (int i = 0; i < REQUEST_WORKERS; i++) {
         console->links[i] = link_create(&service->links);
     }
     console->started = sampler_start(service->sampler);
@@ -232,10 +234,11 @@ void console_destroy(struct console *console)
     if (console == NULL) {
         return;
     }
-    for (int i = 0; i < WORKERS; i++) {
+    for (int i = 0; i < REQUEST_WORKERS; i++) {
         link_destroy(console->links[i]);
     }
     sampler_destroy(console->service.sampler);
+    authorizers_destroy(console->service.authorizers);
     runtime_workers_destroy(console->service.links.workers);
     pthread_mutex_destroy(&console->service.throttle_lock);
     logins_destroy(console->logins);

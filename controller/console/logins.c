@@ -8,6 +8,7 @@
 #include "common/http/basic_auth.h"
 #include "common/runtime/runtime.h"
 #include "common/security/credentials.h"
+#include "common/trace/trace.h"
 #include "controller/console/sample/clock.h"
 
 #include <stdio.h>
@@ -28,6 +29,7 @@ struct logins {
     struct basic_auth *auth;
     char cookie[32]; /* its name. Cookies do not tell ports apart, and a machine may have several controllers */
     bool encrypted;
+    atomic_bool warning_due;
     pthread_mutex_t lock;
     struct session sessions[SESSIONS_MAX];
 };
@@ -47,6 +49,9 @@ struct logins *logins_create(const struct monitor_server *server)
         logins->auth->plain = rules[i] != NULL && rules[i]->offered[SASL_PLAIN] ? rules[i]->plain : NULL;
     }
     logins->encrypted = monitoring_config_http_tls(server->config);
+    /* With http.authentication=basic the listener gives the warning. */
+    atomic_init(&logins->warning_due,
+                !logins->encrypted && strcmp(config_string(server->config, "http.authentication"), "basic") != 0);
     (void)snprintf(logins->cookie, sizeof(logins->cookie), "millrace_%d", config_int32(server->config, "http.port"));
     pthread_mutex_init(&logins->password_lock, NULL);
     pthread_mutex_init(&logins->lock, NULL);
@@ -81,8 +86,15 @@ struct string logins_members(const struct logins *logins, struct arena *arena)
                         auth->members.size > 0 ? ";" : "", STRING_ARGS(auth->members));
 }
 
+void logins_warn_of_plaintext(struct logins *logins)
+{
+    if (atomic_exchange(&logins->warning_due, false)) {
+        trace_warn("http_passwords_in_plaintext", T_TEXT("to_do", "set http.ssl.enable=true"));
+    }
+}
+
 static struct string check_password(struct logins *logins, struct request *request, struct string user,
-                                    struct string password)
+                                    struct string password, bool begins_session)
 {
     enum basic_auth_result result = BASIC_AUTH_FAILED;
 
@@ -94,7 +106,8 @@ static struct string check_password(struct logins *logins, struct request *reque
         result = basic_auth_authenticate(logins->auth,
                                          &(struct basic_auth_request){user.data, password.data, request->http->address,
                                                                       request->loop.image,
-                                                                      (uint64_t)clock_now_ms() * NS_PER_MS});
+                                                                      (uint64_t)clock_now_ms() * NS_PER_MS},
+                                         begins_session);
         pthread_mutex_unlock(&logins->password_lock);
         scram_cleanse((char *)(uintptr_t)password.data, password.size);
     }
@@ -145,7 +158,8 @@ struct string logins_identify(struct logins *logins, struct request *request)
     }
     pthread_mutex_unlock(&logins->lock);
     if (user.data == NULL && request->http->user != NULL) {
-        return check_password(logins, request, string_of(request->http->user), string_of(request->http->password));
+        return check_password(logins, request, string_of(request->http->user), string_of(request->http->password),
+                              false);
     }
     return user;
 }
@@ -179,7 +193,7 @@ struct string logins_log_in(struct logins *logins, struct request *request)
 {
     const struct string name = body_text(request, "user", TEXT_MAX, REQUIRED);
     const struct string password = body_text(request, "password", TEXT_MAX, REQUIRED);
-    const struct string user = request->failed ? STRING_NULL : check_password(logins, request, name, password);
+    const struct string user = request->failed ? STRING_NULL : check_password(logins, request, name, password, true);
     uint8_t secret[TOKEN_BYTES];
     struct session *session;
 

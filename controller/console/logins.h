@@ -22,6 +22,9 @@ void logins_destroy(struct logins *logins);
 /* The principals that are cluster members, in the format of super.users. */
 struct string logins_members(const struct logins *logins, struct arena *arena);
 
+/* Logs once that passwords are asked for without TLS, if that is so. */
+void logins_warn_of_plaintext(struct logins *logins);
+
 struct string logins_identify(struct logins *logins, struct request *request);
 /* Checks the body's user and password, and sets the cookie of a new session. */
 struct string logins_log_in(struct logins *logins, struct request *request);

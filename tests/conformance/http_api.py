@@ -6,6 +6,7 @@ import json
 import os
 import random
 import re
+import select
 import signal
 import socket
 import subprocess
@@ -254,18 +255,52 @@ def a_hung_node_leaves_partial_results(world):
     world.await_verdict('Healthy')
 
 
+def probes_pass_idle_and_unfinished_requests(world):
+    idle = [world.api.connect() for _ in range(16)]
+    uploads = []
+    try:
+        for connection in idle:
+            connection.request('GET', '/api/v1/session')
+            connection.getresponse().read()
+        expect('at most 8 idle connections', True, sum(each.sock is not None for each in idle) <= 8)
+        for _ in range(32):
+            uploads.append(socket.create_connection(('127.0.0.1', world.api.port), HANG_SECONDS))
+            uploads[-1].sendall(b'POST /api/v1/topics HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n')
+        expect('a probe', 200, world.api.raw('GET', '/livez')[0])
+        wait_until('12 refusals', HANG_SECONDS, lambda: len(select.select(uploads, [], [], 0)[0]) == 12)
+    finally:
+        for connection in idle + uploads:
+            connection.close()
+    wait_until('the API', HANG_SECONDS, lambda: world.api.ask('GET', '/session')[0] == 200)
+
+
+def resets_leave_pauses_between_samples(world):
+    begun = time.monotonic()
+    for _ in range(5):
+        world.api.must('POST', '/group/offsets', {'topic': 'odd', 'to': 'latest', 'apply': True}, id='often')
+    expect('four pauses of a quarter second', True, time.monotonic() - begun >= 0.99)
+
+
 def failures_are_explained(world):
     api = world.api
     api.must('POST', '/topics', {'name': 'single', 'partitions': 3, 'replication_factor': 1})
+    api.must('POST', '/group/offsets', {'topic': 'single', 'to': 'earliest', 'apply': True}, id='stranded')
+    wait_until('the lag', HANG_SECONDS, lambda: api.column('/groups', 'lag', search='stranded') == [0])
     world.kill('node', 2)
     world.await_verdict('node 2 is down; 1 partition has no leader')
     expect('states', ['online', 'down', 'online'], api.column('/nodes', 'state'))
     expect('the worst topic', ['single'], api.column('/topics', 'name', sort='health', order='desc', limit=1))
+    wait_until('an unknown lag', HANG_SECONDS, lambda: api.column('/groups', 'lag', search='stranded') == [None])
+    topics = api.get('/topics', search='single')
+    expect('sums with a missing part', [None, None, True, True],
+           [topics['items'][0]['messages'], topics['items'][0]['max_lag'], topics['incomplete'],
+            api.get('/groups')['incomplete']])
     page = api.get('/topics/single/messages')
     expect('a partial read', ('unavailable', 1), (page['stopped'], len(page['unavailable'])))
     wait_until('the event', HANG_SECONDS, lambda: api.get('/overview')['reasons'][0]['since'])
     world.kill('controller', 102)
     world.await_verdict('controller 102 does not respond')
+    world.await_verdict('controller 102 does not respond', Api(api.port, Forwarded='for=192.0.2.1'))
     world.kill('controller', 103)
     world.await_verdict('no controller is active')
     expect('the leader', None, api.get('/quorum')['leader'])
@@ -280,6 +315,7 @@ def run(suite):
                      messages_are_paged_searched_and_tailed, groups_show_lag_and_are_reset,
                      newer_kinds_of_group_show_their_members, transactions_are_listed,
                      a_reassignment_shows_its_time_left, other_sites_are_refused, large_and_deep_bodies_are_refused,
+                     probes_pass_idle_and_unfinished_requests, resets_leave_pauses_between_samples,
                      a_hung_node_leaves_partial_results, failures_are_explained):
             suite.test(test.__name__.replace('_', ' '), test, world)
     finally:

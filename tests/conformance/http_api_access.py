@@ -3,7 +3,9 @@ import json
 import os
 import re
 import shutil
+import signal
 import tempfile
+from concurrent.futures import ThreadPoolExecutor
 
 from api_client import Api
 from cluster import wait_until
@@ -119,6 +121,56 @@ def quotas_slow_only_their_user(cluster):
     expect('his topics', ['open'], bob.column('/topics', 'name'))
 
 
+def a_throttled_read_advances(cluster):
+    admin, carol = api_of(cluster, 'admin'), api_of(cluster, 'carol')
+    admin.must('PUT', '/users', {'name': 'carol', 'password': PASSWORD})
+    admin.must('PATCH', '/quotas', {'user': 'carol', 'consumer_byte_rate': 200_000})
+    admin.must('POST', '/topics', {'name': 'large', 'partitions': 1})
+    allow(cluster, 'carol', 'Read', 'Topic', 'large')
+    for _ in range(50):
+        admin.must('POST', '/topics/large/messages', {'value': 'x' * 100_000})
+    page = {'cursor': ''}
+
+    def advance():
+        page.update(carol.ask('GET', '/topics/large/messages', cursor=page['cursor'])[1])
+        return page.get('items')
+
+    expect('the newest message', 49, wait_until('a message', HANG_SECONDS, advance)[0]['offset'])
+
+
+def an_interrupted_read_says_so(cluster):
+    admin, dave = api_of(cluster, 'admin'), api_of(cluster, 'dave')
+    admin.must('PUT', '/users', {'name': 'dave', 'password': PASSWORD})
+    admin.must('PATCH', '/quotas', {'user': 'dave', 'consumer_byte_rate': 100_000})
+    admin.must('POST', '/topics', {'name': 'wide', 'partitions': 12})
+    allow(cluster, 'dave', 'Read', 'Topic', 'wide')
+    for partition in range(12):
+        admin.must('POST', '/topics/wide/messages', {'value': 'x' * 500_000, 'partition': partition})
+    page = dave.get('/topics/wide/messages', limit=1)
+    expect('a full page with unread partitions', (1, 'time'), (len(page['items']), page['stopped']))
+    expect('the partition to continue with', True, int(page['cursor'].split('_')[1]) > 0)
+    page = admin.get('/topics/wide/messages', limit=1, cursor=page['cursor'])
+    expect('the continuation', (11, 'limit'), (page['items'][0]['partition'], page['stopped']))
+
+
+def one_user_leaves_reads_for_others(cluster):
+    admin = api_of(cluster, 'admin')
+    with ThreadPoolExecutor(6) as pool:
+        cluster.processes[NODE].send_signal(signal.SIGSTOP)
+        try:
+            codes = list(pool.map(lambda _: admin.ask('GET', '/topics/open/messages')[0], range(6)))
+        finally:
+            cluster.processes[NODE].send_signal(signal.SIGCONT)
+    expect('statuses', [200] * 3 + [429] * 3, sorted(codes))
+
+
+def every_login_is_audited(cluster):
+    for _ in range(3):
+        api_of(cluster, source='127.0.0.9').must('POST', '/session', {'user': 'admin', 'password': PASSWORD})
+    wait_until('three records', HANG_SECONDS, lambda: len(cluster.records(1, address='127.0.0.9')) == 3)
+    expect('warnings', 1, cluster.read('log-1').count('http_passwords_in_plaintext'))
+
+
 def log_in(cluster, user):
     code, headers, _ = api_of(cluster).raw('POST', '/api/v1/session', json.dumps({'user': user, 'password': PASSWORD}),
                                            {'Content-Type': 'application/json'})
@@ -160,7 +212,7 @@ def restart_open(cluster, *settings):
 def an_open_listener_offers_what_is_set(cluster):
     api = restart_open(cluster)
     wait_until('anonymous access', HANG_SECONDS, lambda: api.ask('GET', '/session')[1].get('access') == 'metrics')
-    row = api.get('/topics', search='open')['items'][0]
+    row = wait_until('the topic', HANG_SECONDS, lambda: api.get('/topics', search='open')['items'])[0]
     expect('what is shown of a topic', {'name', 'internal', 'partitions'}, {k for k in row if row[k] is not None})
     for path, operations in api.get('/openapi.json')['paths'].items():
         concrete = path[len('/api/v1'):].replace('{topic}', 'open').replace('{node}', str(NODE))
@@ -171,8 +223,47 @@ def an_open_listener_offers_what_is_set(cluster):
     await_status(api, 200, 'GET', '/topics/open/messages')
     api.refuses(403, 'ACCESS_DISABLED', 'DELETE', '/topics/open')
     api_of(cluster, Host='Console.example:80').get('/topics')
+    restart_open(cluster, 'http.authentication=basic')
+    scraper = api_of(cluster, 'admin')
+    wait_until('a limited user', HANG_SECONDS, lambda: scraper.ask('GET', '/session')[1].get('access') == 'metrics')
+    for method, path in (('GET', '/topics/open/messages'), ('DELETE', '/topics/open')):
+        scraper.refuses(403, 'ACCESS_DISABLED', method, path)
     api = restart_open(cluster, 'console.enable=false')
     expect('statuses', [404, 200], [api.raw('GET', path)[0] for path in ('/api/v1/topics', '/metrics')])
+
+
+class AuthorizerOnTheNode(GuardedCluster):
+    def words(self, server, *settings):
+        return super().words(server, *settings, *(() if server == NODE else ('authorizer.class.name=',)))
+
+
+def an_authorizer_on_the_nodes_alone_applies():
+    """Without any ACL, and also when the controller has not been able to ask the node."""
+    cluster = AuthorizerOnTheNode(tempfile.mkdtemp(prefix='api-', dir=BUILD), 1)
+    member, alice = api_of(cluster, 'member'), api_of(cluster, 'alice')
+
+    def check():
+        expect('her topics', [], alice.column('/topics', 'name'))
+        alice.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'GET', '/topics/secret/messages')
+        alice.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'POST', '/topics', {'name': 'hers'})
+        alice.refuses(403, 'TOPIC_AUTHORIZATION_FAILED', 'DELETE', '/topics/secret')
+        alice.refuses(403, 'CLUSTER_AUTHORIZATION_FAILED', 'PUT', '/users', {'name': 'admin', 'password': 'hers'})
+        expect('topics', ['secret'], member.column('/topics', 'name'))
+
+    try:
+        cluster.start()
+        member.must('PUT', '/users', {'name': 'alice', 'password': PASSWORD})
+        member.must('POST', '/topics', {'name': 'secret'})
+        check()
+        cluster.stop(NODE)
+        cluster.stop(1)
+        cluster.start(1)
+        wait_until('the listener', HANG_SECONDS, lambda: 'http_listening' in cluster.read('log-1'))
+        await_status(member, 200, 'GET', '/topics/secret')
+        check()
+    finally:
+        cluster.kill_all()
+        shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
 def the_secure_local_cluster_admits_its_client():
@@ -192,13 +283,15 @@ def the_secure_local_cluster_admits_its_client():
 
 def run(suite):
     suite.test('the secure local cluster admits its client', the_secure_local_cluster_admits_its_client)
+    suite.test('an authorizer on the nodes alone applies', an_authorizer_on_the_nodes_alone_applies)
     directory = tempfile.mkdtemp(prefix='api-', dir=BUILD)
     cluster = GuardedCluster(directory, 3, ('offsets.topic.num.partitions=2',))
     try:
         cluster.start()
         for test in (every_operation_needs_a_login, a_user_without_rights_sees_nothing,
-                     acls_and_audit_see_the_clients_address, quotas_slow_only_their_user, sessions_end,
-                     an_open_listener_offers_what_is_set):
+                     acls_and_audit_see_the_clients_address, quotas_slow_only_their_user, a_throttled_read_advances,
+                     an_interrupted_read_says_so, one_user_leaves_reads_for_others, every_login_is_audited,
+                     sessions_end, an_open_listener_offers_what_is_set):
             suite.test(test.__name__.replace('_', ' '), test, cluster)
     finally:
         cluster.kill_all()

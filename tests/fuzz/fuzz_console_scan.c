@@ -28,11 +28,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     const size_t cursor_size = line_end != NULL ? (size_t)(line_end - data) : size;
     struct scan_partition partitions[PARTITIONS] = {{.end = LOG_END}, {.start = 1, .end = LOG_END}, {.end = 2}};
     struct scan_options options = {.limit = LIMIT, .bytes_max = BYTES_MAX, .header = {"=", size % 2}};
+    struct string cursor = {(const char *)data, cursor_size};
     struct scan scan;
     int64_t offset;
 
-    if (!scan_cursor_read((struct string){(const char *)data, cursor_size}, partitions, PARTITIONS,
-                          &options.backward)) {
+    options.pace = scan_pace_read(&cursor);
+    if (!scan_cursor_read(cursor, partitions, PARTITIONS, &options.backward)) {
         return 0;
     }
     check_round_trip(partitions, options.backward);

@@ -167,7 +167,7 @@ void test_acl(struct request *request)
         acls[i] = acl_set_at(set, i)->acl;
     }
     const struct acl_verdict verdict =
-        acl_decide(&question, &request->service->acls, request->service->members, acls, acl_set_count(set));
+        acl_decide(&question, &request->acls, request->service->members, acls, acl_set_count(set));
 
     write_verdict(request, &verdict);
 }

@@ -9,6 +9,7 @@
 #define SETTLE_MS 300
 #define SETTLE_PAUSE_MS 5
 #define QUOTA_WAIT_MS 1000
+#define QUOTA_WAITS_PER_USER 2
 
 static uint64_t throttle_key(const struct request *request, int16_t key)
 {
@@ -58,10 +59,48 @@ bool request_await_quota(struct request *request, int16_t key, int64_t deadline_
     return until_ms <= deadline_ms;
 }
 
+struct hold *request_hold(struct request *request, enum hold_kind kind, int own_max, int all_max)
+{
+    struct api_service *service = request->service;
+    const uint64_t principal = throttle_key(request, API_METADATA);
+    const bool anonymous = string_equal(request->sender.principal, PRINCIPAL_ANONYMOUS);
+    struct hold *unused = NULL;
+    int own = 0;
+    int all = 0;
+
+    pthread_mutex_lock(&service->throttle_lock);
+    for (struct hold *hold = service->holds; hold < service->holds + REQUEST_WORKERS; hold++) {
+        unused = hold->kind == HOLD_NONE ? hold : unused;
+        all += hold->kind == kind ? 1 : 0;
+        own += hold->kind == kind && hold->principal == principal && !anonymous ? 1 : 0;
+    }
+    unused = own < own_max && all < all_max ? unused : NULL;
+    if (unused != NULL) {
+        *unused = (struct hold){kind, principal};
+    }
+    pthread_mutex_unlock(&service->throttle_lock);
+    return unused;
+}
+
+void request_release(struct request *request, struct hold *hold)
+{
+    if (hold != NULL) {
+        pthread_mutex_lock(&request->service->throttle_lock);
+        hold->kind = HOLD_NONE;
+        pthread_mutex_unlock(&request->service->throttle_lock);
+    }
+}
+
 bool request_within_quota(struct request *request, int16_t key)
 {
-    return request_await_quota(request, key, clock_now_ms() + QUOTA_WAIT_MS) ||
-           request_check(request, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING_NULL);
+    if (request_await_quota(request, key, clock_now_ms())) {
+        return true;
+    }
+    struct hold *hold = request_hold(request, HOLD_QUOTA_WAIT, QUOTA_WAITS_PER_USER, REQUEST_WORKERS);
+    const bool within = hold != NULL && request_await_quota(request, key, clock_now_ms() + QUOTA_WAIT_MS);
+
+    request_release(request, hold);
+    return within || request_check(request, ERROR_THROTTLING_QUOTA_EXCEEDED, STRING_NULL);
 }
 
 const void *request_call(struct request *request, struct server_id server, const struct kafka_call *call)

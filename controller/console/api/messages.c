@@ -17,6 +17,7 @@
 #define SCAN_MS_MAX 5000
 /* Leaves workers for other requests. */
 #define SCANS_MAX 6
+#define SCANS_PER_USER 3
 #define LIMIT_DEFAULT 50
 #define LIMIT_MAX 500
 #define BYTES_DEFAULT 8192
@@ -109,9 +110,11 @@ static bool find_positions(struct reading *reading)
     const int64_t offset = query_integer(request, "offset", (struct bounds){0, INT64_MAX, UNKNOWN});
     const int64_t time = query_integer(request, "time", (struct bounds){0, INT64_MAX, UNKNOWN});
     const struct string cursor = query_text(request, "cursor", SIZE_MAX, OPTIONAL);
+    struct string marks = cursor;
 
     reading->options.backward = origin == FROM_NEWEST;
-    if (cursor.size > 0 && !scan_cursor_read(cursor, reading->partitions, reading->count, &reading->options.backward)) {
+    reading->options.pace = scan_pace_read(&marks);
+    if (cursor.size > 0 && !scan_cursor_read(marks, reading->partitions, reading->count, &reading->options.backward)) {
         return request_invalid(request, "cursor is not one of this topic and choice of partitions.");
     }
     if (cursor.size == 0 && ((origin == FROM_OFFSET && offset < 0) || (origin == FROM_TIME && time < 0))) {
@@ -284,12 +287,13 @@ static void write_message(struct json_writer *json, const struct scan_message *m
     json_end_object(json);
 }
 
-static void member_cursor(const struct reading *reading, const char *name, bool backward)
+static void member_cursor(const struct reading *reading, const char *name, bool backward, struct scan_pace pace)
 {
     struct buffer text;
 
     buffer_init(&text);
     scan_cursor_write(reading->partitions, reading->count, backward, &text);
+    scan_pace_write(pace, &text);
     json_member_string(reading->request->json, name, (struct string){(const char *)text.data, text.size});
     buffer_deinit(&text);
 }
@@ -298,6 +302,7 @@ static void write_page(struct reading *reading)
 {
     struct json_writer *json = reading->request->json;
     const struct scan *scan = &reading->scan;
+    const bool complete = scan_is_complete(scan);
     const char *stopped = "end";
     int64_t remaining = 0;
 
@@ -319,7 +324,7 @@ static void write_page(struct reading *reading)
             json_member_text(json, "error", kafka_error_name(at->error));
             json_end_object(json);
         } else if (scan_remaining(scan, at) > 0) {
-            stopped = scan->message_count == scan->options.limit ? "limit" : "time";
+            stopped = complete ? "limit" : "time";
         }
     }
     json_end_array(json);
@@ -327,22 +332,24 @@ static void write_page(struct reading *reading)
     json_member_number(json, "scanned_bytes", scan->scanned_bytes);
     json_member_number(json, "remaining_records", remaining);
     json_member_text(json, "stopped", stopped);
-    member_cursor(reading, "cursor", scan->options.backward);
+    member_cursor(reading, "cursor", scan->options.backward, scan_next_pace(scan));
     for (size_t i = 0; i < reading->count; i++) {
         reading->partitions[i].position = reading->partitions[i].end >= 0 ? reading->partitions[i].end : SCAN_AT_END;
     }
-    member_cursor(reading, "tail_cursor", false);
+    member_cursor(reading, "tail_cursor", false, (struct scan_pace){0});
     json_end_object(json);
 }
 
 void read_messages(struct request *request)
 {
     struct reading reading = {.request = request};
+    struct hold *hold = request_hold(request, HOLD_SCAN, SCANS_PER_USER, SCANS_MAX);
 
     read_options(&reading);
-    if (atomic_fetch_add(&request->service->scans, 1) >= SCANS_MAX) {
-        (void)request_fail(request, 429, "TOO_MANY_REQUESTS", "%d reads are running on this controller; try again.",
-                           SCANS_MAX);
+    if (hold == NULL) {
+        (void)request_fail(request, 429, "TOO_MANY_REQUESTS",
+                           "This controller runs %d reads at a time, and %d for one user; try again.", SCANS_MAX,
+                           SCANS_PER_USER);
     }
     if (choose_partitions(&reading) && find_positions(&reading)) {
         scan_init(&reading.scan, &reading.options, reading.partitions, reading.count);
@@ -352,5 +359,5 @@ void read_messages(struct request *request)
         }
         scan_deinit(&reading.scan);
     }
-    atomic_fetch_sub(&request->service->scans, 1);
+    request_release(request, hold);
 }

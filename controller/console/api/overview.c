@@ -92,6 +92,8 @@ static void judge(struct overview *overview)
 {
     struct request *request = overview->request;
     const struct table *problems = request_pulse(request)->problems;
+    const size_t shown =
+        request->viewer.sight == SIGHT_CLUSTER ? problems->count : request_pulse(request)->voter_problems;
 
     if (request->loop.active < 0) {
         add_reason(overview, "quorum", STRING("no controller is active"));
@@ -103,8 +105,12 @@ static void judge(struct overview *overview)
         judge_node(overview, image_broker_at(request->loop.image, i));
     }
     add_partition_reasons(overview);
-    for (size_t i = 0; i < problems->count && request->viewer.sight == SIGHT_CLUSTER; i++) {
+    for (size_t i = 0; i < shown; i++) {
         table_add(overview->reasons, table_row(problems, i));
+    }
+    /* The servers' own texts may name paths and topics. */
+    if (shown < problems->count) {
+        add_reason(overview, "nodes", STRING("a server reports a problem"));
     }
 }
 

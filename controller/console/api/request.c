@@ -13,6 +13,8 @@
 #define AUDITED_API "HTTP API"
 #define PAGE_DEFAULT 50
 #define PAGE_MAX 1000
+/* A standby controller learns a moment late that the first node is up. */
+#define FIRST_NODE_WAIT_MS 500
 
 void request_init(struct request *request, struct api_service *service, struct link *link,
                   const struct http_request *http, struct http_response *answer)
@@ -38,7 +40,14 @@ void request_act_as(struct request *request, struct string principal)
     request->sender.role = member ? CALLER_MEMBER : CALLER_CLIENT;
     request->sender.address = string_of(request->http->address);
     request->sender.client_id = STRING(CONSOLE_CLIENT_ID);
-    if (service->acls.enabled && !member && !principal_list_has(service->acls.super_users, principal)) {
+    do {
+        request->authorizer = service->acls.enabled ? AUTHORIZER_PRESENT
+                                                    : authorizers_of_nodes(service->authorizers, request->loop.image);
+    } while (request->authorizer == AUTHORIZER_UNKNOWN && clock_now_ms() - request->begun_ms < FIRST_NODE_WAIT_MS &&
+             request_retry(request));
+    request->acls = service->acls;
+    request->acls.enabled = request->authorizer != AUTHORIZER_ABSENT;
+    if (request->acls.enabled && !member && !principal_list_has(service->acls.super_users, principal)) {
         request->rights.view = acl_view_of(image_acls(request->loop.image), principal, request->sender.address,
                                            service->acls.allow_if_no_acl);
         request->sender.rights = &request->rights;
@@ -190,6 +199,7 @@ void respond_list(struct request *request, struct table *table, struct string fi
         .descending = query_word(request, "order", orders) == 1,
         .search = query_text(request, "search", TEXT_MAX, OPTIONAL),
         .filter = filter,
+        .output = request->answer->body,
         .offset = (size_t)query_integer(request, "offset", (struct bounds){0, INT32_MAX, 0}),
         .limit = (size_t)query_integer(request, "limit", (struct bounds){1, PAGE_MAX, PAGE_DEFAULT})};
 

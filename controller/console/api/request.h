@@ -7,12 +7,22 @@
 
 #include "common/http/http.h"
 #include "common/rpc/server/authorizer.h"
+#include "controller/console/api/authorizers.h"
 #include "controller/console/sample/sampler.h"
 
 /* Of a call to a server, and of repeating one while a leader or coordinator moves. */
 #define CALL_TIMEOUT_MS 2000
 #define CHANGE_TIMEOUT_MS 10000
 #define THROTTLES_MAX 256
+#define REQUEST_WORKERS 8
+
+/* What keeps a worker for long. A request has at most one at a time. */
+enum hold_kind { HOLD_NONE, HOLD_SCAN, HOLD_QUOTA_WAIT };
+
+struct hold {
+    enum hold_kind kind;
+    uint64_t principal; /* its hash */
+};
 
 /* What all requests share. */
 struct api_service {
@@ -20,12 +30,13 @@ struct api_service {
     struct link_settings links;
     struct sampler *sampler;
     struct audit_log *audit; /* may be NULL */
-    struct acl_settings acls;
+    struct acl_settings acls; /* this controller's */
+    struct authorizers *authorizers;
     struct string members; /* principals, in the format of super.users */
     const char *cluster_id;
     int32_t id;
-    atomic_uint scans;
-    pthread_mutex_t throttle_lock;
+    pthread_mutex_t throttle_lock; /* of the rest */
+    struct hold holds[REQUEST_WORKERS];
     struct throttle {
         uint64_t key;
         int64_t until_ms;
@@ -41,6 +52,8 @@ struct request {
     struct arena *arena;      /* that of `scratch` */
     struct loop_view loop;    /* its image is held until the request ends, even after request_retry */
     struct viewer viewer;
+    enum authorizer_state authorizer; /* of this controller or the nodes */
+    struct acl_settings acls;         /* this controller's, enabled unless the authorizer is absent */
     struct string name;            /* the path's variable part */
     const struct json_value *body; /* an object, for a route with a body */
     struct json_writer *json;      /* into the response */
@@ -146,8 +159,12 @@ bool request_retry(struct request *request);
 void request_note_throttle(struct request *request, int16_t key);
 /* Waits until that time has passed. False, at once, if that would be after `deadline_ms`. */
 bool request_await_quota(struct request *request, int16_t key, int64_t deadline_ms);
-/* The same for a second at most, or else fails the request. */
+/* The same for a second at most, and for few of the caller's requests at a time, or else fails the request. */
 bool request_within_quota(struct request *request, int16_t key);
+/* NULL if the caller has `own_max` of this kind, or all callers have `all_max`. The first limit does not apply to
+ * anonymous callers, which cannot be told apart. */
+struct hold *request_hold(struct request *request, enum hold_kind kind, int own_max, int all_max);
+void request_release(struct request *request, struct hold *hold); /* NULL is allowed */
 
 /* --- output --- */
 

@@ -20,10 +20,14 @@ void scan_init(struct scan *scan, const struct scan_options *options, struct sca
     *scan = (struct scan){.options = *options, .partitions = partitions, .partition_count = count};
     scan->messages = memory_alloc_zero(options->limit, sizeof(struct scan_message *));
     scan->window.ring = memory_alloc_zero(options->limit + 1, sizeof(struct scan_message *));
+    scan->turn = (size_t)options->pace.turn;
     consumer_init(&scan->consumer);
     for (struct scan_partition *partition = partitions; partition < partitions + count; partition++) {
         partition->rank = INT64_MIN;
         partition->window = (int64_t)options->limit;
+        if (options->pace.window > 0 && options->pace.window < partition->window) {
+            partition->window = options->pace.window;
+        }
         if (partition->error == ERROR_NONE) {
             partition->position = partition->position < partition->start ? partition->start : partition->position;
             partition->position = partition->position > partition->end ? partition->end : partition->position;
@@ -65,6 +69,31 @@ bool scan_is_in_window(const struct scan *scan)
     return scan->window.open;
 }
 
+static bool is_unsettled(const struct scan *scan, const struct scan_partition *partition)
+{
+    return partition->error == ERROR_NONE && !partition->closed && scan_remaining(scan, partition) > 0;
+}
+
+bool scan_is_complete(const struct scan *scan)
+{
+    for (size_t i = 0; i < scan->partition_count; i++) {
+        if (is_unsettled(scan, &scan->partitions[i])) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* An abandoned window is followed by a smaller one, down to one offset, which a single fetch finishes. */
+struct scan_pace scan_next_pace(const struct scan *scan)
+{
+    const int64_t covered = scan->window.open ? scan->next - scan->window.low : 0;
+
+    return (struct scan_pace){
+        .turn = scan->current == NULL || scan_is_complete(scan) ? 0 : scan->current - scan->partitions,
+        .window = covered > 0 ? (covered + 1) / 2 : scan->options.pace.window};
+}
+
 static void begin_partition(struct scan *scan, struct scan_partition *partition)
 {
     const int64_t left = scan_remaining(scan, partition);
@@ -88,7 +117,7 @@ struct scan_partition *scan_next(struct scan *scan, int64_t *offset)
     for (size_t tried = 0; !found && tried < scan->partition_count; tried++) {
         struct scan_partition *partition = &scan->partitions[scan->turn++ % scan->partition_count];
 
-        found = partition->error == ERROR_NONE && !partition->closed && scan_remaining(scan, partition) > 0;
+        found = is_unsettled(scan, partition);
         if (found) {
             begin_partition(scan, partition);
         }
@@ -292,6 +321,35 @@ void scan_cursor_write(const struct scan_partition *partitions, size_t count, bo
             buffer_append_format(out, "%" PRId64, partitions[i].position);
         }
     }
+}
+
+void scan_pace_write(struct scan_pace pace, struct buffer *out)
+{
+    if (pace.turn > 0 || pace.window > 0) {
+        buffer_append_format(out, "_%" PRId64 "_%" PRId64, pace.turn, pace.window);
+    }
+}
+
+struct scan_pace scan_pace_read(struct string *text)
+{
+    const char *first = text->size > 0 ? memchr(text->data, '_', text->size) : NULL;
+    int64_t numbers[2] = {0, 0};
+    size_t index = 0;
+
+    if (first == NULL) {
+        return (struct scan_pace){0};
+    }
+    for (const char *at = first + 1; at < text->data + text->size; at++) {
+        if (*at == '_' && index == 0) {
+            index++;
+        } else if (*at >= '0' && *at <= '9' && numbers[index] < INT64_MAX / 10) {
+            numbers[index] = numbers[index] * 10 + (*at - '0');
+        } else {
+            return (struct scan_pace){0};
+        }
+    }
+    text->size = (size_t)(first - text->data);
+    return (struct scan_pace){numbers[0], numbers[1]};
 }
 
 bool scan_cursor_read(struct string text, struct scan_partition *partitions, size_t count, bool *backward)

@@ -13,6 +13,12 @@
 #define SCAN_BATCH_MAX (32U << 20)
 #define SCAN_HEADERS_MAX 100
 
+/* What an interrupted scan tells the next one, so that every partition advances however little each request reads. */
+struct scan_pace {
+    int64_t turn;   /* the partition to begin with, modulo their number */
+    int64_t window; /* the most offsets in a partition's first window; 0: no limit */
+};
+
 struct scan_options {
     struct string key; /* each a part that matches must contain; may be empty. Borrowed */
     struct string value;
@@ -20,6 +26,7 @@ struct scan_options {
     size_t limit;
     size_t bytes_max; /* of a message's value, and of its key and headers together */
     bool backward;
+    struct scan_pace pace;
 };
 
 struct scan_partition {
@@ -82,6 +89,10 @@ void scan_feed(struct scan *scan, struct bytes records, struct aborted_transacti
 void scan_fail(struct scan *scan, int16_t error);
 /* Whether stopping now would waste a partly read window. */
 bool scan_is_in_window(const struct scan *scan);
+/* Whether no readable partition can have a better message than those held. If not, the scan was interrupted. */
+bool scan_is_complete(const struct scan *scan);
+/* For the scan that continues this one. Call it after scan_next. */
+struct scan_pace scan_next_pace(const struct scan *scan);
 /* Offsets that are left in a partition. */
 int64_t scan_remaining(const struct scan *scan, const struct scan_partition *partition);
 
@@ -90,5 +101,8 @@ int64_t scan_remaining(const struct scan *scan, const struct scan_partition *par
 void scan_cursor_write(const struct scan_partition *partitions, size_t count, bool backward, struct buffer *out);
 /* Sets the positions. Partitions that were added since get 0. False if `text` is no cursor of at most `count`. */
 bool scan_cursor_read(struct string text, struct scan_partition *partitions, size_t count, bool *backward);
+/* A cursor may end with _TURN_WINDOW. Reading removes that from `text` if it is well-formed. */
+void scan_pace_write(struct scan_pace pace, struct buffer *out);
+struct scan_pace scan_pace_read(struct string *text);
 
 #endif

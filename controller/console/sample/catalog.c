@@ -142,14 +142,15 @@ static int64_t retention_of(const struct catalog *catalog, struct string topic, 
                : catalog->survey->retention_ms;
 }
 
+/* A sum with an unknown part is unknown. */
 static void add_count(int64_t *sum, int64_t value)
 {
-    *sum = value >= 0 ? (*sum > 0 ? *sum : 0) + value : *sum;
+    *sum = value >= 0 && *sum >= 0 ? *sum + value : UNKNOWN;
 }
 
 static void add_real(double *sum, double value)
 {
-    *sum = value >= 0 ? (*sum > 0 ? *sum : 0) + value : *sum;
+    *sum = value >= 0 && *sum >= 0 ? *sum + value : UNKNOWN;
 }
 
 static void add_totals(struct partition_totals *sum, const struct partition_totals *more)
@@ -169,10 +170,6 @@ static void add_topic(struct catalog *catalog, const struct topic_image *topic, 
     struct topic_row row = {.name = name,
                             .internal = string_is(name, "__consumer_offsets") || string_is(name, "__transaction_state"),
                             .partitions = topic_image_partition_count(topic),
-                            .messages = UNKNOWN,
-                            .size = UNKNOWN,
-                            .messages_per_second = UNKNOWN,
-                            .bytes_per_second = UNKNOWN,
                             .max_lag = sample != NULL ? sample->max_lag : UNKNOWN,
                             .cleanup_policy = cleanup_policy_of(catalog, name),
                             .retention_ms = retention_of(catalog, name, settings)};
@@ -222,7 +219,6 @@ struct catalog *catalog_create(const struct image *image, struct survey *survey,
     catalog->survey = dataset_ref(&survey->dataset);
     catalog->dataset.base = &survey->dataset;
     catalog->topics = table_create(&catalog->dataset, &topic_rows);
-    catalog->topics->incomplete = survey->disks->incomplete;
     catalog->busy_partitions = table_create(&catalog->dataset, &partition_rows);
     catalog->reassignments = table_create(&catalog->dataset, &reassignment_rows);
     catalog->of_topic = arena_need(arena, image_topic_count(image) + 1, sizeof(*catalog->of_topic));
@@ -238,6 +234,7 @@ struct catalog *catalog_create(const struct image *image, struct survey *survey,
         }
         add_topic(catalog, topic, &settings);
     }
+    catalog->topics->incomplete = survey->disks->incomplete || catalog->totals.by_health[OFFLINE] > 0;
     return catalog;
 }
 
@@ -250,7 +247,8 @@ struct table *catalog_partitions(struct catalog *catalog, const struct topic_ima
     pthread_mutex_lock(&catalog->dataset.lock);
     if (catalog->partitions[index] == NULL) {
         catalog->partitions[index] = table_create(&catalog->dataset, &partition_rows);
-        catalog->partitions[index]->incomplete = catalog->topics->incomplete;
+        catalog->partitions[index]->incomplete =
+            catalog->survey->disks->incomplete || catalog->of_topic[index].by_health[OFFLINE] > 0;
         for (int32_t p = 0; p < topic_image_partition_count(topic); p++) {
             const struct partition_row row = partition_describe(topic, p, min_isr, sample);
 

@@ -376,8 +376,12 @@ void link_destroy(struct link *link)
     {
         peer_close(LIST_ENTRY(at, struct peer, link));
     }
+    while (link->closing > 0) {
+        link_run(link, SLICE_NS);
+    }
     if (link->loop != NULL) {
         runtime_loop_destroy(link->loop);
+        atomic_fetch_add(&link->settings->descriptors, LOOP_DESCRIPTORS);
     }
     for (struct list *at; (at = list_take_first(&link->peers)) != NULL;) {
         memory_free(LIST_ENTRY(at, struct peer, link));

@@ -270,9 +270,15 @@ void positions_measure(struct link *link, struct position *positions, size_t cou
     memory_free(queries);
 }
 
+bool position_is_measured(const struct position *position)
+{
+    return position->row.start_offset >= 0 && position->row.end_offset >= 0;
+}
+
 void positions_sum(const struct position *positions, size_t count, struct arena *arena, struct group_row *group)
 {
     struct string *topics = arena_need(arena, count + 1, sizeof(*topics));
+    bool measured = true;
 
     group->topics = (struct texts){topics, 0};
     group->partitions = (int64_t)count;
@@ -284,12 +290,14 @@ void positions_sum(const struct position *positions, size_t count, struct arena 
         if (i == 0 || positions[i].topic != positions[i - 1].topic) {
             topics[group->topics.count++] = row->topic;
         }
+        measured = measured && position_is_measured(&positions[i]);
         if (row->lag >= 0) {
             group->lag = (group->lag > 0 ? group->lag : 0) + row->lag;
         }
         group->lag_seconds = row->lag_seconds > group->lag_seconds ? row->lag_seconds : group->lag_seconds;
     }
-    if (group->lag > 0 && group->lag_seconds == 0) {
+    group->lag = measured ? group->lag : UNKNOWN;
+    if (!measured || (group->lag > 0 && group->lag_seconds == 0)) {
         group->lag_seconds = UNKNOWN;
     }
 }

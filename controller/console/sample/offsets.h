@@ -44,7 +44,10 @@ void positions_append(struct buffer *positions, const struct image *image,
                       const struct offset_fetch_response_groups *group, size_t owner);
 /* Sorts by topic, partition and committed offset, and fills in the rows. */
 void positions_measure(struct link *link, struct position *positions, size_t count, uint32_t timeout_ms);
-/* Sets the group's topics, partitions and lag from its measured positions, which are sorted by topic. */
+/* Whether the partition's leader has told its offsets. */
+bool position_is_measured(const struct position *position);
+/* Sets the group's topics, partitions and lag from its positions, which are sorted by topic. The lag is UNKNOWN unless
+ * all are measured. */
 void positions_sum(const struct position *positions, size_t count, struct arena *arena, struct group_row *group);
 
 #endif

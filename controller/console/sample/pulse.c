@@ -239,6 +239,7 @@ struct pulse *pulse_take(struct link *link, const struct link_settings *settings
     if (state != NULL && state->topics_count == 1 && state->topics->partitions_count == 1 &&
         state->topics->partitions->error_code == ERROR_NONE) {
         take_quorum(pulse, state->topics->partitions);
+        pulse->voter_problems = pulse->problems->count;
     }
     for (size_t i = nodes; i < count; i++) {
         const struct describe_cluster_response *response = calls[i]->response;

@@ -38,6 +38,7 @@ struct pulse {
     size_t node_count;
     struct table *problems; /* of reason_rows, as the next */
     struct table *notices;
+    size_t voter_problems; /* so many of the first problems only name a controller that is silent or behind */
     struct table *members; /* of voter_rows; empty if no active controller has responded */
     int64_t high_watermark;
 };

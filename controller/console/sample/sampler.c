@@ -10,6 +10,7 @@
 #define PULSE_MS 1000
 /* The pause after a survey grows with its cost, so that the nodes' share of it is the same in a cluster of any size. */
 #define SURVEY_PAUSE_MS 2000
+#define SURVEY_PAUSE_MS_MIN 250
 #define SURVEY_COST_PER_MS 5
 /* How long a request waits for a sample. */
 #define PATIENCE_MS 1200
@@ -30,8 +31,11 @@ struct sampler {
 
     pthread_mutex_t lock; /* of the rest */
     pthread_cond_t changed;
-    int64_t woken_ms; /* when sampling began */
-    int64_t awake_until_ms;
+    struct waking {
+        int64_t since_ms;
+        int64_t until_ms;
+    } pulses, surveys;
+    int64_t survey_earliest_ms; /* of the next one, even if it is wanted */
     int64_t survey_wanted_ms; /* a survey that began before this time does not do */
     struct pulse *pulse;
     struct survey *survey;
@@ -122,9 +126,9 @@ static void *run_pulses(void *context)
         dataset_unref(&sampler->pulse->dataset);
         sampler->pulse = pulse;
         pthread_cond_broadcast(&sampler->changed);
-        while ((awake || clock_now_ms() >= sampler->awake_until_ms) && wait_until(sampler, next_ms)) {
+        while ((awake || clock_now_ms() >= sampler->pulses.until_ms) && wait_until(sampler, next_ms)) {
         }
-        awake = clock_now_ms() < sampler->awake_until_ms;
+        awake = clock_now_ms() < sampler->pulses.until_ms;
         pthread_mutex_unlock(&sampler->lock);
         image_unref(before.image);
         before = view;
@@ -161,33 +165,46 @@ static void *run_surveys(void *context)
         image_unref(view.image);
         pthread_mutex_lock(&sampler->lock);
         sampler->survey = survey;
+        sampler->survey_earliest_ms = awake ? next_ms - SURVEY_PAUSE_MS + SURVEY_PAUSE_MS_MIN : 0;
         pthread_cond_broadcast(&sampler->changed);
         pthread_mutex_unlock(&sampler->lock);
         drop_catalog(sampler);
         dataset_unref(&previous->dataset);
         pthread_mutex_lock(&sampler->lock);
-        while ((awake ? sampler->survey_wanted_ms <= begun_ms : clock_now_ms() >= sampler->awake_until_ms) &&
+        while ((awake ? sampler->survey_wanted_ms <= begun_ms : clock_now_ms() >= sampler->surveys.until_ms) &&
                wait_until(sampler, next_ms)) {
         }
-        awake = clock_now_ms() < sampler->awake_until_ms;
+        while (clock_now_ms() < sampler->survey_earliest_ms && wait_until(sampler, sampler->survey_earliest_ms)) {
+        }
+        awake = clock_now_ms() < sampler->surveys.until_ms;
         pthread_mutex_unlock(&sampler->lock);
     }
     link_destroy(link);
     return NULL;
 }
 
-void sampler_wake(struct sampler *sampler)
+/* With the lock held. */
+static void prolong(struct sampler *sampler, struct waking *waking)
 {
     const int64_t now_ms = clock_now_ms();
 
-    pthread_mutex_lock(&sampler->lock);
-    if (now_ms >= sampler->awake_until_ms) {
-        sampler->woken_ms = now_ms;
+    if (now_ms >= waking->until_ms) {
+        waking->since_ms = now_ms;
         pthread_cond_broadcast(&sampler->changed);
     }
-    sampler->awake_until_ms = now_ms + SAMPLER_AWAKE_MS;
-    while ((sampler->pulse->taken_ms == 0 || sampler->survey->taken_ms == 0) &&
-           wait_until(sampler, sampler->woken_ms + PATIENCE_MS)) {
+    waking->until_ms = now_ms + SAMPLER_AWAKE_MS;
+}
+
+void sampler_wake(struct sampler *sampler, bool surveys)
+{
+    pthread_mutex_lock(&sampler->lock);
+    prolong(sampler, &sampler->pulses);
+    if (surveys) {
+        prolong(sampler, &sampler->surveys);
+    }
+    while (sampler->pulse->taken_ms == 0 && wait_until(sampler, sampler->pulses.since_ms + PATIENCE_MS)) {
+    }
+    while (surveys && sampler->survey->taken_ms == 0 && wait_until(sampler, sampler->surveys.since_ms + PATIENCE_MS)) {
     }
     pthread_mutex_unlock(&sampler->lock);
 }
@@ -199,7 +216,8 @@ void sampler_refresh(struct sampler *sampler)
     pthread_mutex_lock(&sampler->lock);
     sampler->survey_wanted_ms = wanted_ms;
     pthread_cond_broadcast(&sampler->changed);
-    while (sampler->survey->taken_ms < wanted_ms && wait_until(sampler, wanted_ms + PATIENCE_MS)) {
+    while (sampler->survey->taken_ms < wanted_ms && sampler->survey_earliest_ms < wanted_ms + PATIENCE_MS &&
+           wait_until(sampler, wanted_ms + PATIENCE_MS)) {
     }
     pthread_mutex_unlock(&sampler->lock);
 }

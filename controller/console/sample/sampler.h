@@ -39,9 +39,10 @@ void sampler_destroy(struct sampler *sampler);
 
 /* The loop's current view, or its previous one if it is too busy. The caller releases the image. */
 struct loop_view sampler_look(struct sampler *sampler);
-/* Starts or prolongs sampling. If it was not running, waits briefly for the first pulse and survey. */
-void sampler_wake(struct sampler *sampler);
-/* Takes a survey out of turn, after a change that only a survey shows, and waits briefly for it. */
+/* Starts or prolongs the pulses, and with `surveys` those too. After a rest, waits briefly for the first. */
+void sampler_wake(struct sampler *sampler, bool surveys);
+/* Shortens the pause before the next survey, after a change that only a survey shows, and waits for it if it comes
+ * soon. The part of the pause that grows with the cluster remains. */
 void sampler_refresh(struct sampler *sampler);
 /* References, never NULL. The catalog is of `image` or a later one. */
 struct pulse *sampler_pulse(struct sampler *sampler);

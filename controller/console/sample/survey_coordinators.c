@@ -83,6 +83,42 @@ static void sum_groups(struct survey *survey, const struct position *positions, 
     }
 }
 
+/* The groups or transactions of a partition without a leader are in no node's list. */
+static bool lacks_a_coordinator(const struct image *image, struct string topic_name)
+{
+    const struct topic_image *topic = image_topic_by_name(image, topic_name);
+    struct partition_image partition;
+
+    for (int32_t p = 0; topic != NULL && topic_image_partition(topic, p, &partition); p++) {
+        if (partition.leader < 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A topic's largest lag is unknown if a group, or the lag in one of its partitions, is missing. */
+static void mark_gaps(struct survey *survey, const struct position *positions, size_t count)
+{
+    struct table *groups = survey->groups;
+
+    groups->incomplete = groups->incomplete || lacks_a_coordinator(survey->dataset.image, STRING("__consumer_offsets"));
+    for (size_t i = 0; i < groups->count; i++) {
+        const struct group_row *group = table_row(groups, i);
+
+        groups->incomplete = groups->incomplete || group->partitions == UNKNOWN;
+    }
+    for (size_t t = 0; groups->incomplete && t < image_topic_count(survey->dataset.image); t++) {
+        survey->topics[t].max_lag = UNKNOWN;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (!position_is_measured(&positions[i])) {
+            survey_topic(survey, positions[i].topic)->max_lag = UNKNOWN;
+            groups->incomplete = true;
+        }
+    }
+}
+
 static bool is_rebalancing(struct string state)
 {
     return string_is(state, "PreparingRebalance") || string_is(state, "CompletingRebalance") ||
@@ -123,6 +159,7 @@ void survey_groups(struct survey *survey, struct link *link)
     positions_measure(link, positions, count, SURVEY_TIMEOUT_MS);
     qsort(positions, count, sizeof(*positions), compare_owners);
     sum_groups(survey, positions, count);
+    mark_gaps(survey, positions, count);
     survey->cost += count + survey->groups->count;
     buffer_deinit(&found);
 }
@@ -180,5 +217,6 @@ void survey_transactions(struct survey *survey, struct link *link)
             call_release(call);
         }
     }
+    table->incomplete = table->incomplete || lacks_a_coordinator(survey->dataset.image, STRING("__transaction_state"));
     survey->cost += table->count;
 }

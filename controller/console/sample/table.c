@@ -210,31 +210,34 @@ void row_write(const struct row_type *type, const void *row, const struct viewer
 
 /* --- selecting --- */
 
-static bool contains_any_case(struct string text, struct string part)
+static void set_lowercase(struct buffer *out, struct string text)
 {
-    for (size_t at = 0; at + part.size <= text.size; at++) {
-        size_t same = 0;
-
-        while (same < part.size &&
-               tolower((unsigned char)text.data[at + same]) == tolower((unsigned char)part.data[same])) {
-            same++;
-        }
-        if (same == part.size) {
-            return true;
-        }
+    buffer_clear(out);
+    buffer_append(out, text.size > 0 ? text.data : "", text.size);
+    for (size_t i = 0; i < out->size; i++) {
+        out->data[i] = (uint8_t)tolower(out->data[i]);
     }
-    return false;
 }
 
-static bool row_matches(const struct row_type *type, const void *row, const struct viewer *viewer, struct string search)
+/* Both texts are folded so that memmem can search, which takes linear time. */
+struct search {
+    struct buffer part;
+    struct buffer text;
+};
+
+static bool row_matches(const struct row_type *type, const void *row, const struct viewer *viewer,
+                        struct search *search)
 {
-    for (const struct column *column = type->columns; search.size > 0 && column->name != NULL; column++) {
-        if (column->kind == COLUMN_NAME && column->sight <= viewer->sight &&
-            contains_any_case(*(const struct string *)cell_of(row, column), search)) {
-            return true;
+    for (const struct column *column = type->columns; search->part.size > 0 && column->name != NULL; column++) {
+        if (column->kind == COLUMN_NAME && column->sight <= viewer->sight) {
+            set_lowercase(&search->text, *(const struct string *)cell_of(row, column));
+            if (search->text.size >= search->part.size &&
+                memmem(search->text.data, search->text.size, search->part.data, search->part.size) != NULL) {
+                return true;
+            }
         }
     }
-    return search.size == 0;
+    return search->part.size == 0;
 }
 
 /* What a row is sorted by, as its viewer sees it: the order must not give away hidden values. */
@@ -289,13 +292,15 @@ static void select_rows(const struct table *table, const struct viewer *viewer, 
     struct sort_key *keys = memory_resize(NULL, table->count + 1, sizeof(*keys));
     max_align_t copy[ROW_SIZE_MAX / sizeof(max_align_t)];
     bool descending = page->descending;
+    struct search search = {0};
     size_t count = 0;
 
+    set_lowercase(&search.part, page->search);
     for (size_t i = 0; i < table->count; i++) {
         const void *row = table_row(table, i);
 
-        if (!row_matches(type, row, viewer, page->search) ||
-            (viewer->acls != NULL && type->visible != NULL && !type->visible(row, viewer->acls))) {
+        if ((viewer->acls != NULL && type->visible != NULL && !type->visible(row, viewer->acls)) ||
+            !row_matches(type, row, viewer, &search)) {
             continue;
         }
         row = row_seen(type, row, viewer, copy);
@@ -315,6 +320,8 @@ static void select_rows(const struct table *table, const struct viewer *viewer, 
         selection->rows[i] = keys[i].row;
     }
     memory_free(keys);
+    buffer_deinit(&search.part);
+    buffer_deinit(&search.text);
 }
 
 static uint64_t hash_text(struct string text)
@@ -340,29 +347,46 @@ static uint64_t selection_key(const struct viewer *viewer, const struct page *pa
     return hash_keyed(parts, sizeof(parts));
 }
 
-size_t table_write(struct table *table, const struct viewer *viewer, const struct page *page, struct json_writer *json)
+/* With the lock held. */
+static struct selection *find_selection(struct table *table, uint64_t key)
 {
-    const uint64_t key = selection_key(viewer, page);
-    struct selection *selection = NULL;
-    size_t total;
-
-    pthread_mutex_lock(&table->dataset->lock);
     for (size_t i = 0; i < TABLE_SELECTIONS; i++) {
         if (table->selections[i].rows != NULL && table->selections[i].key == key) {
-            selection = &table->selections[i];
+            return &table->selections[i];
         }
     }
+    return NULL;
+}
+
+/* Rows are immutable, so they are selected and written without the lock, which other requests need. */
+size_t table_write(struct table *table, const struct viewer *viewer, const struct page *page, struct json_writer *json)
+{
+    struct selection made = {.key = selection_key(viewer, page)};
+    struct selection *selection;
+
+    pthread_mutex_lock(&table->dataset->lock);
+    selection = find_selection(table, made.key);
     if (selection == NULL) {
-        selection = &table->selections[table->selections_made++ % TABLE_SELECTIONS];
-        selection->key = key;
-        select_rows(table, viewer, page, selection);
+        pthread_mutex_unlock(&table->dataset->lock);
+        select_rows(table, viewer, page, &made);
+        pthread_mutex_lock(&table->dataset->lock);
+        selection = find_selection(table, made.key);
+        selection = selection != NULL ? selection : &table->selections[table->selections_made++ % TABLE_SELECTIONS];
+        memory_free(selection->rows);
+        *selection = made;
     }
-    total = selection->count;
+    const size_t total = selection->count;
+    const size_t left = page->offset < total ? total - page->offset : 0;
+    const size_t count = left < page->limit ? left : page->limit;
+    uint32_t *rows = memory_alloc_zero(count + 1, sizeof(*rows));
+
+    memcpy(rows, selection->rows + (total - left), count * sizeof(*rows));
+    pthread_mutex_unlock(&table->dataset->lock);
     json_begin_array(json);
-    for (size_t i = page->offset; i < total && i - page->offset < page->limit; i++) {
-        row_write(table->type, table_row(table, selection->rows[i]), viewer, json);
+    for (size_t i = 0; i < count && (page->output == NULL || page->output->size < PAGE_OUTPUT_MAX); i++) {
+        row_write(table->type, table_row(table, rows[i]), viewer, json);
     }
     json_end_array(json);
-    pthread_mutex_unlock(&table->dataset->lock);
+    memory_free(rows);
     return total;
 }

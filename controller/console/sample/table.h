@@ -14,6 +14,7 @@
 #define UNKNOWN (-1)
 #define UNKNOWN_SIGNED INT64_MIN
 #define ROW_SIZE_MAX 256
+#define PAGE_OUTPUT_MAX (4U << 20)
 
 /* How much a viewer sees; each includes those before it. */
 enum sight { SIGHT_METRICS, SIGHT_USER, SIGHT_CLUSTER };
@@ -121,6 +122,7 @@ struct page {
     struct string filter; /* for the type's `passes`; null: none */
     size_t offset;
     size_t limit;
+    const struct buffer *output; /* the writer's; the page ends once it has PAGE_OUTPUT_MAX bytes. May be NULL */
 };
 
 /* Writes the page as an array, and returns the number of rows on all pages. On any thread. */

@@ -135,6 +135,55 @@ static void every_match_comes_once(void **state)
     }
 }
 
+/* Each request gets one fetch, as under a tight quota. */
+static void the_shortest_scans_advance_every_partition(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed < 100; seed++) {
+        struct scan_options options = {
+            .value = STRING("needle"), .limit = 50, .bytes_max = 4, .backward = (seed & 1) != 0};
+        bool visited[PARTITIONS] = {false};
+        bool complete = false;
+        struct world world;
+
+        world_init(&world, seed, options.backward, true);
+        for (int pages = 0; !complete; pages++) {
+            const struct scan_partition *partition;
+            struct scan scan;
+            int64_t offset;
+
+            assert_true(pages < 2000);
+            scan_init(&scan, &options, world.partitions, PARTITIONS);
+            partition = scan_next(&scan, &offset);
+            if (partition != NULL) {
+                visited[partition->index] = true;
+                fetch(&world, &scan, partition, offset);
+            }
+            complete = scan_next(&scan, &offset) == NULL;
+            assert_int_equal(scan_is_complete(&scan), complete);
+            for (int p = 0; p < PARTITIONS && !options.backward && pages == PARTITIONS - 1; p++) {
+                assert_true(visited[p] || scan_remaining(&scan, &world.partitions[p]) == 0);
+            }
+            options.pace = scan_next_pace(&scan);
+            world.matches_left -= (int)scan.message_count;
+            scan_deinit(&scan);
+        }
+        assert_int_equal(world.matches_left, 0);
+    }
+}
+
+static void a_pace_is_taken_off_its_cursor(void **state)
+{
+    struct string text = STRING("b1.2_3_45");
+    const struct scan_pace pace = scan_pace_read(&text);
+
+    (void)state;
+    assert_true(pace.turn == 3 && pace.window == 45 && string_is(text, "b1.2"));
+    text = STRING("b1_0_9223372036854775808");
+    assert_int_equal(scan_pace_read(&text).window, 0);
+    assert_true(string_is(text, "b1_0_9223372036854775808"));
+}
+
 static void cursors_are_checked(void **state)
 {
     static const char *const wrong[] = {"", "1", "x1", "f1.2.3.4", "f-1", "f1 ", "f9223372036854775807"};
@@ -154,7 +203,9 @@ static void cursors_are_checked(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_match_comes_once), cmocka_unit_test(cursors_are_checked)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(every_match_comes_once), cmocka_unit_test(the_shortest_scans_advance_every_partition),
+        cmocka_unit_test(a_pace_is_taken_off_its_cursor), cmocka_unit_test(cursors_are_checked)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

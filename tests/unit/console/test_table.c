@@ -8,6 +8,8 @@
 
 #include "controller/console/sample/table.h"
 
+#include <time.h>
+
 struct row {
     struct string name;
     int64_t size;
@@ -88,12 +90,40 @@ static void a_further_page_examines_no_row(void **state)
     assert_int_equal(examined, 6);
 }
 
+/* Comparing at every position would take 6 billion steps. */
+static void long_names_are_searched_quickly_and_end_a_page(void **state)
+{
+    static char name[32000];
+    static char part[1024];
+    struct table *table = table_create(((struct table *)*state)->dataset, &type);
+    const clock_t begun = clock();
+    struct json_writer json;
+    struct buffer text;
+
+    memset(name, 'a', sizeof(name));
+    memset(part, 'A', sizeof(part));
+    part[sizeof(part) - 1] = 'b';
+    for (int i = 0; i < 200; i++) {
+        table_add(table, &(struct row){{name, sizeof(name)}, i});
+    }
+    expect_page(table, SIGHT_USER, (struct page){.search = {part, sizeof(part)}}, 0, "[]");
+    assert_true(clock() - begun < 3 * CLOCKS_PER_SEC);
+    buffer_init(&text);
+    json_writer_init(&json, &text);
+    assert_int_equal(
+        table_write(table, &(struct viewer){.sight = SIGHT_USER}, &(struct page){.limit = 200, .output = &text}, &json),
+        200);
+    assert_in_range(text.size, PAGE_OUTPUT_MAX, PAGE_OUTPUT_MAX + 2 * sizeof(name));
+    buffer_deinit(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(numbers_sort_exactly_and_nulls_last),
         cmocka_unit_test(hidden_values_decide_no_order_and_no_search),
         cmocka_unit_test(a_further_page_examines_no_row),
+        cmocka_unit_test(long_names_are_searched_quickly_and_end_a_page),
     };
 
     return cmocka_run_group_tests(tests, set_up, tear_down);
