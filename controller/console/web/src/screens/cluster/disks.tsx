@@ -1,0 +1,43 @@
+// Log directories: all of them, or those of one node.
+import { source } from "../../api/client";
+import { nodeHref } from "../../shell/address";
+import { bytes, count } from "../../text/format";
+import { type Columns, List } from "../../ui/list";
+import { Page } from "../../ui/page";
+import { DiskUsage, Status } from "../../ui/status";
+import { numeric } from "../../ui/table";
+import { Text } from "../../ui/text";
+
+const COLUMNS: Columns<"/disks"> = [
+    { title: "Node", sort: "node", cell: ({ node }) => <a href={nodeHref(node)}>Node {node}</a> },
+    { title: "Directory", sort: "path", kind: "wrap", cell: ({ path }) => <Text value={path} /> },
+    {
+        title: "State",
+        sort: "online",
+        cell: ({ online }) => <Status tone={online ? "good" : "bad"}>{online ? "Online" : "Offline"}</Status>,
+    },
+    numeric("Replicas", "replicas", count),
+    numeric("Logs", "size", bytes),
+    numeric("Free", "usable_bytes", bytes),
+    numeric("Capacity", "total_bytes", bytes),
+    numeric("Used", "used_percent", (used) => <DiskUsage used={used} />, "Of the file system, by all of its files"),
+];
+
+export function DiskList({ node }: { node?: number }) {
+    return (
+        <List
+            noun="disk"
+            source={(query) => source("/disks", { query: { ...query, node } })}
+            columns={COLUMNS}
+            rowKey={(disk) => `${disk.node} ${disk.path}`}
+            sort="node"
+            empty="Only running nodes report their log directories."
+        />
+    );
+}
+
+export const Disks = () => (
+    <Page title="Disks">
+        <DiskList />
+    </Page>
+);

@@ -1,0 +1,86 @@
+// One storage node: its numbers, disks and settings.
+import { send, source } from "../../api/client";
+import { useResource } from "../../api/poll";
+import { clusterRefusal, useSession, viewRefusal } from "../../api/session";
+import type { Schema } from "../../api/types";
+import { href } from "../../shell/address";
+import { byteRate, bytes, count, milliseconds } from "../../text/format";
+import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
+import { Empty, Loaded, Refused } from "../../ui/states";
+import { Text } from "../../ui/text";
+import { Settings } from "../settings";
+import { DiskList } from "./disks";
+import { downSince, NodeState } from "./nodes";
+
+type Node = Schema<"Node">;
+
+const TABS = { disks: "Disks", settings: "Settings" };
+
+function Content({ node: { id, state }, tab }: { node: Node; tab: keyof typeof TABS }) {
+    const session = useSession();
+    const refusal = viewRefusal(session, tab === "disks" ? "Describe" : "DescribeConfigs");
+    if (refusal) return <Refused reason={refusal} />;
+    if (state === "down") {
+        return (
+            <Empty icon="bad" title={`Node ${id} is down`}>
+                Its {tab} are shown when it runs again.
+            </Empty>
+        );
+    }
+    if (tab === "disks") return <DiskList node={id} />;
+    const path = { node: id };
+    return (
+        <Settings
+            of={`node ${id}`}
+            own="node"
+            source={(query) => source("/nodes/{node}/settings", { path, query })}
+            change={(settings) => send("patch", "/nodes/{node}/settings", { path, body: { settings } })}
+            refusal={clusterRefusal(session, "AlterConfigs")}
+        />
+    );
+}
+
+const Numbers = ({ node }: { node: Node }) => (
+    <Figures>
+        <Figure label="Leaders">{known(node.leaders, count)}</Figure>
+        <Figure label="Replicas">{known(node.replicas, count)}</Figure>
+        <Figure label="Size">{known(node.size, bytes)}</Figure>
+        <Figure label="Bytes in">{known(node.bytes_in_per_second, byteRate)}</Figure>
+        <Figure label="Bytes out">{known(node.bytes_out_per_second, byteRate)}</Figure>
+        <Figure label="Produce p99">{known(node.produce_p99_ms, milliseconds)}</Figure>
+    </Figures>
+);
+
+export function NodeScreen({ id, tab }: { id: number; tab?: string }) {
+    // The search also matches longer ids and addresses, so the node is picked from the result.
+    const resource = useResource(source("/nodes", { query: { search: String(id), sort: "id", limit: 1000 } }));
+    const node = resource.data?.items.find((each) => each.id === id);
+    const current = tab === "settings" ? tab : "disks";
+    const status = node && (
+        <>
+            <NodeState node={node} />
+            <span class="muted">
+                <Text value={[downSince(node), node.address, node.rack].filter(Boolean).join(" · ")} />
+            </span>
+        </>
+    );
+    return (
+        <Page title={`Node ${id}`} parent={{ title: "Nodes", href: href(["nodes"]) }} status={status}>
+            <Loaded resource={resource}>
+                {() =>
+                    node ? (
+                        <>
+                            <Numbers node={node} />
+                            <Tabs tabs={TABS} current={current} href={(next) => href(["nodes", id, next])} />
+                            <Content node={node} tab={current} />
+                        </>
+                    ) : (
+                        <Empty icon="warn" title="Not found">
+                            No node with this id is registered.
+                        </Empty>
+                    )
+                }
+            </Loaded>
+        </Page>
+    );
+}

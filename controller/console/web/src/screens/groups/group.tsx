@@ -1,0 +1,141 @@
+// One group: its lag by partition, and its members.
+import { send, source } from "../../api/client";
+import { useResource } from "../../api/poll";
+import { aclRefusal } from "../../api/session";
+import type { Schema } from "../../api/types";
+import { href, navigate, topicHref, useAddress } from "../../shell/address";
+import { count, duration } from "../../text/format";
+import { Action } from "../../ui/action";
+import { type Closable, Confirm } from "../../ui/dialog";
+import { type Columns, List } from "../../ui/list";
+import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
+import { Empty, Loaded } from "../../ui/states";
+import { type Column, numeric, PagedTable } from "../../ui/table";
+import { Name, Text } from "../../ui/text";
+import { GroupState } from "./groups";
+import { ResetOffsets } from "./reset";
+
+type Detail = Schema<"GroupDetail">;
+type Member = Schema<"Member">;
+
+const TABS = { offsets: "Offsets", members: "Members" };
+
+function nextMessage({ topic, partition, committed: offset }: Schema<"GroupOffset">) {
+    const target = topicHref(topic, "messages", { from: "offset", offset, partition });
+    return (
+        <a href={target} title="Show the messages that the group reads next">
+            {count(offset)}
+        </a>
+    );
+}
+
+const OFFSETS: Columns<"/group/offsets"> = [
+    { title: "Topic", sort: "topic", cell: ({ topic }) => <Name value={topic} href={topicHref(topic)} /> },
+    { title: "Partition", sort: "partition", kind: "number", cell: (row) => row.partition },
+    numeric("Start", "start_offset", count),
+    { title: "Committed", sort: "committed", kind: "number", cell: nextMessage },
+    numeric("End", "end_offset", count),
+    numeric("Lag in records", "lag", count),
+    numeric("Lag in time", "lag_seconds", duration, "The age of the oldest unread record"),
+];
+
+const assignment = (member: Member) => member.assignment.map((each) => `${each.topic}: ${each.partitions.join(", ")}`);
+
+const MEMBERS: Column<Member>[] = [
+    { title: "Client id", cell: (member) => <Name value={member.client_id} /> },
+    { title: "Member id", cell: (member) => <Name value={member.id} /> },
+    { title: "Instance id", cell: (member) => known(member.instance_id, (id) => <Name value={id} />) },
+    { title: "Host", cell: (member) => <Name value={member.host} /> },
+    {
+        title: "Assigned partitions",
+        kind: "wrap",
+        cell: (member) => <Text value={assignment(member).join(" · ") || "none"} />,
+    },
+];
+
+function DeleteGroup({ id, onClose }: { id: string } & Closable) {
+    const remove = async () => {
+        await send("delete", "/group", { query: { id } });
+        navigate(href(["groups"]), true);
+        return `Deleted group ${id}.`;
+    };
+    return (
+        <Confirm verb="Delete group" name={id} action={remove} onClose={onClose}>
+            This deletes its committed offsets. Its next consumers start where their auto.offset.reset says.
+        </Confirm>
+    );
+}
+
+function Actions({ id, detail: { operations, members, group } }: { id: string; detail: Detail }) {
+    const active = members.length > 0 ? "A group with members cannot be deleted. Stop its consumers first." : undefined;
+    return (
+        <>
+            <Action label="Delete" refusal={aclRefusal(operations, "Delete", "this group") ?? active}>
+                {(close) => <DeleteGroup id={id} onClose={close} />}
+            </Action>
+            <Action label="Reset offsets" primary refusal={aclRefusal(operations, "Read", "this group")}>
+                {(close) => <ResetOffsets id={id} topics={group.topics} onClose={close} />}
+            </Action>
+        </>
+    );
+}
+
+function Numbers({ detail: { group, members, assignor } }: { detail: Detail }) {
+    return (
+        <Figures>
+            <Figure label="Lag in records">{known(group.lag, count)}</Figure>
+            <Figure label="Lag in time">{known(group.lag_seconds, duration)}</Figure>
+            <Figure label="Members">{count(members.length)}</Figure>
+            <Figure label="Protocol">
+                <Name value={group.type} />
+            </Figure>
+            <Figure label="Assignor">{assignor ? <Name value={assignor} /> : null}</Figure>
+            <Figure label="Coordinator">Node {group.coordinator}</Figure>
+        </Figures>
+    );
+}
+
+const Members = ({ members }: Pick<Detail, "members">) => (
+    <div class="card">
+        {members.length ? (
+            <PagedTable label="members" columns={MEMBERS} rows={members} rowKey={(member) => member.id} />
+        ) : (
+            <Empty title="No members">No consumer of this group is running.</Empty>
+        )}
+    </div>
+);
+
+const Offsets = ({ id }: { id: string }) => (
+    <List
+        noun="offset"
+        source={(query) => source("/group/offsets", { query: { ...query, id } })}
+        columns={OFFSETS}
+        rowKey={(row) => `${row.topic}-${row.partition}`}
+        sort="topic"
+        empty="The group has not committed an offset."
+    />
+);
+
+export function GroupScreen({ id }: { id: string }) {
+    const resource = useResource(source("/group", { query: { id } }));
+    const tab = useAddress().params.tab === "members" ? "members" : "offsets";
+    const { data } = resource;
+    return (
+        <Page
+            title={id}
+            parent={{ title: "Groups", href: href(["groups"]) }}
+            status={data && <GroupState state={data.group.state} />}
+            actions={data && <Actions id={id} detail={data} />}
+        >
+            <Loaded resource={resource}>
+                {(detail) => (
+                    <>
+                        <Numbers detail={detail} />
+                        <Tabs tabs={TABS} current={tab} href={(next) => href(["group"], { id, tab: next })} />
+                        {tab === "members" ? <Members members={detail.members} /> : <Offsets id={id} />}
+                    </>
+                )}
+            </Loaded>
+        </Page>
+    );
+}

@@ -1,0 +1,119 @@
+// Resets a group's offsets. Only the request whose preview is on the screen can be applied.
+import { useState } from "preact/hooks";
+import { send } from "../../api/client";
+import type { Input, Schema } from "../../api/types";
+import { queryString } from "../../text/bytes";
+import { count, type Int, parseInteger, parseNumber, plural } from "../../text/format";
+import { type Closable, FormDialog } from "../../ui/dialog";
+import { DIGITS, Field, type FormValue, Select } from "../../ui/form";
+import { known } from "../../ui/page";
+import { Notice } from "../../ui/states";
+import { type Column, PagedTable } from "../../ui/table";
+import { Name, Text } from "../../ui/text";
+
+type Request = Input<"post", "/group/offsets">["body"];
+type Result = Schema<"ResetResult">;
+type Item = Result["items"][number];
+
+const TARGETS: Record<Request["to"], string> = {
+    earliest: "The earliest offset",
+    latest: "The latest offset",
+    time: "A time",
+    offset: "An offset",
+    shift: "Shift by records",
+};
+
+const COLUMNS: Column<Item>[] = [
+    { title: "Partition", cell: (item) => <Name value={`${item.topic}-${item.partition}`} /> },
+    { title: "Offset now", kind: "number", cell: (item) => known(item.committed, count) },
+    { title: "New offset", kind: "number", cell: (item) => <b>{count(item.new_offset)}</b> },
+    { title: "Lag now", kind: "number", cell: (item) => known(item.lag, count) },
+    { title: "New lag", kind: "number", cell: (item) => <b>{count(item.new_lag)}</b> },
+];
+
+function distance(items: Item[], sign: bigint): Int {
+    const moves = items.map((item) => sign * (BigInt(item.new_offset) - BigInt(item.committed ?? item.new_offset)));
+    const sum = moves.filter((move) => move > 0n).reduce((a, b) => a + b, 0n);
+    return sum === 1n ? 1 : sum;
+}
+
+function Preview({ result: { items, active } }: { result: Result }) {
+    if (items.length === 0) return <Notice tone="info">The group has no offsets to reset. Name a topic.</Notice>;
+    return (
+        <>
+            <div class="card">
+                <PagedTable
+                    label="preview"
+                    columns={COLUMNS}
+                    rows={items}
+                    rowKey={(item) => `${item.topic}-${item.partition}`}
+                />
+            </div>
+            <Notice tone={active ? "warn" : "info"}>
+                The group will read {plural(distance(items, -1n), "record")} again and skip {count(distance(items, 1n))}
+                .{active && " It has members: stop its consumers, then preview again."}
+            </Notice>
+        </>
+    );
+}
+
+function readRequest(to: Request["to"], value: FormValue): Request {
+    const request = {
+        to,
+        value: to === "time" ? Date.parse(value("time")) : parseInteger(value(to)),
+        topic: value("topic") || undefined,
+        partition: parseNumber(value("partition")),
+    };
+    if (request.partition !== undefined && !request.topic) throw new Error("Name the topic of that partition.");
+    return request;
+}
+
+export function ResetOffsets({ id, topics, onClose }: { id: string; topics: string[] } & Closable) {
+    const [to, setTo] = useState<Request["to"]>("earliest");
+    const [preview, setPreview] = useState<{ request: string; result: Result }>();
+    const ready = preview && !preview.result.active && preview.result.items.length > 0;
+    const submit = async (value: FormValue) => {
+        const body = readRequest(to, value);
+        // The form may have changed while the preview was loading.
+        const apply = !!ready && preview.request === queryString(body);
+        const result = await send("post", "/group/offsets", { query: { id }, body: { ...body, apply } });
+        if (result.applied) return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
+        setPreview({ request: queryString(body), result });
+        return undefined;
+    };
+    const title = (
+        <>
+            Reset the offsets of <Text value={id} max={250} />
+        </>
+    );
+    return (
+        <FormDialog
+            kind="wide"
+            title={title}
+            verb={ready ? "Reset offsets" : "Preview"}
+            danger={ready}
+            action={submit}
+            onInput={() => setPreview(undefined)}
+            onClose={onClose}
+        >
+            <div class="fields">
+                <Select label="Reset to" options={TARGETS} value={to} onChange={setTo} />
+                {to === "time" && <Field label="Local time" name="time" type="datetime-local" step={1} required />}
+                {to === "offset" && <Field label="Offset" name="offset" required {...DIGITS} />}
+                {to === "shift" && (
+                    <Field label="Records" name="shift" required pattern="-?\d{1,19}" placeholder="-100 goes back" />
+                )}
+            </div>
+            <div class="fields">
+                <Field label="Topic" name="topic" list="group-topics" placeholder="All with offsets" />
+                <Field label="Partition" name="partition" placeholder="All" {...DIGITS} />
+            </div>
+            <datalist id="group-topics">
+                {topics.map((topic) => (
+                    <option key={topic} value={topic} />
+                ))}
+            </datalist>
+            {preview && <Preview result={preview.result} />}
+        </FormDialog>
+    );
+}

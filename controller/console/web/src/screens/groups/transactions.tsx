@@ -1,0 +1,45 @@
+// Transactional ids, and for how long their transactions have been open.
+import { source } from "../../api/client";
+import type { Schema } from "../../api/types";
+import { count, durationMs, words } from "../../text/format";
+import { type Columns, List } from "../../ui/list";
+import { known, Page } from "../../ui/page";
+import { Status } from "../../ui/status";
+import { numeric } from "../../ui/table";
+import { Name } from "../../ui/text";
+import { TopicLinks } from "./groups";
+
+function State({ transaction: { state } }: { transaction: Schema<"Transaction"> }) {
+    const tone = state === "CompleteCommit" ? "good" : /^(Ongoing|Prepare)/.test(state) ? "busy" : "idle";
+    return <Status tone={tone}>{words(state)}</Status>;
+}
+
+const COLUMNS: Columns<"/transactions"> = [
+    { title: "Transactional id", sort: "id", cell: ({ id }) => <Name value={id} /> },
+    { title: "State", sort: "state", cell: (transaction) => <State transaction={transaction} /> },
+    { title: "Topics", cell: ({ topics }) => <TopicLinks topics={topics} /> },
+    numeric("Partitions", "partitions", count),
+    {
+        title: "Open for",
+        sort: "started",
+        kind: "number",
+        cell: (row) => known(row.started, (time) => durationMs(Date.now() - time)),
+    },
+    numeric("Timeout", "timeout_ms", durationMs),
+    numeric("Producer id", "producer_id", String),
+    numeric("Epoch", "producer_epoch", String),
+    numeric("Coordinator", "coordinator", String),
+];
+
+export const Transactions = () => (
+    <Page title="Transactions">
+        <List
+            noun="transaction"
+            source={(query) => source("/transactions", { query })}
+            columns={COLUMNS}
+            rowKey={(row) => `${row.producer_id}`}
+            sort="started"
+            empty="A producer with a transactional.id appears here once it has initialized."
+        />
+    </Page>
+);

@@ -1,0 +1,123 @@
+// The message browser: filters, the scan's status, the matches, and the message that is open.
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { changed } from "../../api/client";
+import type { Schema } from "../../api/types";
+import { hrefWith, navigate, type Params, topicHref, useAddress } from "../../shell/address";
+import { queryString } from "../../text/bytes";
+import { bytes, dateTime, parseInteger, parseNumber } from "../../text/format";
+import { Empty } from "../../ui/states";
+import { Preview } from "./data";
+import { Filters, scanQuery } from "./filters";
+import { MessageView } from "./message";
+import { Scan, type ScanQuery, type ScanState, START } from "./scan";
+import { ScanButton, ScanStatus } from "./scan_status";
+
+type Message = Schema<"Message">;
+
+const ROWS_WITHOUT_SECOND_BUTTON = 15;
+
+const position = (message: Message) => `${message.partition}-${message.offset}`;
+
+function Row({ message, base }: { message: Message; base: string }) {
+    return (
+        <li>
+            <a href={`${base}${position(message)}`}>
+                <span class="time">{dateTime(message.timestamp, true)}</span>
+                <span class="partition">{message.partition}</span>
+                <span class="offset">{String(message.offset)}</span>
+                <span class="key">
+                    <Preview data={message.key} max={60} />
+                </span>
+                <span class="value">
+                    <Preview data={message.value} max={160} />
+                </span>
+                <span class="size">{message.value && bytes(message.value.size)}</span>
+            </a>
+        </li>
+    );
+}
+
+function Rows({ messages }: { messages: Message[] }) {
+    const base = hrefWith({ message: undefined });
+    const prefix = `${base}${base.includes("?") ? "&" : "?"}message=`;
+    return (
+        <ol class="messages" aria-label="Messages">
+            <li class="head" aria-hidden="true">
+                {["Time", "Partition", "Offset", "Key", "Value", "Size"].map((title) => (
+                    <span key={title} class={title.toLowerCase()}>
+                        {title}
+                    </span>
+                ))}
+            </li>
+            {messages.map((message) => (
+                <Row key={position(message)} message={message} base={prefix} />
+            ))}
+        </ol>
+    );
+}
+
+function NoMessages({ phase, query }: { phase: ScanState["phase"]; query: ScanQuery }) {
+    if (phase === "live") return <Empty title="Waiting for new messages">They appear here as they arrive.</Empty>;
+    if (phase !== "end") return null;
+    if (query.key || query.value || query.header) {
+        return <Empty title="No message matches">The search compares bytes, so case matters.</Empty>;
+    }
+    return (
+        <Empty title="No messages">
+            {query.from === "newest" ? "Produce one to see it here." : "Try an earlier start."}
+        </Empty>
+    );
+}
+
+function Results({ topic, query }: { topic: string; query: ScanQuery }) {
+    const [state, setState] = useState(START);
+    const scan = useMemo(() => new Scan(topic, query, setState), []);
+    const live = query.from === "end";
+    useEffect(() => {
+        if (live) scan.tail();
+        else scan.more();
+        return () => scan.stop();
+    }, []);
+    const { messages, phase } = state;
+    return (
+        <>
+            <ScanStatus {...{ state, scan, live }} backwards={query.from === "newest"} />
+            {messages.length ? <Rows messages={messages} /> : <NoMessages phase={phase} query={query} />}
+            {!live && messages.length > ROWS_WITHOUT_SECOND_BUTTON && phase !== "end" && (
+                <div class="pager">
+                    <ScanButton {...{ state, scan, live }} />
+                </div>
+            )}
+        </>
+    );
+}
+
+export function Browser({ topic }: { topic: Schema<"Topic"> }) {
+    const { params } = useAddress();
+    const query = scanQuery(params);
+    const identity = queryString(query);
+    // The same search again, and a message that was just produced, start a new scan. A tail sees the message anyway.
+    const [run, setRun] = useState(0);
+    useEffect(() => changed.listen(() => query.from === "newest" && setRun((last) => last + 1)), [query.from]);
+    // The form keeps its fields and the focus through its own searches, and starts afresh after the Back button.
+    const form = useRef({ shows: identity, generation: 0, submitted: "" }).current;
+    if (form.shows !== identity && form.submitted !== identity) form.generation++;
+    if (form.shows !== identity) Object.assign(form, { shows: identity, submitted: "" });
+    const onApply = (next: Params) => {
+        form.submitted = queryString(scanQuery(next));
+        if (form.submitted === identity) setRun(run + 1);
+        else navigate(topicHref(topic.name, "messages", next));
+    };
+    const [partitionText, offsetText] = params.message?.split("-") ?? [];
+    const [partition, offset] = [parseNumber(partitionText), parseInteger(offsetText)];
+    const close = () => navigate(hrefWith({ message: undefined, format: undefined }), true);
+    return (
+        <div class="card">
+            <Filters key={form.generation} query={query} partitions={topic.partitions} onApply={onApply} />
+            <Results key={`${run}${identity}`} topic={topic.name} query={query} />
+            {partition !== undefined && offset !== undefined && (
+                <MessageView key={params.message} topic={topic.name} {...{ partition, offset }} onClose={close} />
+            )}
+        </div>
+    );
+}

@@ -1,0 +1,83 @@
+// Where the message browser starts and what it looks for. All of it is in the address.
+import type { JSX } from "preact";
+import { useState } from "preact/hooks";
+import { oneOf, type Params } from "../../shell/address";
+import { dateTime, parseInteger, parseNumber } from "../../text/format";
+import { Check, DIGITS, Field, readForm, Select } from "../../ui/form";
+import type { ScanQuery } from "./scan";
+
+const STARTS = { newest: "Newest", oldest: "Oldest", offset: "Offset", time: "Time", end: "Live tail" };
+type Start = keyof typeof STARTS;
+
+export function scanQuery(params: Params): ScanQuery & { from: Start } {
+    const from = oneOf(params.from, Object.keys(STARTS) as Start[]) ?? "newest";
+    return {
+        from,
+        offset: from === "offset" ? (parseInteger(params.offset) ?? 0) : undefined,
+        time: from === "time" ? (parseInteger(params.time) ?? 0) : undefined,
+        partition: parseNumber(params.partition),
+        key: params.key || undefined,
+        value: params.value || undefined,
+        header: params.header || undefined,
+        isolation: oneOf(params.isolation, ["read_committed"]),
+    };
+}
+
+interface FiltersProps {
+    query: ReturnType<typeof scanQuery>;
+    partitions: number;
+    onApply: (params: Params) => void;
+}
+
+export function Filters({ query, partitions, onApply }: FiltersProps) {
+    const [from, setFrom] = useState(query.from);
+    const [committed, setCommitted] = useState(query.isolation !== undefined);
+    const [time] = useState(dateTime(query.time ?? Date.now() - 3600_000).replace(" ", "T"));
+    const onSubmit = (event: JSX.TargetedSubmitEvent<HTMLFormElement>) => {
+        event.preventDefault();
+        const value = readForm(event.currentTarget);
+        const texts = ["offset", "partition", "key", "value", "header"].map((name) => [name, value(name) || undefined]);
+        onApply({
+            from: from === "newest" ? undefined : from,
+            time: from === "time" ? String(Math.max(0, Date.parse(value("time")))) : undefined,
+            ...Object.fromEntries(texts),
+            isolation: committed ? "read_committed" : undefined,
+        });
+    };
+    const contains = (label: string, name: "key" | "value" | "header", placeholder?: string) => (
+        <Field
+            label={`${label} contains`}
+            type="search"
+            maxLength={250}
+            defaultValue={query[name]}
+            {...{ name, placeholder }}
+        />
+    );
+    return (
+        <form class="filters" onSubmit={onSubmit}>
+            <Select label="Start at" options={STARTS} value={from} onChange={setFrom} />
+            {from === "offset" && (
+                <Field label="Offset" name="offset" required defaultValue={query.offset?.toString()} {...DIGITS} />
+            )}
+            {from === "time" && (
+                <Field label="Local time" name="time" type="datetime-local" step={1} required defaultValue={time} />
+            )}
+            <Field
+                label="Partition"
+                name="partition"
+                type="number"
+                min={0}
+                max={partitions - 1}
+                placeholder="All"
+                defaultValue={query.partition?.toString()}
+            />
+            {contains("Key", "key")}
+            {contains("Value", "value")}
+            {contains("Header", "header", "name=value")}
+            <Check label="Committed only" checked={committed} onChange={setCommitted} />
+            <button type="submit" class="primary">
+                Search
+            </button>
+        </form>
+    );
+}

@@ -1,0 +1,124 @@
+// Reads a topic for the message browser: one page of matches at a time, or a live tail.
+import { type ApiError, load, source } from "../../api/client";
+import { poll } from "../../api/poll";
+import type { QueryOf, Schema } from "../../api/types";
+
+export type ScanQuery = QueryOf<"/topics/{topic}/messages">;
+type Messages = Schema<"Messages">;
+
+export const PAGE_MESSAGES = 50;
+/** The browser keeps no more than these, however long it scans or tails. */
+export const KEPT_MESSAGES = 500;
+export const LIVE_MESSAGES_PER_POLL = 100;
+const LIVE_KEPT_MESSAGES = 200;
+/** A search that the user has forgotten must not load the cluster for hours. */
+export const SEARCH_SECONDS = 30;
+/** Enough for a row; the message's own view loads the rest. */
+const PREVIEW_BYTES = 2048;
+
+export interface ScanState {
+    phase: Messages["stopped"] | "scanning" | "live" | "cancelled" | "failed";
+    messages: Schema<"Message">[];
+    matched: number;
+    scanned: number;
+    bytes: number;
+    remaining: bigint;
+    /** Records that a live tail has passed over to stay at the end. */
+    skipped: bigint;
+    unavailable: Messages["unavailable"];
+    error?: ApiError;
+}
+
+export const START: ScanState = {
+    phase: "scanning",
+    messages: [],
+    matched: 0,
+    scanned: 0,
+    bytes: 0,
+    remaining: 0n,
+    skipped: 0n,
+    unavailable: [],
+};
+
+export class Scan {
+    private state = START;
+    private cursor: string | undefined;
+    /** Stops the requests without reporting anything. */
+    stop = () => {};
+
+    constructor(
+        private readonly topic: string,
+        private readonly query: ScanQuery,
+        private readonly report: (state: ScanState) => void,
+    ) {}
+
+    private update(changes: Partial<ScanState>): void {
+        this.state = { ...this.state, error: undefined, ...changes };
+        this.report(this.state);
+    }
+
+    private read(limit: number, signal: AbortSignal): Promise<Messages> {
+        const start =
+            this.cursor === undefined
+                ? {}
+                : { cursor: this.cursor, from: undefined, offset: undefined, time: undefined };
+        const query = { ...this.query, ...start, limit, max_bytes: PREVIEW_BYTES };
+        return load(source("/topics/{topic}/messages", { path: { topic: this.topic }, query }), signal);
+    }
+
+    private totals(page: Messages): Partial<ScanState> {
+        return {
+            matched: this.state.matched + page.items.length,
+            scanned: this.state.scanned + page.scanned_records,
+            bytes: this.state.bytes + page.scanned_bytes,
+            remaining: BigInt(page.remaining_records),
+            unavailable: page.unavailable,
+        };
+    }
+
+    /** Scans for one more page of matches. The server returns after two seconds, so this takes several requests. */
+    async more(): Promise<void> {
+        const abort = new AbortController();
+        this.stop = () => abort.abort();
+        const deadline = performance.now() + SEARCH_SECONDS * 1000;
+        const wanted = this.state.matched + PAGE_MESSAGES;
+        this.update({ phase: "scanning" });
+        try {
+            while (this.state.phase === "scanning") {
+                const page = await this.read(Math.max(1, wanted - this.state.matched), abort.signal);
+                if (abort.signal.aborted) return;
+                this.cursor = page.cursor;
+                const phase = page.stopped === "time" && performance.now() < deadline ? "scanning" : page.stopped;
+                const messages = [...this.state.messages, ...page.items].slice(-KEPT_MESSAGES);
+                this.update({ ...this.totals(page), messages, phase });
+            }
+        } catch (error) {
+            if (!abort.signal.aborted) this.update({ phase: "failed", error: error as ApiError });
+        }
+    }
+
+    /** The cursor stays after the last response, so `more` misses nothing. */
+    cancel(): void {
+        this.stop();
+        this.update({ phase: "cancelled" });
+    }
+
+    /** Follows the end of the topic, newest first. The query must start from the end. */
+    tail(): void {
+        this.update({ phase: "live" });
+        this.stop = poll(async (signal) => {
+            try {
+                const page = await this.read(LIVE_MESSAGES_PER_POLL, signal);
+                if (signal.aborted) return;
+                // A topic that is faster than the tail would leave it ever further in the past.
+                const behind = page.stopped === "limit" || page.stopped === "time";
+                this.cursor = behind ? page.tail_cursor : page.cursor;
+                const skipped = this.state.skipped + BigInt(behind ? page.remaining_records : 0);
+                const messages = [...page.items.toReversed(), ...this.state.messages].slice(0, LIVE_KEPT_MESSAGES);
+                this.update({ ...this.totals(page), messages, skipped });
+            } catch (error) {
+                if (!signal.aborted) this.update({ error: error as ApiError });
+            }
+        }, 1000);
+    }
+}

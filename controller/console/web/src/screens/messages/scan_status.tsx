@@ -1,0 +1,74 @@
+// The line that says how much a scan has read and why it stopped, with the buttons that continue or cancel it.
+import { bytes, count, plural } from "../../text/format";
+import { ErrorText, Notice } from "../../ui/states";
+import { Status, type Tone } from "../../ui/status";
+import { Text } from "../../ui/text";
+import { LIVE_MESSAGES_PER_POLL, PAGE_MESSAGES, type Scan, type ScanState, SEARCH_SECONDS } from "./scan";
+
+const UNAVAILABLE_SHOWN = 10;
+
+function describe({ phase }: ScanState, backwards: boolean): [Tone, string] {
+    const phases: Record<ScanState["phase"], [Tone, string]> = {
+        scanning: ["busy", "Scanning…"],
+        live: ["busy", "Live."],
+        end: ["good", `Reached the ${backwards ? "beginning" : "end"}.`],
+        limit: ["info", `Stopped at the limit of ${PAGE_MESSAGES} messages.`],
+        time: ["info", `Stopped after ${SEARCH_SECONDS} seconds.`],
+        cancelled: ["idle", "Cancelled."],
+        unavailable: ["warn", "Stopped: the remaining partitions are unavailable."],
+        failed: ["bad", "Stopped by an error."],
+    };
+    return phases[phase];
+}
+
+function figures(state: ScanState, live: boolean): string {
+    const { matched, scanned, messages, skipped } = state;
+    const total = live ? "" : ` of ${count(BigInt(scanned) + state.remaining)}`;
+    return [
+        `Matched ${count(matched)}, scanned ${count(scanned)}${total} ${live ? "new " : ""}records (${bytes(state.bytes)}).`,
+        skipped ? `Skipped ${count(skipped)}: the tail shows at most ${LIVE_MESSAGES_PER_POLL} a second.` : "",
+        matched > messages.length ? `The last ${count(messages.length)} are shown.` : "",
+    ].join(" ");
+}
+
+export function ScanButton({ state: { phase }, scan, live }: { state: ScanState; scan: Scan; live: boolean }) {
+    const running = phase === "scanning" || phase === "live";
+    if (phase === "end") return null;
+    return (
+        <button type="button" onClick={() => (running ? scan.cancel() : live ? scan.tail() : scan.more())}>
+            {live ? (running ? "Pause" : "Resume") : running ? "Cancel" : "Continue"}
+        </button>
+    );
+}
+
+export function ScanStatus(props: { state: ScanState; scan: Scan; live: boolean; backwards: boolean }) {
+    const { state, live } = props;
+    const [tone, reason] = describe(state, props.backwards);
+    const unavailable = state.unavailable
+        .slice(0, UNAVAILABLE_SHOWN)
+        .map((each) => `${each.partition} (${each.error})`);
+    return (
+        <>
+            <div class="scan">
+                <p>
+                    <span role="status" class="strong">
+                        <Status tone={tone}>{live && state.phase === "cancelled" ? "Paused." : reason}</Status>
+                    </span>{" "}
+                    {figures(state, live)}
+                </p>
+                <ScanButton {...props} />
+            </div>
+            {state.error && (
+                <Notice tone="bad">
+                    <ErrorText error={state.error} />
+                </Notice>
+            )}
+            {unavailable.length > 0 && (
+                <Notice tone="warn">
+                    {plural(state.unavailable.length, "partition")} could not be read:{" "}
+                    <Text value={unavailable.join(", ")} />
+                </Notice>
+            )}
+        </>
+    );
+}

@@ -1,0 +1,128 @@
+// The settings of a topic or a node, each with the source of its value.
+import type { Source } from "../api/client";
+import type { QueryOf, Result, Schema } from "../api/types";
+import { bytes, durationMs, parseInteger } from "../text/format";
+import { visible } from "../text/visible";
+import { Action } from "../ui/action";
+import { type Closable, Confirm, FormDialog } from "../ui/dialog";
+import { Field, type FormValue } from "../ui/form";
+import { type Columns, List } from "../ui/list";
+import { Name, NOTHING, Text } from "../ui/text";
+
+type Setting = Schema<"Setting">;
+type SettingsPath = "/topics/{topic}/settings";
+
+interface SettingsProps {
+    /** Such as "topic orders". */
+    of: string;
+    /** The source of the values that were set for this very object, and so can be reset here. */
+    own: Setting["source"];
+    source: (query: QueryOf<SettingsPath>) => Source<Result<"get", SettingsPath>>;
+    change: (settings: Record<string, string | null>) => Promise<unknown>;
+    refusal?: string;
+}
+
+const SOURCES: Record<Setting["source"], string> = {
+    topic: "This topic",
+    node: "This node",
+    cluster: "All nodes",
+    file: "Server file",
+    default: "Default",
+};
+
+/** `7 d` for 604800000 in a setting whose name says that it is a time or a size. */
+function readable(name: string, value: string): string | undefined {
+    const number = parseInteger(value) ?? 0;
+    if (!/\.(ms|bytes)$/.test(name) || number < 1000) return undefined;
+    return number >= 2n ** 63n - 1n ? "no limit" : name.endsWith(".ms") ? durationMs(number) : bytes(number);
+}
+
+function Value({ setting, value }: { setting: Setting; value: string | null }) {
+    if (value === null) return setting.sensitive ? <i class="muted">secret</i> : NOTHING;
+    return (
+        <span class="inline">
+            <Name value={value} />
+            <span class="muted">{readable(setting.name, value)}</span>
+        </span>
+    );
+}
+
+type ChangeProps = { setting: Setting } & Pick<SettingsProps, "of" | "change">;
+
+function Edit({ setting, of, change, onClose }: ChangeProps & Closable) {
+    const save = async (value: FormValue) => {
+        await change({ [setting.name]: value("value") });
+        return `Changed ${setting.name} of ${of}.`;
+    };
+    return (
+        <FormDialog title={`Change a setting of ${of}`} verb="Save" action={save} onClose={onClose}>
+            <Field
+                label={visible(setting.name)}
+                name="value"
+                type={setting.sensitive ? "password" : "text"}
+                defaultValue={setting.value ?? ""}
+                hint={setting.documentation}
+            />
+            <dl class="facts">
+                <dt>Now</dt>
+                <dd>
+                    <Value setting={setting} value={setting.value} />
+                </dd>
+                <dt>Default</dt>
+                <dd>
+                    <Value setting={setting} value={setting.default} />
+                </dd>
+            </dl>
+        </FormDialog>
+    );
+}
+
+function Reset({ setting, of, change, onClose }: ChangeProps & Closable) {
+    const reset = async () => {
+        await change({ [setting.name]: null });
+        return `Reset ${setting.name} of ${of}.`;
+    };
+    return (
+        <Confirm verb="Reset" name={setting.name} action={reset} onClose={onClose}>
+            This removes the value <Text value={setting.value ?? ""} /> from {of}. The cluster's value or the default
+            applies instead.
+        </Confirm>
+    );
+}
+
+function Changes({ setting, own, refusal, ...props }: SettingsProps & { setting: Setting }) {
+    if (setting.read_only) return <span class="muted">Needs a restart</span>;
+    return (
+        <>
+            {setting.source === own && (
+                <Action label="Reset" of={setting.name} refusal={refusal}>
+                    {(close) => <Reset {...props} setting={setting} onClose={close} />}
+                </Action>
+            )}
+            <Action label="Edit" of={setting.name} refusal={refusal}>
+                {(close) => <Edit {...props} setting={setting} onClose={close} />}
+            </Action>
+        </>
+    );
+}
+
+export function Settings(props: SettingsProps) {
+    const name = (setting: Setting) => (
+        <span title={setting.documentation ?? undefined} class={setting.source === "default" ? undefined : "strong"}>
+            <Text value={setting.name} />
+        </span>
+    );
+    const origin = ({ source }: Setting) => (
+        <span class={source === "default" ? "muted" : "tag info"}>{SOURCES[source]}</span>
+    );
+    const overridden = (setting: Setting) =>
+        setting.source === "default" ? "" : <Value setting={setting} value={setting.default} />;
+    const columns: Columns<SettingsPath> = [
+        { title: "Setting", sort: "name", cell: name },
+        { title: "Value", cell: (setting) => <Value setting={setting} value={setting.value} /> },
+        { title: "Source", sort: "source", cell: origin },
+        { title: "Default", cell: overridden },
+        { title: "Actions", kind: "actions", cell: (setting) => <Changes {...props} setting={setting} /> },
+    ];
+    return <List noun="setting" source={props.source} columns={columns} rowKey={(row) => row.name} sort="source" />;
+}

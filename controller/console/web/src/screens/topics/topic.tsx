@@ -1,0 +1,141 @@
+// One topic: its numbers, and tabs for messages, partitions, groups and settings.
+import { send, source } from "../../api/client";
+import { useResource } from "../../api/poll";
+import { aclRefusal } from "../../api/session";
+import type { Operation, Schema } from "../../api/types";
+import { href, navigate, oneOf, topicHref } from "../../shell/address";
+import { byteRate, bytes, count, decimal, plural } from "../../text/format";
+import { Action } from "../../ui/action";
+import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
+import { Field, type FormValue } from "../../ui/form";
+import { Figure, Figures, known, Page, Tabs } from "../../ui/page";
+import { Loaded, Refused } from "../../ui/states";
+import { GroupList } from "../groups/groups";
+import { Browser } from "../messages/browser";
+import { Produce } from "../messages/produce";
+import { Settings } from "../settings";
+import { Health } from "./health";
+import { Partitions } from "./partitions";
+import { retention } from "./topics";
+
+type Detail = Schema<"TopicDetail">;
+type Topic = Schema<"Topic">;
+
+const TABS = { messages: "Messages", partitions: "Partitions", groups: "Groups", settings: "Settings" };
+type Tab = keyof typeof TABS;
+
+const refusal = (detail: Detail, operation: Operation) => aclRefusal(detail.operations, operation, "this topic");
+
+function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
+    const add = async (value: FormValue) => {
+        const body = { count: Number(value("count")) };
+        await send("post", "/topics/{topic}/partitions", { path: { topic: topic.name }, body });
+        return `${topic.name} now has ${plural(body.count, "partition")}.`;
+    };
+    return (
+        <FormDialog title={`Add partitions to ${topic.name}`} verb="Add partitions" action={add} onClose={onClose}>
+            <p>
+                Partitions cannot be removed again. New messages with a known key may go to another partition than
+                before.
+            </p>
+            <Field
+                label="New total"
+                name="count"
+                type="number"
+                min={topic.partitions + 1}
+                required
+                hint={`It has ${plural(topic.partitions, "partition")} now.`}
+            />
+        </FormDialog>
+    );
+}
+
+function DeleteTopic({ topic, onClose }: { topic: Topic } & Closable) {
+    const remove = async () => {
+        await send("delete", "/topics/{topic}", { path: { topic: topic.name } });
+        navigate(href(["topics"]), true);
+        return `Deleted topic ${topic.name}.`;
+    };
+    return (
+        <Confirm verb="Delete topic" name={topic.name} typed action={remove} onClose={onClose}>
+            This deletes {plural(topic.partitions, "partition")} with all messages
+            {topic.size ? ` (${bytes(topic.size)})` : ""}. It cannot be undone.
+        </Confirm>
+    );
+}
+
+function Actions({ detail }: { detail: Detail }) {
+    const { topic } = detail;
+    return (
+        <>
+            <Action label="Delete" refusal={refusal(detail, "Delete")}>
+                {(close) => <DeleteTopic topic={topic} onClose={close} />}
+            </Action>
+            <Action label="Add partitions" refusal={refusal(detail, "Alter")}>
+                {(close) => <AddPartitions topic={topic} onClose={close} />}
+            </Action>
+            <Action label="Produce" primary refusal={refusal(detail, "Write")}>
+                {(close) => <Produce topic={topic} onClose={close} />}
+            </Action>
+        </>
+    );
+}
+
+function Numbers({ detail: { topic, min_insync_replicas } }: { detail: Detail }) {
+    return (
+        <Figures>
+            <Figure label="Partitions">{count(topic.partitions)}</Figure>
+            <Figure label="Replicas" note={`min ISR ${min_insync_replicas}`}>
+                {topic.replication_factor}
+            </Figure>
+            <Figure label="Messages">{known(topic.messages, count)}</Figure>
+            <Figure label="Size">{known(topic.size, bytes)}</Figure>
+            <Figure label="Messages/s" note={topic.bytes_per_second ? byteRate(topic.bytes_per_second) : ""}>
+                {known(topic.messages_per_second, decimal)}
+            </Figure>
+            <Figure label="Retention">{retention(topic)}</Figure>
+        </Figures>
+    );
+}
+
+function Content({ detail, tab }: { detail: Detail; tab: Tab }) {
+    const path = { topic: detail.topic.name };
+    if (tab === "partitions") return <Partitions topic={path.topic} />;
+    if (tab === "groups") return <GroupList topic={path.topic} />;
+    const reason = refusal(detail, tab === "messages" ? "Read" : "DescribeConfigs");
+    if (reason) return <Refused reason={reason} />;
+    if (tab === "messages") return <Browser topic={detail.topic} />;
+    return (
+        <Settings
+            of={`topic ${path.topic}`}
+            own="topic"
+            source={(query) => source("/topics/{topic}/settings", { path, query })}
+            change={(settings) => send("patch", "/topics/{topic}/settings", { path, body: { settings } })}
+            refusal={refusal(detail, "AlterConfigs")}
+        />
+    );
+}
+
+export function TopicScreen({ name, tab }: { name: string; tab?: string }) {
+    const resource = useResource(source("/topics/{topic}", { path: { topic: name } }));
+    const current = oneOf(tab, Object.keys(TABS) as Tab[]) ?? "messages";
+    const health = resource.data?.topic.health;
+    return (
+        <Page
+            title={name}
+            parent={{ title: "Topics", href: href(["topics"]) }}
+            status={health && <Health state={health} />}
+            actions={resource.data && <Actions detail={resource.data} />}
+        >
+            <Loaded resource={resource}>
+                {(detail) => (
+                    <>
+                        <Numbers detail={detail} />
+                        <Tabs tabs={TABS} current={current} href={(next) => topicHref(name, next)} />
+                        <Content detail={detail} tab={current} />
+                    </>
+                )}
+            </Loaded>
+        </Page>
+    );
+}

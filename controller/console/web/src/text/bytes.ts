@@ -1,0 +1,87 @@
+// Bytes as strings, without loss: a byte that is not part of valid UTF-8 becomes the lone surrogate U+DC00 + byte.
+// Valid UTF-8 never decodes to a lone surrogate, so the two cannot be confused.
+
+export const INVALID_BYTE_BASE = 0xdc00;
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+
+/** The length of the valid UTF-8 sequence at `at`, or 0 (Unicode, table 3-7). */
+function sequenceLength(bytes: Uint8Array, at: number): number {
+    const first = bytes[at] ?? 0;
+    if (first < 0x80) return 1;
+    if (first < 0xc2 || first > 0xf4) return 0;
+    const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    for (let i = 1; i < length; i++) {
+        const low = i === 1 && first === 0xe0 ? 0xa0 : i === 1 && first === 0xf0 ? 0x90 : 0x80;
+        const high = i === 1 && first === 0xed ? 0x9f : i === 1 && first === 0xf4 ? 0x8f : 0xbf;
+        const next = bytes[at + i] ?? 0;
+        if (next < low || next > high) return 0;
+    }
+    return length;
+}
+
+export function decodeBytes(bytes: Uint8Array): string {
+    let text = "";
+    let start = 0;
+    for (let at = 0; at < bytes.length; ) {
+        const length = sequenceLength(bytes, at);
+        if (length === 0) {
+            if (at > start) text += decoder.decode(bytes.subarray(start, at));
+            text += String.fromCharCode(INVALID_BYTE_BASE + (bytes[at] ?? 0));
+            start = at + 1;
+        }
+        at += length || 1;
+    }
+    return text + decoder.decode(bytes.subarray(start));
+}
+
+/** The bytes of a string in which each character stands for one byte, as `atob` returns it. */
+export function fromLatin1(text: string): Uint8Array<ArrayBuffer> {
+    const bytes = new Uint8Array(text.length);
+    for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
+    return bytes;
+}
+
+export const hexByte = (byte: number) => byte.toString(16).toUpperCase().padStart(2, "0");
+
+/** Like encodeURIComponent, but it restores invalid bytes and never throws. */
+export function percentEncode(text: string): string {
+    return text.replace(/[^\w.~-]/gu, (character) => {
+        const byte = character.charCodeAt(0) - INVALID_BYTE_BASE;
+        const bytes = byte >= 0x80 && byte <= 0xff ? [byte] : [...encoder.encode(character)];
+        return bytes.map((each) => `%${hexByte(each)}`).join("");
+    });
+}
+
+/** Like decodeURIComponent, but it keeps invalid bytes and never throws. */
+export function percentDecode(text: string): string {
+    return text.replace(/(%[\da-f]{2})+/gi, (run) =>
+        decodeBytes(Uint8Array.from(run.slice(1).split("%"), (pair) => Number.parseInt(pair, 16))),
+    );
+}
+
+export type Query = Record<string, string | number | bigint | boolean | undefined>;
+
+/** `?a=b&c=d`, or nothing if no value is defined. */
+export function queryString(query: Query): string {
+    const pairs = Object.entries(query).filter(([, value]) => value !== undefined);
+    return pairs.map(([name, value], i) => `${i ? "&" : "?"}${name}=${percentEncode(String(value))}`).join("");
+}
+
+/** Lines of offset, hexadecimal bytes and ASCII; `base` is the offset of the first byte. */
+export function hexDump(bytes: Uint8Array, base: number, width: number): string {
+    const lines = [];
+    for (let at = 0; at < bytes.length; at += width) {
+        const row = [...bytes.subarray(at, at + width)];
+        const offset = (base + at).toString(16).toUpperCase().padStart(6, "0");
+        const ascii = row.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : "."));
+        lines.push(
+            `${offset}  ${row
+                .map(hexByte)
+                .join(" ")
+                .padEnd(width * 3)} ${ascii.join("")}`,
+        );
+    }
+    return lines.join("\n");
+}

@@ -1,0 +1,110 @@
+// A time series of one or two lines. The legend has the latest values, or those under the pointer.
+import { useEffect, useRef, useState } from "preact/hooks";
+import uPlot from "uplot";
+import { clock } from "../text/format";
+import { known } from "./page";
+
+interface PlotProps {
+    title: string;
+    /** Milliseconds since 1970. */
+    time: number[];
+    lines: { label: string; values: (number | null)[] }[];
+    format: (value: number) => string;
+    /** Labels the vertical axis. */
+    tick?: (value: number) => string;
+    /** The vertical axis ends at a power of two. */
+    binary?: boolean;
+}
+
+const HEIGHT = 116;
+const SPAN_MIN_MS = 60_000;
+const compact = new Intl.NumberFormat("en-US", { notation: "compact", maximumSignificantDigits: 3 });
+
+/** A round number that is at least `max`, and whose half is round too. */
+function axisEnd(max: number, binary = false): number {
+    if (binary) return 2 ** Math.ceil(Math.log2(Math.max(max, 1024)));
+    const power = 10 ** Math.floor(Math.log10(Math.max(max, 1)));
+    return power * ([1, 2, 3, 4, 6, 8].find((step) => step * power >= max) ?? 10);
+}
+
+function options(element: HTMLElement, props: PlotProps, onPoint: (index: number | null) => void): uPlot.Options {
+    // A canvas cannot use the style sheet's variables, so they are assigned to properties that the browser resolves.
+    const style = getComputedStyle(element);
+    const tick = props.tick ?? compact.format;
+    const axis = { stroke: () => style.color, font: `11px ${style.fontFamily}`, ticks: { show: false }, gap: 4 };
+    const first = { stroke: () => style.borderLeftColor, fill: () => style.borderBottomColor };
+    const second = { stroke: () => style.borderRightColor, dash: [4, 3] };
+    return {
+        width: element.clientWidth,
+        height: HEIGHT,
+        ms: 1,
+        padding: [8, 4, 0, 0],
+        legend: { show: false },
+        cursor: { y: false, drag: { x: false, y: false }, points: { show: false } },
+        hooks: { setCursor: [(plot) => onPoint(plot.cursor.idx ?? null)] },
+        scales: {
+            x: { range: (plot) => timeRange(plot.data[0]) },
+            y: { range: (_plot, _min, max) => [0, axisEnd(max, props.binary)] },
+        },
+        axes: [
+            { ...axis, size: 20, space: 70, grid: { show: false }, values: (_plot, times) => timeLabels(times) },
+            {
+                ...axis,
+                size: props.binary ? 50 : 34,
+                grid: { stroke: () => style.borderTopColor, width: 1 },
+                splits: (_plot, _axis, _min, max) => [0, max / 2, max],
+                values: (_plot, values) => values.map((value) => (value ? tick(value).replace(".0 ", " ") : "0")),
+            },
+        ],
+        series: [
+            {},
+            ...props.lines.map((_line, i) => ({ ...(i ? second : first), width: 1.5, points: { show: false } })),
+        ],
+    };
+}
+
+function timeRange(times: ArrayLike<number>): [number, number] {
+    const end = times[times.length - 1] ?? Date.now();
+    return [Math.min(times[0] ?? end, end - SPAN_MIN_MS), end];
+}
+
+function timeLabels(times: number[]): string[] {
+    const wholeMinutes = times.every((time) => time % 60_000 === 0);
+    return times.map((time) => clock(time).slice(0, wholeMinutes ? 5 : 8));
+}
+
+export function Plot(props: PlotProps) {
+    const { title, time, lines, format } = props;
+    const box = useRef<HTMLDivElement>(null);
+    const plot = useRef<uPlot>();
+    const [pointed, setPointed] = useState<number | null>(null);
+    useEffect(() => {
+        const element = box.current as HTMLElement;
+        const made = new uPlot(options(element, props, setPointed), [[], ...lines.map(() => [])], element);
+        const observer = new ResizeObserver(() => made.setSize({ width: element.clientWidth, height: HEIGHT }));
+        observer.observe(element);
+        plot.current = made;
+        return () => {
+            observer.disconnect();
+            made.destroy();
+        };
+    }, []);
+    useEffect(() => plot.current?.setData([time, ...lines.map((line) => line.values)]), [time]);
+    return (
+        <section class="card panel">
+            <div class="caption">
+                <h2>{title}</h2>
+                <span class="muted">{pointed !== null && known(time[pointed], clock)}</span>
+            </div>
+            <dl class="legend">
+                {lines.map(({ label, values }) => (
+                    <div key={label}>
+                        <dt>{label}</dt>
+                        <dd>{known(values.at(pointed ?? -1), format) ?? "–"}</dd>
+                    </div>
+                ))}
+            </dl>
+            <div ref={box} class="plot" role="img" aria-label={`Plot: ${title}`} />
+        </section>
+    );
+}
