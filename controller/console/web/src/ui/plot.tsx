@@ -47,7 +47,7 @@ function options(element: HTMLElement, props: PlotProps, onPoint: (index: number
             y: { range: (_plot, _min, max) => [0, axisEnd(max, props.binary)] },
         },
         axes: [
-            { ...axis, size: 20, space: 70, grid: { show: false }, values: (_plot, times) => timeLabels(times) },
+            { ...axis, size: 20, space: 70, grid: { show: false }, values: timeLabels },
             {
                 ...axis,
                 size: props.binary ? 50 : 34,
@@ -68,9 +68,11 @@ function timeRange(times: ArrayLike<number>): [number, number] {
     return [Math.min(times[0] ?? end, end - SPAN_MIN_MS), end];
 }
 
-function timeLabels(times: number[]): string[] {
+/** A label that the right edge would cut is left out. */
+function timeLabels(plot: uPlot, times: number[]): string[] {
     const wholeMinutes = times.every((time) => time % 60_000 === 0);
-    return times.map((time) => clock(time).slice(0, wholeMinutes ? 5 : 8));
+    const right = plot.bbox.width / devicePixelRatio - (wholeMinutes ? 12 : 22);
+    return times.map((time) => (plot.valToPos(time, "x") > right ? "" : clock(time).slice(0, wholeMinutes ? 5 : 8)));
 }
 
 export function Plot(props: PlotProps) {

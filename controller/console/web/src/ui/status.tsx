@@ -31,8 +31,8 @@ export function DiskUsage({ used }: { used: number }) {
     const tone = diskTone(used);
     return (
         <span class="gauge">
-            <Bar fraction={used / 100} tone={tone} />
             {tone ? <Status tone={tone}>{percent(used)}</Status> : <span>{percent(used)}</span>}
+            <Bar fraction={used / 100} tone={tone} />
         </span>
     );
 }

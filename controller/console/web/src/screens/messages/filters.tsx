@@ -6,11 +6,11 @@ import { dateTime, parseInteger, parseNumber } from "../../text/format";
 import { Check, DIGITS, Field, readForm, Select } from "../../ui/form";
 import type { ScanQuery } from "./scan";
 
-const STARTS = { newest: "Newest", oldest: "Oldest", offset: "Offset", time: "Time", end: "Live tail" };
-type Start = keyof typeof STARTS;
+const STARTS = { newest: "Newest", oldest: "Oldest", offset: "Offset", time: "Time" };
+type Start = keyof typeof STARTS | "end";
 
 export function scanQuery(params: Params): ScanQuery & { from: Start } {
-    const from = oneOf(params.from, Object.keys(STARTS) as Start[]) ?? "newest";
+    const from = oneOf(params.from, [...Object.keys(STARTS), "end"] as Start[]) ?? "newest";
     return {
         from,
         offset: from === "offset" ? (parseInteger(params.offset) ?? 0) : undefined,
@@ -30,16 +30,18 @@ interface FiltersProps {
 }
 
 export function Filters({ query, partitions, onApply }: FiltersProps) {
-    const [from, setFrom] = useState(query.from);
+    const [from, setFrom] = useState(query.from === "end" ? "newest" : query.from);
     const [committed, setCommitted] = useState(query.isolation !== undefined);
     const [time] = useState(dateTime(query.time ?? Date.now() - 3600_000).replace(" ", "T"));
     const onSubmit = (event: JSX.TargetedSubmitEvent<HTMLFormElement>) => {
         event.preventDefault();
         const value = readForm(event.currentTarget);
-        const texts = ["offset", "partition", "key", "value", "header"].map((name) => [name, value(name) || undefined]);
+        const start = (event.submitter as HTMLButtonElement | null)?.value || from;
+        const texts = ["partition", "key", "value", "header"].map((name) => [name, value(name) || undefined]);
         onApply({
-            from: from === "newest" ? undefined : from,
-            time: from === "time" ? String(Math.max(0, Date.parse(value("time")))) : undefined,
+            from: start === "newest" ? undefined : start,
+            offset: start === "offset" ? value("offset") : undefined,
+            time: start === "time" ? String(Math.max(0, Date.parse(value("time")))) : undefined,
             ...Object.fromEntries(texts),
             isolation: committed ? "read_committed" : undefined,
         });
@@ -75,9 +77,14 @@ export function Filters({ query, partitions, onApply }: FiltersProps) {
             {contains("Value", "value")}
             {contains("Header", "header", "name=value")}
             <Check label="Committed only" checked={committed} onChange={setCommitted} />
-            <button type="submit" class="primary">
-                Search
-            </button>
+            <div class="buttons">
+                <button type="submit" class="primary">
+                    Search
+                </button>
+                <button type="submit" value="end" formNoValidate>
+                    Live tail
+                </button>
+            </div>
         </form>
     );
 }

@@ -48,7 +48,7 @@ function Part({ title, data, format, file }: { title: string; data: Schema<"Data
         <section aria-label={title}>
             <div class="caption">
                 <h3>
-                    {title} <span class="muted">{data && bytes(data.size)}</span>
+                    {title} <span class="muted">{data && `· ${bytes(data.size)}`}</span>
                 </h3>
                 {data && data.size > 0 && !data.truncated && (
                     <button
@@ -72,7 +72,7 @@ function Headers({ message: { headers, header_count } }: { message: Message }) {
             <h3>
                 Headers{" "}
                 <span class="muted">
-                    {shown.length < header_count && `first ${count(shown.length)} of `}
+                    · {shown.length < header_count && `first ${count(shown.length)} of `}
                     {header_count ? count(header_count) : "none"}
                 </span>
             </h3>
