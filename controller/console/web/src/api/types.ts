@@ -21,6 +21,8 @@ export type Result<M extends Method, P> = Route<M, P> extends { responses: { 200
 export type Input<M extends Method, P> = (Route<M, P> extends { parameters: infer T } ? T : never) &
     (Route<M, P> extends { requestBody: Json<infer T> } ? { body: T } : { body?: never });
 
+/** Give a body or query in a variable its type, or a field that the API does not know goes unnoticed. */
+export type BodyOf<M extends Method, P> = Input<M, P>["body"];
 export type QueryOf<P extends Path<"get">> = Input<"get", P> extends { query?: infer T } ? NonNullable<T> : never;
 export type RowOf<P> = Result<"get", P> extends { items: (infer T)[] } ? T : never;
 export type SortOf<P extends Path<"get">> = QueryOf<P> extends { sort?: infer T } ? NonNullable<T> & string : never;

@@ -49,7 +49,9 @@ export function ResourceFields({ initial = {}, patterns }: { initial?: Params; p
     );
 }
 
-export function describeResource({ resource_type, resource_name: name, pattern_type }: Acl): string {
+type Pattern = Pick<Acl, "resource_type" | "resource_name"> & Partial<Acl>;
+
+export function describeResource({ resource_type, resource_name: name, pattern_type }: Pattern): string {
     const type = words(resource_type).toLowerCase();
     if (resource_type === "Cluster") return "the cluster";
     if (pattern_type === "Prefixed") return `${type}s that begin with ${name}`;

@@ -2,19 +2,23 @@
 import type { JSX } from "preact";
 import { source } from "../../api/client";
 import { useResource } from "../../api/poll";
+import type { QueryOf } from "../../api/types";
 import { href, navigate, type Params, useAddress } from "../../shell/address";
-import { words } from "../../text/format";
 import { Field, readForm } from "../../ui/form";
 import { Icon } from "../../ui/icon";
 import { Empty, Loaded } from "../../ui/states";
 import { Text } from "../../ui/text";
-import { principalOf, ResourceFields, readResource } from "./acl_fields";
+import { describeResource, principalOf, ResourceFields, readResource } from "./acl_fields";
 import { AclPage } from "./acls";
 
 function Answer({ params }: { params: Params }) {
     const resource = readResource((name) => params[name] ?? "");
-    const query = { ...resource, principal: principalOf(params.user ?? ""), host: params.host || undefined };
-    const question = `${query.principal} ${query.operation} on ${words(query.resource_type).toLowerCase()} ${query.resource_name}`;
+    const query: QueryOf<"/acls/test"> = {
+        ...resource,
+        principal: principalOf(params.user ?? ""),
+        host: params.host || undefined,
+    };
+    const question = `${query.principal} ${query.operation} on ${describeResource(resource)}`;
     return (
         <Loaded resource={useResource(source("/acls/test", { query }))}>
             {({ allowed, text }) => (

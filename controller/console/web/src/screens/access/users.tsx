@@ -1,6 +1,7 @@
 // SCRAM users.
 import { send, source } from "../../api/client";
 import { clusterRefusal, useSession } from "../../api/session";
+import type { BodyOf } from "../../api/types";
 import { href } from "../../shell/address";
 import { Action } from "../../ui/action";
 import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
@@ -13,7 +14,7 @@ import { Name, Text } from "../../ui/text";
 function SetUser({ name, onClose }: { name?: string } & Closable) {
     const save = async (value: FormValue) => {
         if (value("password") !== value("again")) throw new Error("The two passwords differ.");
-        const body = { name: name ?? value("name"), password: value("password") };
+        const body: BodyOf<"put", "/users"> = { name: name ?? value("name"), password: value("password") };
         await send("put", "/users", { body });
         return `Saved user ${body.name}.`;
     };

@@ -1,4 +1,5 @@
 // One storage node: its numbers, disks and settings.
+import { useState } from "preact/hooks";
 import { send, source } from "../../api/client";
 import { useResource } from "../../api/poll";
 import { clusterRefusal, useSession, viewRefusal } from "../../api/session";
@@ -51,10 +52,17 @@ const Numbers = ({ node }: { node: Node }) => (
     </Figures>
 );
 
-export function NodeScreen({ id, tab }: { id: number; tab?: string }) {
-    // The search also matches longer ids and addresses, so the node is picked from the result.
-    const resource = useResource(source("/nodes", { query: { search: String(id), sort: "id", limit: 1000 } }));
+/** The API has only the list of nodes. A cluster has at most 1,024, so a node is on the first page in one order. */
+function useNode(id: number) {
+    const [order, setOrder] = useState<"asc" | "desc">("asc");
+    const resource = useResource(source("/nodes", { query: { sort: "id", order, limit: 1000 } }));
     const node = resource.data?.items.find((each) => each.id === id);
+    if (!node && resource.data && resource.data.total > resource.data.items.length) setOrder("desc");
+    return { resource, node };
+}
+
+export function NodeScreen({ id, tab }: { id: number; tab?: string }) {
+    const { resource, node } = useNode(id);
     const current = tab === "settings" ? tab : "disks";
     const status = node && (
         <>

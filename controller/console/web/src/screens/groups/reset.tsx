@@ -1,7 +1,7 @@
 // Resets a group's offsets. Only the request whose preview is on the screen can be applied.
 import { useState } from "preact/hooks";
 import { send } from "../../api/client";
-import type { Input, Schema } from "../../api/types";
+import type { BodyOf, Schema } from "../../api/types";
 import { queryString } from "../../text/bytes";
 import { count, type Int, parseInteger, parseNumber, plural } from "../../text/format";
 import { type Closable, FormDialog } from "../../ui/dialog";
@@ -11,7 +11,7 @@ import { Notice } from "../../ui/states";
 import { type Column, PagedTable } from "../../ui/table";
 import { Name, Text } from "../../ui/text";
 
-type Request = Input<"post", "/group/offsets">["body"];
+type Request = BodyOf<"post", "/group/offsets">;
 type Result = Schema<"ResetResult">;
 type Item = Result["items"][number];
 
@@ -58,7 +58,7 @@ function Preview({ result: { items, active } }: { result: Result }) {
 }
 
 function readRequest(to: Request["to"], value: FormValue): Request {
-    const request = {
+    const request: Request = {
         to,
         value: to === "time" ? Date.parse(value("time")) : parseInteger(value(to)),
         topic: value("topic") || undefined,

@@ -39,6 +39,11 @@ function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
                     {plural(overview.topics, "topic")} with {plural(overview.partitions, "partition")} · as of{" "}
                     {recentTime(overview.time)}
                 </p>
+                {overview.notices.map((notice) => (
+                    <p key={notice.text}>
+                        Note: <Sentence value={notice.text} href={linkHref(notice)} />.
+                    </p>
+                ))}
             </div>
         </div>
     );
@@ -102,11 +107,6 @@ export function Home() {
             {(overview) => (
                 <>
                     <Verdict overview={overview} stale={!!resource.error} />
-                    {overview.notices.map((notice) => (
-                        <Notice key={notice.text} tone="info">
-                            <Sentence value={`${capitalize(notice.text)}.`} href={linkHref(notice)} />
-                        </Notice>
-                    ))}
                     <KeyNumbers overview={overview} />
                     {refusal ? (
                         <Notice tone="info">

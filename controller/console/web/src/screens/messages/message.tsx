@@ -8,6 +8,7 @@ import { bytes, count, dateTime, type Int } from "../../text/format";
 import { type Closable, Dialog } from "../../ui/dialog";
 import { Empty, Loaded } from "../../ui/states";
 import { bytesOf, DataBlock, FORMATS, type Format, Preview } from "./data";
+import type { ScanQuery } from "./scan";
 
 type Message = Schema<"Message">;
 
@@ -25,7 +26,7 @@ function useMessage({ topic, partition, offset }: Position): Resource<Message | 
     const [state, setState] = useState<Resource<Message | null>>({ loading: true });
     useEffect(() => {
         const abort = new AbortController();
-        const query = { from: "offset", partition, offset, limit: 1, max_bytes: BYTES_MAX } as const;
+        const query: ScanQuery = { from: "offset", partition, offset, limit: 1, max_bytes: BYTES_MAX };
         load(source("/topics/{topic}/messages", { path: { topic }, query }), abort.signal)
             .then(({ items, unavailable: [failure] }) => {
                 if (failure) throw new Error(`The partition is unavailable: ${failure.error}.`);

@@ -1,7 +1,7 @@
 // The form that produces one message.
 import { useState } from "preact/hooks";
 import { send } from "../../api/client";
-import type { Schema } from "../../api/types";
+import type { BodyOf, Schema } from "../../api/types";
 import { parseNumber } from "../../text/format";
 import { type Closable, FormDialog } from "../../ui/dialog";
 import { Check, Field, type FormValue, parsePairs, Select, TextArea } from "../../ui/form";
@@ -12,7 +12,7 @@ export function Produce({ topic, onClose }: { topic: Schema<"Topic"> } & Closabl
     const [encoding, setEncoding] = useState<keyof typeof ENCODINGS>("utf8");
     const [tombstone, setTombstone] = useState(false);
     const produce = async (value: FormValue) => {
-        const body = {
+        const body: BodyOf<"post", "/topics/{topic}/messages"> = {
             key: value("key") || null,
             value: tombstone ? null : value("value"),
             headers: parsePairs(value("headers")).map(([key, text]) => ({ key, value: text })),

@@ -62,7 +62,7 @@ export class Scan {
             this.cursor === undefined
                 ? {}
                 : { cursor: this.cursor, from: undefined, offset: undefined, time: undefined };
-        const query = { ...this.query, ...start, limit, max_bytes: PREVIEW_BYTES };
+        const query: ScanQuery = { ...this.query, ...start, limit, max_bytes: PREVIEW_BYTES };
         return load(source("/topics/{topic}/messages", { path: { topic: this.topic }, query }), signal);
     }
 

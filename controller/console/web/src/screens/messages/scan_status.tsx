@@ -23,9 +23,9 @@ function describe({ phase }: ScanState, backwards: boolean): [Tone, string] {
 
 function figures(state: ScanState, live: boolean): string {
     const { matched, scanned, messages, skipped } = state;
-    const total = live ? "" : ` of ${count(BigInt(scanned) + state.remaining)}`;
+    const left = live || !state.remaining ? "" : `, ${count(state.remaining)} left`;
     return [
-        `Matched ${count(matched)}, scanned ${count(scanned)}${total} ${live ? "new " : ""}records (${bytes(state.bytes)}).`,
+        `Matched ${count(matched)}, scanned ${plural(scanned, "record")} (${bytes(state.bytes)})${left}.`,
         skipped ? `Skipped ${count(skipped)}: the tail shows at most ${LIVE_MESSAGES_PER_POLL} a second.` : "",
         matched > messages.length ? `The last ${count(messages.length)} are shown.` : "",
     ].join(" ");

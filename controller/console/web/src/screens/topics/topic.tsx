@@ -2,7 +2,7 @@
 import { send, source } from "../../api/client";
 import { useResource } from "../../api/poll";
 import { aclRefusal } from "../../api/session";
-import type { Operation, Schema } from "../../api/types";
+import type { BodyOf, Operation, Schema } from "../../api/types";
 import { href, navigate, oneOf, topicHref } from "../../shell/address";
 import { byteRate, bytes, count, decimal, plural } from "../../text/format";
 import { Action } from "../../ui/action";
@@ -28,7 +28,7 @@ const refusal = (detail: Detail, operation: Operation) => aclRefusal(detail.oper
 
 function AddPartitions({ topic, onClose }: { topic: Topic } & Closable) {
     const add = async (value: FormValue) => {
-        const body = { count: Number(value("count")) };
+        const body: BodyOf<"post", "/topics/{topic}/partitions"> = { count: Number(value("count")) };
         await send("post", "/topics/{topic}/partitions", { path: { topic: topic.name }, body });
         return `${topic.name} now has ${plural(body.count, "partition")}.`;
     };

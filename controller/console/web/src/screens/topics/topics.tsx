@@ -1,7 +1,7 @@
 // The list of topics.
 import { send, source } from "../../api/client";
 import { useSession, viewRefusal } from "../../api/session";
-import type { Schema } from "../../api/types";
+import type { BodyOf, Schema } from "../../api/types";
 import { hrefWith, navigate, topicHref, useAddress } from "../../shell/address";
 import { byteRate, bytes, count, decimal, durationMs, parseNumber } from "../../text/format";
 import { Action } from "../../ui/action";
@@ -43,7 +43,7 @@ function columns(details: boolean): Columns<"/topics"> {
 
 function CreateTopic({ onClose }: Closable) {
     const create = async (value: FormValue) => {
-        const body = {
+        const body: BodyOf<"post", "/topics"> = {
             name: value("name"),
             partitions: parseNumber(value("partitions")),
             replication_factor: parseNumber(value("replicas")),
