@@ -1,0 +1,130 @@
+// Chromium, and the checks that every view must pass: no console error, no foreign request, no finding of axe-core.
+import assert from "node:assert/strict";
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import axe from "axe-core";
+import { chromium } from "playwright-core";
+import { lazy, ROOT, TIMEOUT_MS } from "./cluster.mjs";
+
+export const SHOTS = join(ROOT, "build/console");
+export const WIDE = { width: 1280, height: 800 };
+export const NARROW = { width: 400, height: 800 };
+
+const option = (name) => process.argv.includes(name);
+let launched;
+
+const browser = lazy(async () => {
+    const onPath = process.env.PATH.split(delimiter).map((folder) => join(folder, "chromium"));
+    const executablePath = process.env.CHROMIUM ?? onPath.find((path) => existsSync(path));
+    assert.ok(executablePath, "chromium is missing: deploy/packages.sh extended installs it");
+    launched = await chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
+    return launched;
+});
+
+export const closeBrowser = () => launched?.close();
+
+/** A browser tab on one cluster's console. */
+class Tab {
+    problems = [];
+    /** Matches the console errors that the test provokes: Chromium logs every response that is an error. */
+    expected = /^$/;
+
+    constructor(page, cluster) {
+        Object.assign(this, { page, cluster, main: page.locator("main"), dialog: page.getByRole("dialog") });
+        page.on("console", (message) => {
+            if (!["error", "warning"].includes(message.type()) || this.expected.test(message.text())) return;
+            this.problems.push(`${message.text()} ${message.location().url}`);
+        });
+        page.on("pageerror", (error) => this.problems.push(error.stack));
+        page.on("dialog", (dialog) => {
+            this.problems.push(`a script opened a dialog: ${dialog.message()}`);
+            dialog.dismiss();
+        });
+        page.on("request", (request) => {
+            if (new URL(request.url()).origin !== new URL(cluster.url).origin) this.problems.push(request.url());
+        });
+    }
+
+    go = (address) => this.page.goto(new URL(`#/${address}`, this.cluster.url).href);
+    /** Waits for visible text; a string may be part of an element's text. */
+    see = (text, within = this.page) => within.getByText(text).filter({ visible: true }).first().waitFor();
+    button = (name, within = this.page) => within.getByRole("button", { name, exact: true }).first();
+    press = (name, within) => this.button(name, within).click();
+    row = (text) => this.main.locator("tbody tr").filter({ hasText: text });
+
+    async fill(fields, within = this.dialog) {
+        for (const [label, value] of Object.entries(fields)) {
+            const field = within.getByLabel(label, { exact: true });
+            if (await field.evaluate((element) => element.tagName === "SELECT")) await field.selectOption(value);
+            else await field.fill(value);
+        }
+    }
+
+    /** Fills the open dialog, submits it, and waits until it has closed. */
+    async submit(verb, fields = {}) {
+        await this.fill(fields);
+        await this.press(verb, this.dialog);
+        await this.dialog.waitFor({ state: "detached" });
+    }
+
+    /** Checks the present view wide and light, then narrow and dark, and leaves a screenshot of each. */
+    async inspect(name) {
+        const looks = [
+            [WIDE, "light"],
+            [NARROW, "dark"],
+        ];
+        if (option("--both-themes")) looks.push([WIDE, "dark"], [NARROW, "light"]);
+        await this.page.locator(".loading").waitFor({ state: "detached" });
+        if (!(await this.page.evaluate("'axe' in window"))) await this.page.evaluate(axe.source);
+        for (const [size, colorScheme] of looks) {
+            await this.look(size, colorScheme);
+            const findings = await this.page.evaluate(findProblems);
+            const fullPage = (await this.dialog.count()) === 0;
+            await this.screenshot(`${name}-${size.width}-${colorScheme}`, fullPage);
+            assert.deepEqual(findings, [], `${name} at ${size.width} px, ${colorScheme}: ${findings.join("\n")}`);
+        }
+        await this.look(WIDE, "light");
+    }
+
+    async look(size, colorScheme) {
+        await this.page.setViewportSize(size);
+        await this.page.emulateMedia({ colorScheme });
+    }
+
+    // Hiding the caret would inject a style sheet, which the content security policy reports as an error.
+    screenshot = (name, fullPage) =>
+        this.page.screenshot({ path: join(SHOTS, `${name}.png`), fullPage, caret: "initial" });
+}
+
+/** Runs in the page. Findings of any impact count, not only serious ones. */
+async function findProblems() {
+    const { violations } = await window.axe.run({ resultTypes: ["violations"] });
+    const findings = violations.map(({ id, nodes: [first] }) => `${id}: ${first.html} ${first.failureSummary}`);
+    for (const element of [document.documentElement, ...document.querySelectorAll("dialog, .card")]) {
+        if (element.scrollWidth > element.clientWidth)
+            findings.push(`${element.tagName}.${element.className} overflows`);
+    }
+    return findings;
+}
+
+/** A test that gets a fresh tab, with no cookie, on the cluster that `getCluster` returns. */
+export const inTab = (getCluster, test) => async () => {
+    const cluster = await getCluster();
+    const context = await (await browser()).newContext({ viewport: WIDE, timezoneId: "UTC", locale: "en-US" });
+    context.setDefaultTimeout(TIMEOUT_MS);
+    if (option("--local-bundle")) {
+        const file = (route) => join(ROOT, "controller/console/web/dist", new URL(route.request().url()).pathname);
+        await context.route(/\/console\.(js|css)$/, (route) => route.fulfill({ path: file(route) }));
+    }
+    const tab = new Tab(await context.newPage(), cluster);
+    try {
+        await test(tab, cluster);
+        assert.deepEqual(tab.problems, []);
+    } catch (error) {
+        await tab.screenshot(`failed-${Date.now()}`);
+        error.stack += tab.problems.map((problem) => `\nin the browser: ${problem}`).join("");
+        throw error;
+    } finally {
+        await context.close();
+    }
+};

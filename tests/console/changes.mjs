@@ -1,0 +1,150 @@
+// Changes made in the console, each confirmed by the command line.
+import assert from "node:assert/strict";
+import { inTab } from "./browser.mjs";
+import { eventually, startCluster } from "./cluster.mjs";
+import { lines, world } from "./world.mjs";
+
+const says = (cluster, command, pattern) => eventually(async () => assert.match(await cluster.run(command), pattern));
+const omits = (cluster, command, pattern) =>
+    eventually(async () => assert.doesNotMatch(await cluster.run(command), pattern));
+
+async function topicLife(tab, cluster) {
+    tab.expected = /status of 40[049]/;
+    await tab.go("topics");
+    await tab.press("Create topic");
+    await tab.fill({ Name: "orders" });
+    await tab.press("Create topic", tab.dialog);
+    await tab.see("TOPIC_ALREADY_EXISTS", tab.dialog);
+    await tab.inspect("create-topic");
+    await tab.submit("Create topic", { Name: "scratch", Partitions: "2", Settings: "retention.ms=3600000" });
+    await tab.see("Produce one to see it here");
+    await says(cluster, "config get topic scratch", /retention\.ms +topic +3600000/);
+
+    await tab.press("Add partitions");
+    await tab.submit("Add partitions", { "New total": "4" });
+    await eventually(() => cluster.run("consume scratch -p 3 -e"));
+
+    await tab.go("topics/scratch/settings");
+    await tab.press("Edit retention.ms");
+    await tab.submit("Save", { "retention.ms": "9007199254740993" });
+    await says(cluster, "config get topic scratch", /9007199254740993/);
+    await tab.press("Reset retention.ms");
+    await tab.submit("Reset");
+    await omits(cluster, "config get topic scratch", /9007199254740993/);
+
+    await tab.press("Delete");
+    await tab.see("Delete topic scratch?");
+    await tab.fill({ "Type the name to confirm": "scratc" });
+    assert.ok(await tab.button("Delete topic", tab.dialog).isDisabled());
+    await tab.inspect("delete-topic");
+    await tab.submit("Delete topic", { "Type the name to confirm": "scratch" });
+    await tab.row("orders").waitFor();
+    await omits(cluster, "topic ls", /scratch/);
+}
+
+async function produce(tab, cluster) {
+    await tab.go("topics/customers");
+    await tab.press("Produce");
+    await tab.fill({ Key: "ada", Value: '{"name": "Ada"}', Headers: "origin=console\nx=a=b", Partition: "2" });
+    await tab.inspect("produce");
+    await tab.submit("Produce");
+    await tab.see("Produced to partition 2 at offset 0");
+    await tab.see('{"name": "Ada"}', tab.main);
+    await tab.press("Produce");
+    await tab.dialog.getByLabel("Null value").check();
+    await tab.submit("Produce", { Key: "YWRh", Encoding: "base64", Partition: "2" });
+    const read = await cluster.run(["consume", "customers", "-p", "2", "-e", "-Z", "-f", "%k|%s|%h\n"]);
+    assert.equal(read, 'ada|{"name": "Ada"}|origin=console,x=a=b\nada|NULL|\n');
+}
+
+async function resetAndDelete(tab, cluster) {
+    await cluster.run("topic create replay -p 1");
+    await cluster.run("produce replay", lines(100, String));
+    await cluster.run("consume replay -G replayer -e");
+    const committed = async () => (await cluster.get("group/offsets?id=replayer")).items[0].committed;
+    await tab.go("group?id=replayer");
+    await tab.press("Reset offsets");
+    await tab.press("Preview");
+    await tab.see("read 100 records again and skip 0");
+    await tab.fill({ "Reset to": "shift", Records: "-30" });
+    assert.equal(await tab.button("Reset offsets", tab.dialog).count(), 0, "a changed form needs a new preview");
+    await tab.press("Preview");
+    await tab.see("read 30 records again and skip 0");
+    await tab.inspect("reset");
+    assert.equal(await committed(), 100);
+    await tab.submit("Reset offsets");
+    assert.equal(
+        await cluster.run("consume replay -G replayer -e"),
+        lines(30, (n) => 70 + n),
+    );
+
+    tab.expected = /status of 404/;
+    await tab.page.locator("button:not([aria-disabled])", { hasText: "Delete" }).click();
+    await tab.see("Delete group replayer?");
+    await tab.submit("Delete group");
+    await omits(cluster, "group ls", /replayer/);
+    await cluster.run("topic delete replay --yes");
+}
+
+async function activeGroup(tab) {
+    await tab.go("group?id=billing");
+    await tab.see("Stable");
+    await tab.press("Reset offsets");
+    await tab.press("Preview");
+    await tab.see("It has members: stop its consumers");
+    assert.equal(await tab.button("Reset offsets", tab.dialog).count(), 0);
+}
+
+const twoNodes = () => startCluster("--controllers 1 --nodes 2");
+
+async function moveAndStop(tab, cluster) {
+    await cluster.run("topic create moving -p 1 -r 1 -c min.insync.replicas=1");
+    await cluster.run(
+        "produce moving -X batch.size=16384",
+        lines(4000, (n) => `${n}`.padEnd(1000, ".")),
+    );
+    await cluster.run("config set topic moving follower.replication.throttled.replicas=*");
+    const [{ leader }] = (await cluster.get("topics/moving/partitions")).items;
+    const target = 3 - leader;
+    await tab.go(`nodes/${target}/settings?search=follower.replication.throttled.rate`);
+    await tab.press("Edit follower.replication.throttled.rate");
+    await tab.submit("Save", { "follower.replication.throttled.rate": "1000" });
+    await says(cluster, `config get node ${target}`, /throttled\.rate .* 1000$/m);
+
+    await tab.go("topics/moving/partitions");
+    await tab.press("Move partition 0");
+    await tab.submit("Start reassignment", { Replicas: String(target) });
+    await says(cluster, "move status", /moving/);
+    await tab.go("reassignments");
+    await tab.press("Stop moving-0");
+    await tab.submit("Stop moving");
+    await tab.see("No reassignments");
+    await omits(cluster, "move status", /moving/);
+}
+
+async function quotas(tab, cluster) {
+    await tab.go("quotas");
+    await tab.press("Set quota");
+    await tab.fill({ User: "bob", "Client id": "*", Produce: "fast" });
+    await tab.press("Save quota");
+    await tab.see("is not a positive amount");
+    await tab.inspect("set-quota");
+    await tab.submit("Save quota", { Produce: "2 MiB" });
+    await says(cluster, "quota ls user:bob -o json", /2097152/);
+    await tab.press("Edit user bob with each client id");
+    await tab.submit("Save quota", { Produce: "", Fetch: "3MB/s" });
+    await says(cluster, "quota ls user:bob -o json", /3000000/);
+    await omits(cluster, "quota ls user:bob -o json", /2097152/);
+    await tab.press("Remove user bob with each client id");
+    await tab.submit("Remove quotas");
+    await omits(cluster, "quota ls", /bob/);
+}
+
+export const changeTests = {
+    "create, grow, alter and delete a topic": inTab(world, topicLife),
+    "produce a message and a tombstone": inTab(world, produce),
+    "reset offsets after a preview, and delete the group": inTab(world, resetAndDelete),
+    "a group with members cannot be reset": inTab(world, activeGroup),
+    "throttle a node, move a partition, and stop the move": inTab(twoNodes, moveAndStop),
+    "set, change and remove a quota": inTab(world, quotas),
+};
