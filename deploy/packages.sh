@@ -1,6 +1,6 @@
 #!/bin/sh
 # Installs the packages that Millrace needs, and only those that are missing: Debian's, and for `extended` some of
-# PyPI's, which go to build/tools.
+# PyPI's, which go to build/tools, and of npm's, which go to node_modules beside their package.json.
 #
 #   deploy/packages.sh build        what ./start needs: compiler, libraries, cmake
 #   deploy/packages.sh check        what ./check needs beside that: cmocka, clients and their toolchains
@@ -32,6 +32,8 @@ extended="$extended fish mandoc zsh systemd"
 extended="$extended build-essential debhelper lintian mmdebstrap patchelf g++-aarch64-linux-gnu qemu-user"
 # What tests/lint/tools.py runs, beside tests/lint/requirements.txt.
 extended="$extended clang-tidy shellcheck node-typescript"
+# The browser of tests/console, and the fonts of its screenshots.
+extended="$extended chromium fonts-inter fonts-dejavu-core"
 
 . /etc/os-release
 case "${VERSION_CODENAME:-}" in
@@ -76,6 +78,17 @@ python_tools() {
     cp "$wanted_tools" build/tools/requirements.txt
 }
 
+# What builds, checks and tests the web console, in the versions of its lock files.
+node_tools() {
+    [ "$what" = extended ] || return 0
+    for folder in controller/console/web tests/console; do
+        ! cmp -s "$folder/package-lock.json" "$folder/node_modules/.installed" || continue
+        echo "packages: installing those of $folder/package.json"
+        (cd "$folder" && npm ci --loglevel=error)
+        cp "$folder/package-lock.json" "$folder/node_modules/.installed"
+    done
+}
+
 missing=
 for package in $wanted; do
     satisfied "$package" || missing="$missing $package"
@@ -86,6 +99,7 @@ count) echo "$wanted" | wc -w; exit 0 ;;
 esac
 if [ -z "$missing" ]; then
     python_tools
+    node_tools
     echo "packages: all present"
     exit 0
 fi
@@ -121,4 +135,5 @@ for package in $missing; do
     satisfied "$package" || { echo "packages: $package is still missing after installation" >&2; exit 1; }
 done
 python_tools
+node_tools
 echo "packages: done"

@@ -55,6 +55,8 @@ class Tidy(unittest.TestCase):
         self.assertEqual(found("cli/a.c", "int a;\n"), [(1, "no opening comment")])
         self.assertEqual(found("cli/a.sh", "#!/bin/sh\nset -e\n"), [(1, "no opening comment")])
         self.assertEqual(found("cli/a.sh", "#!/bin/sh\n# Does it.\nset -e\n"), [])
+        self.assertEqual(found("cli/a.tsx", "export const a = 1;\n"), [(1, "no opening comment")])
+        self.assertEqual(found("cli/a.tsx", "// Has a.\nexport const a = 1;\n"), [])
 
     def test_headers_have_a_guard_named_after_them(self):
         good = "/* a */\n#ifndef CLI_TABLE_H\n#define CLI_TABLE_H\n\n#endif\n"

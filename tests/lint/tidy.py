@@ -92,7 +92,9 @@ LAYERS = {
     "cli/transaction": 11,
     "cli": 12,
 }
-SKIPPED = ("build", "__pycache__", "node_modules")
+# dist and schema.d.ts are generated from the console's sources.
+SKIPPED = ("build", "__pycache__", "node_modules", "dist", "schema.d.ts")
+WEB_KINDS = ("ts", "tsx", "mjs", "css")
 
 # Who may include a header of a library.
 LIBRARY_HEADERS = {
@@ -273,6 +275,9 @@ def check_opening(source):
     if source.is_c():
         if not source.lines[0].startswith("/*"):
             yield 1, "no opening comment", "say what the file is and where it sits"
+    elif source.kind in WEB_KINDS:
+        if not source.lines[0].startswith(("//", "/*")):
+            yield 1, "no opening comment", "say what the file is for"
     elif source.kind in ("py", "sh"):
         rest = source.lines[1:] if source.lines[0].startswith("#!") else source.lines
         if not rest or not rest[0].startswith(("#", '"""', "'''")):
@@ -395,6 +400,8 @@ def check_unique_guards(sources):
 
 def wanted(path):
     name = os.path.basename(path)
+    if kind_of(path) in WEB_KINDS:
+        return name not in SKIPPED and below(path, ("controller/console/web", "tests/console"))
     return name.endswith((".c", ".h", ".py", ".sh")) or path in ("start", "check", ".ci/run")
 
 

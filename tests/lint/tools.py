@@ -19,6 +19,8 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
 BEFORE = os.path.join(HERE, "tools-before.txt")
 SKIPPED = ("build", "__pycache__", "node_modules", "target")
+# It has its own compiler and linter: ./check console.
+CONSOLE = "controller/console/web/"
 SECONDS_MAX = 300
 
 
@@ -74,7 +76,8 @@ def checkers(build, files):
                  "--explicit-package-bases", "--no-error-summary"],
                 [path for path in outside if path.endswith(".py")]),
         Checker(["tsc", "--noEmit", "--allowJs", "--checkJs", "--strict", "--target", "es2022", "--moduleResolution",
-                 "node"], [path for path in outside if path.endswith((".js", ".mjs"))]),
+                 "node"],
+                [path for path in outside if path.endswith((".js", ".mjs")) and not path.startswith(CONSOLE)]),
     ]
 
 
