@@ -26,7 +26,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 tree=$work/millrace-$version
 mkdir "$tree"
-tar -c --exclude=./build --exclude=./.git --exclude=./.local . | tar -x -C "$tree"
+tar -c --exclude=./build --exclude=./.git --exclude=./.local --exclude=node_modules . | tar -x -C "$tree"
 maintainer="${DEBFULLNAME:-Millrace developers} <${DEBEMAIL:-packages@millrace.invalid}>"
 mkdir "$tree/debian"
 for file in deploy/debian/*; do

@@ -73,13 +73,13 @@ def glibc_minor(files: list[str]) -> int:
 
 
 def notices(names: list[str]) -> str:
-    """The licences of the libraries, those that are linked statically too, as Debian gives them."""
+    """The licences of the libraries, those that are linked statically too, as Debian gives them; and the console's."""
     text = ""
     for name in [*names, "libraft.a", "libre2.a", "libstdc++.a", "rapidjson.h"]:
         found = output("dpkg", "-S", f"*/{name}").splitlines()[0].split(":")[0]
         with open(f"/usr/share/doc/{found}/copyright", encoding="utf-8") as file:
             text += f"==== {found}\n\n{file.read()}\n\n"
-    return text
+    return text + read(os.path.join(ROOT, "controller/console/web/NOTICES")).decode()
 
 
 class Wheel:
