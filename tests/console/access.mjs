@@ -103,6 +103,7 @@ async function administer(tab, cluster) {
     await tab.inspect("add-acl");
     await tab.submit("Add ACL");
     await tab.see("Allowed: User:bob Read on topic payroll");
+    await tab.see("The ACL: Allow User:bob Read on topics that begin with pay");
     await tab.inspect("acl-tester");
     await eventually(() => cluster.run("acl test bob Read group:payday"));
 

@@ -118,7 +118,7 @@ export function Settings(props: SettingsProps) {
     const overridden = (setting: Setting) =>
         setting.source === "default" ? "" : <Value setting={setting} value={setting.default} />;
     const columns: Columns<SettingsPath> = [
-        { title: "Setting", sort: "name", cell: name },
+        { title: "Setting", sort: "name", kind: "wrap", cell: name },
         { title: "Value", cell: (setting) => <Value setting={setting} value={setting.value} /> },
         { title: "Source", sort: "source", cell: origin },
         { title: "Default", cell: overridden },

@@ -8,7 +8,7 @@ import { Field, readForm } from "../../ui/form";
 import { Icon } from "../../ui/icon";
 import { Empty, Loaded } from "../../ui/states";
 import { Text } from "../../ui/text";
-import { describeResource, principalOf, ResourceFields, readResource } from "./acl_fields";
+import { describeAcl, describeResource, principalOf, ResourceFields, readResource } from "./acl_fields";
 import { AclPage } from "./acls";
 
 function Answer({ params }: { params: Params }) {
@@ -21,7 +21,7 @@ function Answer({ params }: { params: Params }) {
     const question = `${query.principal} ${query.operation} on ${describeResource(resource)}`;
     return (
         <Loaded resource={useResource(source("/acls/test", { query }))}>
-            {({ allowed, text }) => (
+            {({ allowed, text, rules }) => (
                 <div class={`verdict ${allowed ? "good" : "bad"}`} role="status">
                     <Icon name={allowed ? "good" : "bad"} />
                     <div>
@@ -31,6 +31,11 @@ function Answer({ params }: { params: Params }) {
                         <p>
                             <Text value={text} />
                         </p>
+                        {rules.map(describeAcl).map((rule) => (
+                            <p key={rule}>
+                                The ACL: <Text value={rule} />
+                            </p>
+                        ))}
                     </div>
                 </div>
             )}
