@@ -77,7 +77,7 @@ async function names(tab, cluster) {
 
 async function hugeValues(tab, cluster) {
     const values = [
-        Buffer.from(Array.from({ length: 5 << 20 }, (_, i) => (i % 2 ? 0x41 : 0xff))),
+        Buffer.alloc(5 << 20, Buffer.from([0xff, 0x41])),
         `${"[".repeat(300_000)}${"]".repeat(300_000)}`,
         JSON.stringify(Array.from({ length: 100_000 }, (_, i) => i)),
     ];

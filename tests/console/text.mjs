@@ -41,6 +41,8 @@ export const textTests = {
             assert.deepEqual(Buffer.from(unescape(percentEncode(text)), "latin1"), bytes);
             assert.equal(percentDecode(percentEncode(text)), text);
         }
+        const long = "aé€😀".repeat(10_000);
+        assert.equal(decodeBytes(Buffer.from(long)), long);
     }),
     "hidden characters become escapes, and other scripts stay": withText(({ visible, visibleParts, sliceText }) => {
         assert.equal(

@@ -2,9 +2,9 @@
 // Valid UTF-8 never decodes to a lone surrogate, so the two cannot be confused.
 
 export const INVALID_BYTE_BASE = 0xdc00;
+const ARGUMENTS_MAX = 8192;
 
 const encoder = new TextEncoder();
-const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** The length of the valid UTF-8 sequence at `at`, or 0 (Unicode, table 3-7). */
 function sequenceLength(bytes: Uint8Array, at: number): number {
@@ -21,19 +21,22 @@ function sequenceLength(bytes: Uint8Array, at: number): number {
     return length;
 }
 
+/** Decodes by hand: a call of TextDecoder for each valid run takes seconds on megabytes of binary data. */
 export function decodeBytes(bytes: Uint8Array): string {
     let text = "";
-    let start = 0;
+    let codes: number[] = [];
     for (let at = 0; at < bytes.length; ) {
         const length = sequenceLength(bytes, at);
-        if (length === 0) {
-            if (at > start) text += decoder.decode(bytes.subarray(start, at));
-            text += String.fromCharCode(INVALID_BYTE_BASE + (bytes[at] ?? 0));
-            start = at + 1;
-        }
+        const first = bytes[at] ?? 0;
+        let code = length === 0 ? INVALID_BYTE_BASE + first : length === 1 ? first : first & (0x7f >> length);
+        for (let i = 1; i < length; i++) code = (code << 6) | ((bytes[at + i] ?? 0) & 0x3f);
         at += length || 1;
+        if (codes.push(code) === ARGUMENTS_MAX) {
+            text += String.fromCodePoint(...codes);
+            codes = [];
+        }
     }
-    return text + decoder.decode(bytes.subarray(start));
+    return text + String.fromCodePoint(...codes);
 }
 
 /** The bytes of a string in which each character stands for one byte, as `atob` returns it. */
