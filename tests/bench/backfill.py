@@ -65,7 +65,7 @@ class Cluster(replicas.Fleet):
         self.groups = []
 
     def spawn(self, program, name, lines):
-        process = super().spawn(program, name, [line for line in lines if not line.startswith("log.retention")])
+        super().spawn(program, name, [line for line in lines if not line.startswith("log.retention")])
         if program == "millrace-node":
             parent, limit = memory_controller()
             group = os.path.join(parent, f"millrace-{os.getpid()}-{name}")
@@ -73,10 +73,9 @@ class Cluster(replicas.Fleet):
                 os.mkdir(group)
                 self.groups.append(group)
                 write(os.path.join(group, limit), self.memory)
-                write(os.path.join(group, "cgroup.procs"), process.pid)
+                write(os.path.join(group, "cgroup.procs"), self.processes[-1].pid)
             except OSError as error:
                 raise SystemExit(f"cannot limit the memory of a node: {error}") from error
-        return process
 
     def stop(self):
         super().stop()
