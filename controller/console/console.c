@@ -104,6 +104,7 @@ static void write_session(struct request *request, const struct caller *caller)
     member_operations(request, "cluster_operations", ACL_CLUSTER, ACL_CLUSTER_NAME);
     json_member_string(json, "cluster_id",
                        caller->access > ACCESS_METRICS ? string_of(request->service->cluster_id) : STRING_NULL);
+    json_member_bool(json, "no_quorum", caller->access != ACCESS_NONE && request->loop.active < 0);
     json_member_number(json, "controller_id", request->service->id);
     json_member_text(json, "version", MILLRACE_VERSION);
     json_end_object(json);

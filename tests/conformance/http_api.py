@@ -134,6 +134,7 @@ def messages_are_paged_searched_and_tailed(world):
                   {'from': 'offset', 'offset': produced['offset'], 'partition': produced['partition']}):
         expect(f'the new message by {query}', [later], api.column('/topics/pages/messages', 'timestamp', **query))
     api.refuses(400, 'INVALID_REQUEST', 'GET', '/topics/pages/messages', cursor='f1.2.3.4.5.6')
+    api.refuses(400, 'INVALID_REQUEST', 'GET', '/topics/pages/messages', offset=3)
 
 
 def assignments(api, group):
@@ -304,6 +305,8 @@ def failures_are_explained(world):
     world.kill('controller', 103)
     world.await_verdict('no controller is active')
     expect('the leader', None, api.get('/quorum')['leader'])
+    expect('what is said of restarts', {None}, set(api.column('/nodes', 'restart_blockers')))
+    expect('the session', True, api.get('/session')['no_quorum'])
     api.refuses(503, 'NOT_CONTROLLER', 'POST', '/topics', {'name': 'late'})
     expect_in('topics', 'single', api.column('/topics', 'name', search='single'))
 

@@ -1,8 +1,12 @@
 // Changes made in the console, each confirmed by the command line.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { inTab } from "./browser.mjs";
 import { eventually, startCluster } from "./cluster.mjs";
 import { lines, world } from "./world.mjs";
+
+/** For this long after a preview, the form does not apply it. */
+const READING_MS = 500;
 
 const says = (cluster, command, pattern) => eventually(async () => assert.match(await cluster.run(command), pattern));
 const omits = (cluster, command, pattern) =>
@@ -72,6 +76,7 @@ async function resetAndDelete(tab, cluster) {
     await tab.see("read 30 records again and skip 0");
     await tab.inspect("reset");
     assert.equal(await committed(), 100);
+    await sleep(READING_MS);
     await tab.submit("Reset offsets");
     assert.equal(
         await cluster.run("consume replay -G replayer -e"),
@@ -122,6 +127,14 @@ async function moveAndStop(tab, cluster) {
     await omits(cluster, "move status", /moving/);
 }
 
+async function fewerReplicas(tab) {
+    await tab.go("topics/orders/partitions");
+    await tab.press("Move partition 0");
+    await tab.fill({ Replicas: "1" });
+    await tab.see("lowers the number of replicas from 3 to 1");
+    await tab.button("Remove replicas", tab.dialog).waitFor();
+}
+
 async function quotas(tab, cluster) {
     await tab.go("quotas");
     await tab.press("Set quota");
@@ -146,5 +159,6 @@ export const changeTests = {
     "reset offsets after a preview, and delete the group": inTab(world, resetAndDelete),
     "a group with members cannot be reset": inTab(world, activeGroup),
     "throttle a node, move a partition, and stop the move": inTab(twoNodes, moveAndStop),
+    "a move to fewer replicas warns": inTab(world, fewerReplicas),
     "set, change and remove a quota": inTab(world, quotas),
 };

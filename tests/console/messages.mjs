@@ -53,7 +53,7 @@ async function continueAndCancel(tab, cluster) {
     );
     await tab.go("topics/haystack?from=oldest");
     await search(tab, { "Value contains": "needle" });
-    await tab.see(/Stopped at the limit.* Matched 50, scanned [\d,]+ records .*, [\d,]+ left/);
+    await tab.see(/Paused after 50.* Matched 50, scanned [\d,]+ records .*, [\d,]+ left/);
 
     // The server is too fast to be caught in a scan, so the request is held back.
     await tab.page.route(MESSAGES, () => {}, { times: 1 });

@@ -9,7 +9,7 @@ import { troubledWorld } from "./world.mjs";
 /** By name: the address, and text that shows that the screen has the cluster's real state. */
 const SCREENS = {
     topics: ["topics", "page-views", "Under-replicated", "compacted", "30 d"],
-    messages: ["topics/orders", "customer-", "Stopped at the limit"],
+    messages: ["topics/orders", "customer-", "Paused after 50"],
     message: ["topics/orders?message=0-0", "Partition 0, offset 0", '"currency"'],
     partitions: ["topics/orders/partitions", "not preferred", "6 partitions"],
     "topic-groups": ["topics/orders/groups", "billing", "2 groups"],

@@ -45,7 +45,8 @@ static struct node_row describe_node(struct request *request, const struct catal
         .bytes_out_per_second = pulse != NULL ? pulse->measures[MEASURE_BYTES_OUT] : UNKNOWN,
         .produce_p99_ms = pulse != NULL ? pulse->measures[MEASURE_PRODUCE_P99] : UNKNOWN,
         .connections = pulse != NULL ? pulse->connections : UNKNOWN,
-        .restart_blockers = catalog->restart_blockers[index]};
+        /* Without an active controller no leader is replaced, so the count would promise too much. */
+        .restart_blockers = request->loop.active >= 0 ? catalog->restart_blockers[index] : UNKNOWN};
 
     if (node->fenced) {
         row.down_since = journal_down_since(sampler_lock_journal(request->service->sampler), node->id);

@@ -120,6 +120,9 @@ static bool find_positions(struct reading *reading)
     if (cursor.size == 0 && ((origin == FROM_OFFSET && offset < 0) || (origin == FROM_TIME && time < 0))) {
         return request_invalid(request, "from=%s needs the parameter %s.", origins[origin], origins[origin]);
     }
+    if (cursor.size == 0 && ((origin != FROM_OFFSET && offset >= 0) || (origin != FROM_TIME && time >= 0))) {
+        return request_invalid(request, "offset needs from=offset, and time needs from=time.");
+    }
     if (request->failed) {
         return false;
     }

@@ -96,7 +96,8 @@ static void judge(struct overview *overview)
         request->viewer.sight == SIGHT_CLUSTER ? problems->count : request_pulse(request)->voter_problems;
 
     if (request->loop.active < 0) {
-        add_reason(overview, "quorum", STRING("no controller is active"));
+        add_reason(overview, "quorum",
+                   STRING("no controller is active, so topics cannot be changed and leaders cannot be replaced"));
     }
     if (image_broker_count(request->loop.image) == 0) {
         add_reason(overview, "nodes", STRING("no storage node is registered"));

@@ -57,7 +57,7 @@ static void add_problem(struct pulse *pulse, struct server_id server,
         if (row->text.size >= message.size &&
             memcmp(row->text.data + row->text.size - message.size, message.data, message.size) == 0) {
             row->text = (struct string){row->text.data + row->text.size - message.size, message.size};
-            row->link = STRING("nodes");
+            row->link = string_of(table == pulse->notices ? "none" : "nodes");
             row->target = STRING_NULL;
             return;
         }
@@ -68,6 +68,12 @@ static void add_problem(struct pulse *pulse, struct server_id server,
                          .since = UNKNOWN,
                          .link = string_of(server.controller ? "quorum" : "node"),
                          .target = server.controller ? STRING_NULL : arena_format(arena, "%d", server.id)});
+}
+
+/* The verdict has its own sentence for that. */
+static bool follows_from_no_quorum(const struct describe_cluster_response_problems *problem)
+{
+    return string_is(problem->name, "no_quorum") || string_is(problem->name, "no_controller");
 }
 
 static double percentile_ms(const struct histogram *histogram, double fraction)
@@ -180,6 +186,10 @@ static void take_quorum(struct pulse *pulse, const struct describe_quorum_respon
         struct voter_row row = member_of(voter->replica_id, voter->log_end_offset, voter->last_fetch_timestamp,
                                          voter->last_caught_up_timestamp, quorum->high_watermark, now_ms);
 
+        /* A new leader reports 0 for a voter that it has not heard from. */
+        if (!row.online && row.end_offset == 0) {
+            row.end_offset = row.lag = row.lag_ms = UNKNOWN;
+        }
         row.role = string_of(voter->replica_id == quorum->leader_id ? "leader" : "follower");
         table_add(pulse->members, &row);
         if (!row.online || row.lag_ms > VOTER_SILENCE_MS) {
@@ -245,7 +255,9 @@ struct pulse *pulse_take(struct link *link, const struct link_settings *settings
         const struct describe_cluster_response *response = calls[i]->response;
 
         for (int32_t k = 0; response != NULL && k < response->problems_count; k++) {
-            add_problem(pulse, calls[i]->server, &response->problems[k]);
+            if (active >= 0 || !follows_from_no_quorum(&response->problems[k])) {
+                add_problem(pulse, calls[i]->server, &response->problems[k]);
+            }
         }
     }
     link_end(link);

@@ -38,7 +38,8 @@ function readable(name: string, value: string): string | undefined {
 }
 
 function Value({ setting, value }: { setting: Setting; value: string | null }) {
-    if (value === null) return setting.sensitive ? <i class="muted">secret</i> : NOTHING;
+    if (value === null)
+        return setting.sensitive && setting.source !== "default" ? <i class="muted">secret</i> : NOTHING;
     return (
         <span class="inline">
             <Name value={value} />

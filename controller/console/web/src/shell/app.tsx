@@ -4,7 +4,7 @@ import { changed, loggedOut, source } from "../api/client";
 import { useResource } from "../api/poll";
 import { type Session, SessionContext } from "../api/session";
 import { ActionDialog } from "../ui/action";
-import { Failure, Loading } from "../ui/states";
+import { Failure, Loading, Notice } from "../ui/states";
 import { Toasts } from "../ui/toast";
 import { useAddress } from "./address";
 import { Login } from "./login";
@@ -40,6 +40,11 @@ function Frame({ session }: { session: Session }) {
             <div class="frame">
                 <Sidebar address={address} onSkip={() => main.current?.focus()} />
                 <main ref={main} tabIndex={-1}>
+                    {session.no_quorum && subject !== "" && (
+                        <Notice tone="bad">
+                            No controller is active. The states of nodes and partitions are the last that were recorded.
+                        </Notice>
+                    )}
                     <Screen key={subject} address={address} />
                 </main>
             </div>

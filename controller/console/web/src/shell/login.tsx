@@ -20,7 +20,7 @@ export function Login({ session }: { session: Session }) {
             <form class="card login" onSubmit={onSubmit}>
                 <img src="icon.svg" alt="" width="40" height="40" />
                 <h1>Log in to Millrace</h1>
-                <p class="muted">Use the name and password of a SCRAM user of this cluster.</p>
+                <p class="muted">Use the name and password of a user of this cluster.</p>
                 {session.access_note && (
                     <Notice tone="info">
                         <Text value={session.access_note} />

@@ -41,6 +41,8 @@ export const Clients = () => (
             sort="bytes_per_second"
             order="desc"
             empty="No client is connected to a node."
-        />
+        >
+            <span class="muted">The cluster's own servers use the ids replica, lag and console.</span>
+        </List>
     </Page>
 );

@@ -21,7 +21,12 @@ const COLUMNS: Column<Member>[] = [
     { title: "Server", cell: server },
     {
         title: "Role",
-        cell: ({ role }) => (role === "leader" ? <span class="tag info">Leader</span> : capitalize(role)),
+        cell: ({ role, online }) =>
+            role === "leader" ? (
+                <span class="tag info">Leader</span>
+            ) : online === false ? null : (
+                known(online, () => capitalize(role))
+            ),
     },
     { title: "State", cell: ({ online }) => known(online, state) },
     { title: "Address", cell: ({ address }) => known(address, (text) => <Name value={text} />) },

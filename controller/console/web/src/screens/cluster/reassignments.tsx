@@ -1,4 +1,5 @@
 // Reassignments in progress with the time that they have left, and the dialog that starts one.
+import { useState } from "preact/hooks";
 import { send, source } from "../../api/client";
 import { clusterRefusal, useSession } from "../../api/session";
 import type { Schema } from "../../api/types";
@@ -9,6 +10,7 @@ import { type Closable, Confirm, FormDialog } from "../../ui/dialog";
 import { Field, type FormValue } from "../../ui/form";
 import { type Columns, List } from "../../ui/list";
 import { Page } from "../../ui/page";
+import { Notice } from "../../ui/states";
 import { numeric } from "../../ui/table";
 import { Name } from "../../ui/text";
 import { Progress } from "../home/work";
@@ -17,14 +19,24 @@ type Reassignment = Schema<"Reassignment">;
 
 const nameOf = ({ topic, partition }: { topic: string; partition: number }) => `${topic}-${partition}`;
 
+const nodeIds = (text: string) => (text.match(/\d+/g) ?? []).map(Number);
+
 export function Reassign({ partition: row, onClose }: { partition: Schema<"Partition"> } & Closable) {
+    const [wanted, setWanted] = useState(row.replicas.length);
+    const lowers = wanted > 0 && wanted < row.replicas.length;
     const start = async (value: FormValue) => {
-        const replicas = (value("replicas").match(/\d+/g) ?? []).map(Number);
+        const replicas = nodeIds(value("replicas"));
         await send("post", "/reassignments", { body: { topic: row.topic, partition: row.partition, replicas } });
         return `Started to move ${nameOf(row)} to the nodes ${replicas.join(", ")}.`;
     };
     return (
-        <FormDialog title={`Move ${nameOf(row)}`} verb="Start reassignment" action={start} onClose={onClose}>
+        <FormDialog
+            title={`Move ${nameOf(row)}`}
+            verb={lowers ? "Remove replicas" : "Start reassignment"}
+            danger={lowers}
+            action={start}
+            onClose={onClose}
+        >
             <p>
                 Each new replica copies {row.size === null ? "the whole log" : bytes(row.size)}. The old replicas are
                 removed once the new ones are in sync.
@@ -36,7 +48,13 @@ export function Reassign({ partition: row, onClose }: { partition: Schema<"Parti
                 pattern=" *\d+([, ]+\d+)* *"
                 defaultValue={row.replicas.join(", ")}
                 hint="Node ids, separated by commas. The first is the preferred leader."
+                onInput={(event) => setWanted(nodeIds(event.currentTarget.value).length)}
             />
+            {lowers && (
+                <Notice tone="warn">
+                    This lowers the number of replicas from {row.replicas.length} to {wanted}.
+                </Notice>
+            )}
         </FormDialog>
     );
 }

@@ -32,11 +32,11 @@ function nextMessage({ topic, partition, committed: offset }: Schema<"GroupOffse
 const OFFSETS: Columns<"/group/offsets"> = [
     { title: "Topic", sort: "topic", cell: ({ topic }) => <Name value={topic} href={topicHref(topic)} /> },
     { title: "Partition", sort: "partition", kind: "number", cell: (row) => row.partition },
+    numeric("Lag in records", "lag", count),
+    numeric("Lag in time", "lag_seconds", duration, "The age of the oldest unread record"),
     numeric("Start", "start_offset", count),
     { title: "Committed", sort: "committed", kind: "number", cell: nextMessage },
     numeric("End", "end_offset", count),
-    numeric("Lag in records", "lag", count),
-    numeric("Lag in time", "lag_seconds", duration, "The age of the oldest unread record"),
 ];
 
 const assignment = (member: Member) => member.assignment.map((each) => `${each.topic}: ${each.partitions.join(", ")}`);

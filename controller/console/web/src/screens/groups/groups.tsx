@@ -33,13 +33,13 @@ export function TopicLinks({ topics }: { topics: string[] }) {
 
 const COLUMNS: Columns<"/groups"> = [
     { title: "Group", sort: "id", cell: (group) => <Name value={group.id} href={groupHref(group)} /> },
+    numeric("Lag in records", "lag", count),
+    numeric("Lag in time", "lag_seconds", duration, "The age of the oldest unread record"),
     { title: "State", sort: "state", cell: ({ state }) => <GroupState state={state} /> },
     { title: "Protocol", sort: "type", cell: ({ type }) => <Text value={type} /> },
     { title: "Topics", cell: ({ topics }) => <TopicLinks topics={topics} /> },
     numeric("Partitions", "partitions", count, "Those with a committed offset"),
     numeric("Coordinator", "coordinator", String),
-    numeric("Lag in records", "lag", count),
-    numeric("Lag in time", "lag_seconds", duration, "The age of the oldest unread record"),
 ];
 
 export function GroupList({ topic }: { topic?: string }) {

@@ -15,6 +15,9 @@ type Request = BodyOf<"post", "/group/offsets">;
 type Result = Schema<"ResetResult">;
 type Item = Result["items"][number];
 
+/** A second press of Enter within this time does not apply a preview that nobody has read. */
+const READING_MS = 500;
+
 const TARGETS: Record<Request["to"], string> = {
     earliest: "The earliest offset",
     latest: "The latest offset",
@@ -50,8 +53,9 @@ function Preview({ result: { items, active } }: { result: Result }) {
                 />
             </div>
             <Notice tone={active ? "warn" : "info"}>
-                The group will read {plural(distance(items, -1n), "record")} again and skip {count(distance(items, 1n))}
-                .{active && " It has members: stop its consumers, then preview again."}
+                The group will read {plural(distance(items, -1n), "record")} again and skip{" "}
+                {plural(distance(items, 1n), "record")}.
+                {active && " It has members: stop its consumers, then preview again."}
             </Notice>
         </>
     );
@@ -70,15 +74,16 @@ function readRequest(to: Request["to"], value: FormValue): Request {
 
 export function ResetOffsets({ id, topics, onClose }: { id: string; topics: string[] } & Closable) {
     const [to, setTo] = useState<Request["to"]>("earliest");
-    const [preview, setPreview] = useState<{ request: string; result: Result }>();
+    const [preview, setPreview] = useState<{ request: string; result: Result; time: number }>();
     const ready = preview && !preview.result.active && preview.result.items.length > 0;
     const submit = async (value: FormValue) => {
         const body = readRequest(to, value);
         // The form may have changed while the preview was loading.
         const apply = !!ready && preview.request === queryString(body);
+        if (apply && performance.now() - preview.time < READING_MS) return undefined;
         const result = await send("post", "/group/offsets", { query: { id }, body: { ...body, apply } });
         if (result.applied) return `Reset ${plural(result.items.length, "offset")} of group ${id}.`;
-        setPreview({ request: queryString(body), result });
+        setPreview({ request: queryString(body), result, time: performance.now() });
         return undefined;
     };
     const title = (

@@ -21,7 +21,8 @@ const EVENTS_SHOWN = 10;
 
 function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
     const { healthy, reasons, verdict } = overview;
-    const unavailable = overview.offline_partitions || overview.under_min_isr_partitions;
+    const unavailable =
+        overview.active_controller === null || overview.offline_partitions || overview.under_min_isr_partitions;
     const tone = stale ? "idle" : healthy ? "good" : unavailable ? "bad" : "warn";
     const clauses = reasons.map((reason, i) => (
         <span key={reason.text}>
@@ -34,10 +35,18 @@ function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
         <div class={`verdict ${tone}`}>
             <Icon name={tone} />
             <div>
-                <h1>{reasons.length ? clauses : healthy ? "The cluster is healthy." : <Text value={verdict} />}</h1>
+                <h1>
+                    {reasons.length ? (
+                        clauses
+                    ) : healthy ? (
+                        `The cluster ${stale ? "was" : "is"} healthy.`
+                    ) : (
+                        <Text value={verdict} />
+                    )}
+                </h1>
                 <p>
-                    {plural(overview.topics, "topic")} with {plural(overview.partitions, "partition")} · as of{" "}
-                    {recentTime(overview.time)}
+                    {plural(overview.topics, "topic")} with {plural(overview.partitions, "partition")}, internal ones
+                    included · as of {recentTime(overview.time)}
                 </p>
                 {overview.notices.map((notice) => (
                     <p key={notice.text}>
@@ -51,6 +60,8 @@ function Verdict({ overview, stale }: { overview: Overview; stale: boolean }) {
 
 function KeyNumbers({ overview }: { overview: Overview }) {
     const { nodes, nodes_online, controllers, controllers_online, active_controller, fullest_disk_percent } = overview;
+    // Without an active controller nobody records that a partition has lost a replica.
+    const current = (value: number | null) => (active_controller === null ? null : value);
     const partitions = (label: string, value: number | null, tone: "warn" | "bad") => (
         <Figure
             label={label}
@@ -68,13 +79,13 @@ function KeyNumbers({ overview }: { overview: Overview }) {
             <Figure
                 label="Controllers online"
                 tone={(controllers_online ?? controllers) < controllers && "warn"}
-                note={known(active_controller, (id) => `${id} leads`) ?? ""}
+                note={known(active_controller, (id) => `active: ${id}`) ?? ""}
             >
                 {known(controllers_online, (online) => `${online} / ${controllers}`)}
             </Figure>
-            {partitions("Offline", overview.offline_partitions, "bad")}
-            {partitions("Under-replicated", overview.under_replicated_partitions, "warn")}
-            {partitions("Under min ISR", overview.under_min_isr_partitions, "bad")}
+            {partitions("Offline", current(overview.offline_partitions), "bad")}
+            {partitions("Under-replicated", current(overview.under_replicated_partitions), "warn")}
+            {partitions("Under min ISR", current(overview.under_min_isr_partitions), "bad")}
             <Figure label="Fullest disk" tone={diskTone(fullest_disk_percent ?? 0)}>
                 {known(fullest_disk_percent, percent)}
             </Figure>

@@ -1,6 +1,7 @@
 // A key, value or header as JSON, text or hex. Only a bounded part is ever in the page, whatever its size.
 import { useMemo, useState } from "preact/hooks";
 import type { Schema } from "../../api/types";
+import { useAddress } from "../../shell/address";
 import { decodeBytes, fromLatin1, hexDump } from "../../text/bytes";
 import { bytes } from "../../text/format";
 import { indentJson } from "../../text/json";
@@ -40,10 +41,14 @@ function highlight(line: string) {
 }
 
 function Block({ data, format }: { data: Data; format: Format }) {
-    const [page, setPage] = useState(0);
     const raw = useMemo(() => bytesOf(data), [data]);
     const text = useMemo(() => (format === "hex" ? "" : decodeBytes(raw)), [raw, format]);
     const json = useMemo(() => (format === "json" ? indentJson(text) : null), [text, format]);
+    // A long value opens at the first match of the search.
+    const wanted = useAddress().params.value;
+    const [page, setPage] = useState(() =>
+        wanted ? Math.floor(Math.max(0, (json ?? text).indexOf(wanted)) / PAGE_CHARACTERS) : 0,
+    );
     const [size, total] = format === "hex" ? [PAGE_BYTES, raw.length] : [PAGE_CHARACTERS, (json ?? text).length];
     const [start, end] = [page * size, (page + 1) * size];
     const content =

@@ -101,7 +101,7 @@ function Details({ message, file }: { message: Message; file: string }) {
                 <p class="muted">
                     {dateTime(message.timestamp, true)} ·{" "}
                     {message.compression === "none" ? "not compressed" : message.compression}
-                    {message.transactional && " · transactional"}
+                    {message.transactional && " · transactional (may be open or aborted)"}
                 </p>
                 <div class="segments">
                     {Object.entries(FORMATS).map(([name, label]) => (
@@ -132,7 +132,9 @@ export function MessageView({ onClose, ...position }: Position & Closable) {
                     message ? (
                         <Details message={message} file={`${topic}-${partition}-${offset}`} />
                     ) : (
-                        <Empty title="No message at this offset">Retention or compaction may have removed it.</Empty>
+                        <Empty title="No message at this offset">
+                            It is a transaction marker, or retention or compaction has removed it.
+                        </Empty>
                     )
                 }
             </Loaded>

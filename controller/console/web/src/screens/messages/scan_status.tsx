@@ -12,7 +12,7 @@ function describe({ phase }: ScanState, backwards: boolean): [Tone, string] {
         scanning: ["busy", "Scanning…"],
         live: ["busy", "Live."],
         end: ["good", `Reached the ${backwards ? "beginning" : "end"}.`],
-        limit: ["info", `Stopped at the limit (${PAGE_MESSAGES} at a time).`],
+        limit: ["info", `Paused after ${PAGE_MESSAGES} messages; there are more to scan.`],
         time: ["info", `Stopped after ${SEARCH_SECONDS} seconds.`],
         cancelled: ["idle", "Cancelled."],
         unavailable: ["warn", "Stopped: the remaining partitions are unavailable."],
