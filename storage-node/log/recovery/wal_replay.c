@@ -137,20 +137,36 @@ static enum status replay_frames(struct replay *replay, uint64_t salt)
     return status == STATUS_END ? STATUS_OK : status;
 }
 
-/* The first frame always has the file's newest salt. CORRUPT: it is damaged too. */
-static enum status replay_recover_salt(struct replay *replay, uint64_t *salt)
+/* Reads the salt of the frame at `position`. CORRUPT: no valid frame begins there. END: the file ends within it. */
+static enum status replay_salt_at(struct replay *replay, uint64_t position, uint64_t *salt)
 {
     const uint8_t *bytes;
     struct bytes entries;
     size_t size = 0;
-    enum status status = replay_read(replay, WAL_BLOCK, WAL_BLOCK, &bytes);
+    enum status status = replay_read(replay, position, WAL_BLOCK, &bytes);
 
     if (status == STATUS_OK) {
         *salt = wal_frame_salt(bytes);
         size = wal_frame_size(bytes, *salt);
-        status = replay_read(replay, WAL_BLOCK, size, &bytes);
+        status = replay_read(replay, position, size, &bytes);
     }
     return status != STATUS_OK || (size > 0 && wal_frame_entries(bytes, &entries)) ? status : STATUS_CORRUPT;
+}
+
+/* For a header of zeros, which is how a lost sector may read. END: the file was never synced, so it has no valid frame.
+ * CORRUPT: the first frame, which alone is known to have the newest salt, is lost too. */
+static enum status replay_find_salt(struct replay *replay, uint64_t *salt)
+{
+    const uint8_t *bytes;
+    enum status status;
+
+    for (uint64_t at = WAL_BLOCK; (status = replay_read(replay, at, WAL_BLOCK, &bytes)) == STATUS_OK; at += WAL_BLOCK) {
+        status = replay_salt_at(replay, at, salt);
+        if (status != STATUS_CORRUPT && status != STATUS_END) {
+            return status == STATUS_OK && at > WAL_BLOCK ? STATUS_CORRUPT : status;
+        }
+    }
+    return status;
 }
 
 static enum status replay_file(struct replay *replay, const char *path)
@@ -169,11 +185,9 @@ static enum status replay_file(struct replay *replay, const char *path)
         status = wal_header_read(header, &salt);
     }
     if (status == STATUS_CORRUPT) {
-        status = replay_recover_salt(replay, &salt);
+        status = replay_salt_at(replay, WAL_BLOCK, &salt);
     } else if (status == STATUS_END) {
-        /* A lost sector may read as zeros too. Without a valid first frame, the file was never synced. */
-        status = replay_recover_salt(replay, &salt);
-        status = status == STATUS_CORRUPT ? STATUS_END : status;
+        status = replay_find_salt(replay, &salt);
     }
     if (status == STATUS_OK) {
         status = replay_frames(replay, salt);

@@ -500,6 +500,15 @@ static void damage_to_both_the_header_and_the_first_frame_is_reported(void **sta
     expect_recovery(node, 1, true);
 }
 
+static void zeros_over_the_header_and_the_first_frame_are_reported(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+
+    (void)state;
+    memset(only_wal_file(node)->data, 0, (size_t)2 * WAL_BLOCK);
+    expect_recovery(node, 1, true);
+}
+
 static void damage_to_padding_costs_nothing(void **state)
 {
     (void)state;
@@ -552,6 +561,7 @@ int main(void)
         cmocka_unit_test(a_damaged_header_costs_nothing),
         cmocka_unit_test(a_header_that_reads_as_zeros_costs_nothing),
         cmocka_unit_test(damage_to_both_the_header_and_the_first_frame_is_reported),
+        cmocka_unit_test(zeros_over_the_header_and_the_first_frame_are_reported),
         cmocka_unit_test(damage_to_padding_costs_nothing),
         cmocka_unit_test(a_replay_that_fails_keeps_the_files),
     };
