@@ -5,10 +5,14 @@
 #include "common/base/memory.h"
 #include "common/batch/control_record.h"
 
+#include <glob.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 
+#define WAL_PREFIX ".millrace_wal."
 #define OUT_SIZE 65536
 #define RECORDS_MAX (1u << 30)
 
@@ -245,9 +249,33 @@ static bool walk_file(struct walk *walk)
     return ok;
 }
 
+static bool is_write_ahead_log(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return strncmp(slash != NULL ? slash + 1 : path, WAL_PREFIX, strlen(WAL_PREFIX)) == 0;
+}
+
+/* Says once that the segment's log directory has a write-ahead log. */
+static void note_write_ahead_log(const char *segment, bool *noted)
+{
+    const char *slash = strrchr(segment, '/');
+    char pattern[PATH_MAX];
+    glob_t found;
+
+    (void)snprintf(pattern, sizeof(pattern), "%.*s../" WAL_PREFIX "*", slash != NULL ? (int)(slash - segment) + 1 : 0,
+                   segment);
+    if (!*noted && glob(pattern, GLOB_NOSORT, NULL, &found) == 0) {
+        cli_note("after a power failure, the newest records are only in the write-ahead log until the node starts");
+        globfree(&found);
+        *noted = true;
+    }
+}
+
 static int walk_files(struct cli *cli, bool dump)
 {
     struct walk walk = {.cli = cli, .dump = dump, .json = cli->json};
+    bool noted = false;
     bool ok = true;
 
     walk.records = dump && arguments_has(&cli->arguments, "records");
@@ -255,7 +283,14 @@ static int walk_files(struct cli *cli, bool dump)
     cli_list_begin(cli, "files");
     for (int i = 0; i < cli->arguments.value_count; i++) {
         walk.path = cli->arguments.values[i];
+        if (is_write_ahead_log(walk.path)) {
+            cli_error("%s is a write-ahead log, not a segment", walk.path);
+            cli_hint("do not delete it: the node needs it at its next start");
+            ok = false;
+            continue;
+        }
         ok = walk_file(&walk) && ok;
+        note_write_ahead_log(walk.path, &noted);
     }
     if (cli->json) {
         cli_list_end(cli);
