@@ -62,6 +62,7 @@ struct directories {
     struct disk *disk;
     struct directory *items;
     struct uuid *ids;
+    const char **paths; /* those of `items`, then NULL */
     size_t count;
     int32_t node_id;
     char *cluster_id;
@@ -380,6 +381,9 @@ static enum status directory_open(struct directories *directories, uint16_t inde
         return status != STATUS_OK ? status : STATUS_INVALID;
     }
     directory->kept = log_directory_life_goes_on(directories->disk, directory->path);
+    if (directory->clean && directory_wal_was_ignored(directories->disk, directory->path, directory->last_epoch)) {
+        directory->clean = directory->kept = false;
+    }
     if (!directory->clean) {
         directory->last_epoch = directory->kept ? log_directory_epoch_read(directories->disk, directory->path) : -1;
     }
@@ -422,6 +426,7 @@ enum status directories_open(const struct directories_options *options, struct d
     directories->count = options->count;
     directories->items = memory_alloc_zero(options->count, sizeof(*directories->items));
     directories->ids = memory_alloc_zero(options->count, sizeof(*directories->ids));
+    directories->paths = memory_alloc_zero(options->count + 1, sizeof(*directories->paths));
     map_init(&directories->places);
     map_init(&directories->missing);
     for (size_t i = 0; i < options->count; i++) {
@@ -431,6 +436,7 @@ enum status directories_open(const struct directories_options *options, struct d
     for (size_t i = 0; i < options->count && status == STATUS_OK; i++) {
         status = directory_open(directories, (uint16_t)i, options, problem);
         directories->ids[i] = directories->items[i].id;
+        directories->paths[i] = directories->items[i].path;
     }
     if (status == STATUS_OK) {
         directories_settle_moves(directories);
@@ -471,6 +477,7 @@ void directories_close(struct directories *directories)
     }
     memory_free(directories->items);
     memory_free(directories->ids);
+    memory_free(directories->paths);
     memory_free(directories->cluster_id);
     memory_free(directories);
 }
@@ -645,7 +652,8 @@ enum status directories_begin(struct directories *directories)
     for (size_t i = 0; i < directories->count; i++) {
         struct directory *directory = &directories->items[i];
 
-        directory->wal = directory_recover_wal(directories->disk, directory->path, directory->clean, directory->kept);
+        directory->wal = directory_recover_wal(directories->disk, directory->path, directories->paths, directory->clean,
+                                               directory->kept);
         if (directory->wal != STATUS_OK) {
             continue;
         }

@@ -2,20 +2,46 @@
 #include "storage-node/log_dirs/directory_start.h"
 
 #include "common/trace/trace.h"
+#include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/recovery/wal_replay.h"
 
 #include <stdio.h>
 
-enum status directory_recover_wal(struct disk *disk, const char *directory, bool clean, bool kept)
+bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch)
 {
-    struct wal_replay_result result;
+    return clean_epoch < 0 && wal_exists(disk, directory);
+}
+
+/* The marks that an earlier release has left would vouch for the segments once the write-ahead log is gone. */
+static enum status remove_marks(struct disk *disk, const char *directory)
+{
+    int64_t epoch;
+
+    if (log_directory_clean_read(disk, directory, &epoch) != STATUS_OK) {
+        return STATUS_OK;
+    }
+    const enum status status = log_directory_life_forget(disk, directory);
+
+    return status == STATUS_OK ? log_directory_clean_remove(disk, directory) : status;
+}
+
+enum status directory_recover_wal(struct disk *disk, const char *directory, const char *const *others, bool clean,
+                                  bool kept)
+{
+    struct wal_replay_result result = {0};
     enum status status;
 
     if (clean || kept) {
         return clean ? wal_discard(disk, directory) : STATUS_OK;
     }
-    status = wal_replay(disk, directory, &result);
+    status = remove_marks(disk, directory);
+    if (status == STATUS_OK) {
+        status = wal_replay(disk, directory, others, &result);
+    }
+    if (status != STATUS_OK) {
+        trace_error("wal_replay_failed", T_TEXT("path", directory), T_TEXT("why", status_text(status)));
+    }
     if (status == STATUS_OK && result.files > 0) {
         trace_info("wal_replayed", T_TEXT("path", directory), T_UINT("bytes", result.bytes));
     }

@@ -153,7 +153,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     watched = *world.memory_ops;
     watched.open = watched_open;
     memory->disk.ops = &watched;
-    status = wal_replay(&faults.disk, DIRECTORY, &result);
+    status = wal_replay(&faults.disk, DIRECTORY, NULL, &result);
     ASSERT(status == STATUS_OK || faults.failed);
     ASSERT(faults.open_files == 0 && world.written <= size);
     /* Only the last call, the sync of the directory, comes after the removal. */

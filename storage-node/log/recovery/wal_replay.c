@@ -15,11 +15,13 @@
 struct slot {
     struct wal_permit permit; /* zero: the slot is empty */
     struct file *file;        /* NULL: the permit or its segment is gone */
+    bool moved;               /* to another log directory, which the sync of this one does not cover */
 };
 
 struct replay {
     struct disk *disk;
     const char *directory;
+    const char *const *others;
     struct wal_replay_result *result;
     struct buffer names; /* of the log's files, each with its zero byte */
     struct slot *slots;
@@ -30,36 +32,63 @@ struct replay {
 };
 
 /* Builds the path of a partition's directory. False: `name` is not a partition's. */
-static bool partition_path(const struct replay *replay, struct string name, char path[DISK_PATH_MAX])
+static bool partition_path(const char *directory, struct string name, char path[DISK_PATH_MAX])
 {
-    const int size = snprintf(path, DISK_PATH_MAX, "%s/%.*s", replay->directory, STRING_ARGS(name));
+    const int size = snprintf(path, DISK_PATH_MAX, "%s/%.*s", directory, STRING_ARGS(name));
     struct log_directory_entry entry;
 
     if (size + SEGMENT_NAME_ROOM > DISK_PATH_MAX) {
         return false;
     }
-    log_directory_entry_parse(path + strlen(replay->directory) + 1, &entry);
+    log_directory_entry_parse(path + strlen(directory) + 1, &entry);
     return entry.item == LOG_DIRECTORY_PARTITION;
+}
+
+/* Sets `path` to the entry's segment in this log directory. NOT_FOUND: the entry has no permit there. */
+static enum status permitted_segment(struct disk *disk, const char *log_directory, const struct wal_entry *entry,
+                                     char path[DISK_PATH_MAX])
+{
+    char directory[DISK_PATH_MAX];
+    char name[SEGMENT_NAME_ROOM];
+    const struct log_files files = {.disk = disk, .directory = directory};
+    enum status status;
+
+    if (!partition_path(log_directory, entry->partition, directory)) {
+        return STATUS_NOT_FOUND;
+    }
+    wal_permit_name(entry->permit, name);
+    log_file_path(&files, name, path);
+    status = path_probe(disk, path, FILE_READ);
+    segment_path(&files, entry->permit.segment, SEGMENT_LOG, "", path);
+    return status;
+}
+
+/* Returns `status`, or the failure of the slot's sync. */
+static enum status slot_close(struct slot *slot, enum status status)
+{
+    if (status == STATUS_OK && slot->moved && slot->file != NULL) {
+        status = file_sync(slot->file);
+    }
+    file_unref(slot->file);
+    *slot = (struct slot){0};
+    return status;
 }
 
 static enum status slot_open(const struct replay *replay, struct slot *slot, const struct wal_entry *entry)
 {
-    char directory[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    char name[SEGMENT_NAME_ROOM];
-    const struct log_files files = {.disk = replay->disk, .directory = directory};
-    enum status status;
+    enum status status = slot_close(slot, STATUS_OK);
 
-    file_unref(slot->file);
-    *slot = (struct slot){.permit = entry->permit};
-    if (!partition_path(replay, entry->partition, directory)) {
-        return STATUS_OK;
+    slot->permit = entry->permit;
+    status = status == STATUS_OK ? permitted_segment(replay->disk, replay->directory, entry, path) : status;
+    /* Another directory's failed disk must not take this one offline. */
+    for (const char *const *other = replay->others; status == STATUS_NOT_FOUND && other != NULL && *other != NULL;
+         other++) {
+        slot->moved =
+            strcmp(*other, replay->directory) != 0 && permitted_segment(replay->disk, *other, entry, path) == STATUS_OK;
+        status = slot->moved ? STATUS_OK : status;
     }
-    wal_permit_name(entry->permit, name);
-    log_file_path(&files, name, path);
-    status = path_probe(replay->disk, path, FILE_READ);
     if (status == STATUS_OK) {
-        segment_path(&files, entry->permit.segment, SEGMENT_LOG, "", path);
         status = disk_open(replay->disk, path, FILE_WRITE, &slot->file);
     }
     return status == STATUS_NOT_FOUND ? STATUS_OK : status;
@@ -245,7 +274,7 @@ static void distrust_partition(void *context, const struct log_directory_entry *
     const struct log_files files = {.disk = replay->disk, .directory = directory};
     int64_t first = INT64_MAX;
 
-    if (replay->status == STATUS_OK && partition_path(replay, string_of(entry->name), directory)) {
+    if (replay->status == STATUS_OK && partition_path(replay->directory, string_of(entry->name), directory)) {
         replay->status = disk_list(replay->disk, directory, note_permit, &first);
     }
     if (replay->status == STATUS_OK && first < INT64_MAX && first < log_cut_point(&files)) {
@@ -275,7 +304,7 @@ static enum status replay_all(struct replay *replay)
     replay->slots = memory_alloc_zero(SLOTS, sizeof(*replay->slots));
     status = each_file(replay, replay_file);
     for (unsigned i = 0; i < SLOTS; i++) {
-        file_unref(replay->slots[i].file);
+        status = slot_close(&replay->slots[i], status);
     }
     memory_free(replay->slots);
     if (status == STATUS_OK && replay->result->damaged) {
@@ -289,16 +318,13 @@ static enum status replay_all(struct replay *replay)
     return status == STATUS_OK ? remove_all(replay) : status;
 }
 
-static enum status with_files(struct disk *disk, const char *directory, struct wal_replay_result *result,
-                              enum status (*action)(struct replay *replay))
+static enum status with_files(struct replay replay, enum status (*action)(struct replay *replay))
 {
-    struct replay replay = {.disk = disk, .directory = directory, .result = result};
     enum status status;
 
-    *result = (struct wal_replay_result){0};
     buffer_init(&replay.names);
     buffer_init(&replay.window);
-    status = disk_list(disk, directory, note_file, &replay.names);
+    status = disk_list(replay.disk, replay.directory, note_file, &replay.names);
     if (status == STATUS_OK && replay.names.size > 0) {
         status = action(&replay);
     }
@@ -307,14 +333,26 @@ static enum status with_files(struct disk *disk, const char *directory, struct w
     return status;
 }
 
-enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result)
+enum status wal_replay(struct disk *disk, const char *directory, const char *const *others,
+                       struct wal_replay_result *result)
 {
-    return with_files(disk, directory, result, replay_all);
+    *result = (struct wal_replay_result){0};
+    return with_files((struct replay){.disk = disk, .directory = directory, .others = others, .result = result},
+                      replay_all);
+}
+
+static enum status report_files(struct replay *replay)
+{
+    (void)replay;
+    return STATUS_EXISTS;
+}
+
+bool wal_exists(struct disk *disk, const char *directory)
+{
+    return with_files((struct replay){.disk = disk, .directory = directory}, report_files) == STATUS_EXISTS;
 }
 
 enum status wal_discard(struct disk *disk, const char *directory)
 {
-    struct wal_replay_result unused;
-
-    return with_files(disk, directory, &unused, remove_all);
+    return with_files((struct replay){.disk = disk, .directory = directory}, remove_all);
 }

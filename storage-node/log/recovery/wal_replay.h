@@ -13,8 +13,12 @@ struct wal_replay_result {
 };
 
 /* Writes all entries that have a permit to their segments, syncs those, and removes the log's files. Blocks. After a
- * failure, such as IO or NO_SPACE, no partition may be opened; the files are still there for the next attempt. */
-MUST_USE enum status wal_replay(struct disk *disk, const char *directory, struct wal_replay_result *result);
+ * failure, such as IO or NO_SPACE, no partition may be opened; the files are still there for the next attempt.
+ * `others`, unless NULL, are log directories to which an operator may have moved partitions; they end with NULL. */
+MUST_USE enum status wal_replay(struct disk *disk, const char *directory, const char *const *others,
+                                struct wal_replay_result *result);
+/* Whether the directory has a file of a write-ahead log. Blocks. */
+bool wal_exists(struct disk *disk, const char *directory);
 
 /* Removes the log's files, durably and without a replay: for a directory that was shut down cleanly. It has any only if
  * an earlier release has used it since they were written, and has not honoured their permits. Blocks. */

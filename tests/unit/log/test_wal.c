@@ -409,7 +409,7 @@ static void a_file_with_an_entry_after_a_hole_is_replayed_only_once(void **state
     assert_int_equal(node->counts.syncs, 2);
     assert_int_equal(partition->acked, 2); /* nothing is acknowledged past the earlier write */
     wal_world_crash(node, MEMORY_CRASH_LOSES);
-    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, &result), STATUS_OK);
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, NULL, &result), STATUS_OK);
     /* This disk makes all names durable with any directory, so the power must fail before a partition is opened. */
     wal_world_crash(node, MEMORY_CRASH_LOSES);
     assert_int_equal(wal_files(node), 0);
@@ -443,6 +443,20 @@ static void expect_recovery(struct wal_world *node, int64_t end, bool reported)
     assert_int_equal(partition_log_end_offset(node->partitions[0].log), end);
     assert_int_equal(wal_files(node), 0);
     append_rounds(node, 3);
+    finish(node);
+}
+
+static void entries_follow_a_partition_that_was_moved_by_hand(void **state)
+{
+    struct wal_world *node = crash_with_four_frames();
+    struct disk *disk = &node->world->memory.disk;
+
+    (void)state;
+    assert_int_equal(disk_rename(disk, PARTITION, "/other/events-0"), STATUS_OK);
+    assert_int_equal(disk_sync_directory(disk, "/other"), STATUS_OK);
+    node->partitions[0].directory = 1;
+    assert_true(wal_world_start(node));
+    assert_int_equal(partition_log_end_offset(node->partitions[0].log), 5);
     finish(node);
 }
 
@@ -529,7 +543,7 @@ static void a_replay_that_fails_keeps_the_files(void **state)
         enum status status;
 
         fail_call(node, at, STATUS_NO_SPACE);
-        status = wal_replay(&node->world->faults.disk, DATA, &result);
+        status = wal_replay(&node->world->faults.disk, DATA, NULL, &result);
         assert_true(status == STATUS_NO_SPACE || wal_files(node) == 0);
     }
     assert_true(at > 10);
@@ -556,6 +570,7 @@ int main(void)
         cmocka_unit_test(a_log_is_written_to_after_a_failed_move),
         cmocka_unit_test(a_segment_that_is_compacted_after_a_failed_move_is_not_replayed),
         cmocka_unit_test(a_file_with_an_entry_after_a_hole_is_replayed_only_once),
+        cmocka_unit_test(entries_follow_a_partition_that_was_moved_by_hand),
         cmocka_unit_test(a_torn_last_frame_is_the_end_of_the_log),
         cmocka_unit_test(damage_before_a_valid_frame_is_reported),
         cmocka_unit_test(a_damaged_header_costs_nothing),

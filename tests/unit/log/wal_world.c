@@ -343,7 +343,10 @@ bool wal_world_start(struct wal_world *node)
                                                                        .counts = &node->counts,
                                                                        .failed = on_wal_failed,
                                                                        .context = node});
-        good = good && (node->kept || wal_replay(&world->faults.disk, WAL_DIRECTORY_PATHS[i], &result) == STATUS_OK);
+        const char *const others[] = {WAL_DIRECTORY_PATHS[i ^ 1U], NULL};
+
+        good = good &&
+               (node->kept || wal_replay(&world->faults.disk, WAL_DIRECTORY_PATHS[i], others, &result) == STATUS_OK);
         node->replayed.files += result.files;
         node->replayed.bytes += result.bytes;
         node->replayed.damaged |= result.damaged;

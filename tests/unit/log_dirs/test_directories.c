@@ -592,6 +592,28 @@ static void the_clean_mark_counts_only_if_all_directories_have_it(void **state)
     assert_false(place_of(fixture, "t", 1).clean);
 }
 
+/* An earlier release that cannot join the cluster still leaves a clean mark, with no epoch. */
+static void a_clean_mark_without_an_epoch_does_not_outweigh_a_write_ahead_log(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *disk = &fixture->disk.disk;
+
+    for (int64_t epoch = -1; epoch <= 0; epoch++) {
+        must_open(fixture);
+        close_all(fixture);
+        assert_int_equal(disk_write_file(disk, "/a/.millrace_wal.0000000000000001", FILE_WRITE | FILE_CREATE,
+                                         bytes_of("", 0)),
+                         STATUS_OK);
+        assert_int_equal(log_directory_life_write(disk, "/a"), STATUS_OK);
+        assert_int_equal(log_directory_clean_write(disk, "/a", epoch), STATUS_OK);
+        must_open(fixture);
+        assert_int_equal(place_of(fixture, "t", 0).clean, epoch >= 0);
+        assert_int_equal(directories_begin(fixture->directories), STATUS_OK);
+        assert_int_equal(log_directory_life_goes_on(disk, "/a"), epoch >= 0);
+        close_all(fixture);
+    }
+}
+
 static void a_directory_with_partitions_never_opened_cannot_be_marked_clean(void **state)
 {
     struct fixture *fixture = *state;
@@ -869,6 +891,7 @@ int main(void)
         TEST(a_killed_process_is_told_from_a_power_cut),
         TEST(only_who_has_lost_nothing_knows_his_last_epoch),
         TEST(after_a_clean_stop_a_directory_is_alive_at_once),
+        TEST(a_clean_mark_without_an_epoch_does_not_outweigh_a_write_ahead_log),
         TEST(a_directory_with_partitions_never_opened_cannot_be_marked_clean),
         TEST(a_disk_that_fails_at_any_point_is_a_problem_with_words),
         TEST(a_registration_is_repeated_until_its_epoch_is_written),
