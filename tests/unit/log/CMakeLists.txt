@@ -14,3 +14,4 @@ foreach(test wal wal_sweeps)
         SOURCES test_${test}.c wal_world.c workload.c world.c ../../support/fault_disk.c ../../support/memory_disk.c
         LINK partition_log)
 endforeach()
+set_tests_properties(test_log_wal_sweeps PROPERTIES COST 200)
