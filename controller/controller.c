@@ -193,19 +193,13 @@ static const struct image *machine_image(void *service)
 
 static bool machine_has_caught_up(void *service)
 {
-    struct machine *machine = service;
-    struct quorum_status status;
+    const struct machine *machine = service;
+    struct quorum_status status = {0};
 
-    if (!machine->has_caught_up && machine->quorum != NULL) {
+    if (machine->quorum != NULL) {
         quorum_status_get(machine->quorum, &status);
-        machine->has_caught_up = status.caught_up;
     }
-    return machine->has_caught_up;
-}
-
-bool controller_has_caught_up(struct controller *controller)
-{
-    return machine_has_caught_up(controller->machine);
+    return status.has_caught_up;
 }
 
 static void review_logins(struct machine_watch *watch)

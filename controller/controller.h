@@ -86,8 +86,6 @@ void controller_reload(struct controller *controller);
 uint16_t controller_port(const struct controller *controller, size_t index);
 /* Whether it decides now. */
 bool controller_is_active(const struct controller *controller);
-/* Whether it has caught up at some time since its start. Until then the image may have revoked users and ACLs. */
-bool controller_has_caught_up(struct controller *controller);
 /* The committed metadata, borrowed for the turn. */
 const struct image *controller_image(const struct controller *controller);
 void controller_quorum_status(const struct controller *controller, struct quorum_status *status);

@@ -9,7 +9,6 @@
 
 struct controller_metrics {
     bool known;          /* false: the loop has not delivered a snapshot yet */
-    bool has_caught_up;  /* controller_has_caught_up */
     bool active;         /* this is the active controller */
     uint64_t now_ns;
     struct image *image; /* the committed metadata; a reference, or NULL */

@@ -32,7 +32,6 @@ struct controller_monitor {
     struct controller *controller;
     struct monitor *pages;
     struct console *console;
-    bool has_caught_up; /* belongs to the loop */
     struct handoffs handoffs;
     struct handoff handoff;
     struct controller_metrics metrics[2];
@@ -49,7 +48,6 @@ static void monitor_gather(struct handoff *handoff)
 
     image_unref(metrics->image);
     metrics->known = true;
-    metrics->has_caught_up = controller_has_caught_up(monitor->controller);
     metrics->now_ns = env_now_ns(monitor->env);
     metrics->active = controller_is_active(monitor->controller);
     metrics->image = image_ref(controller_image(monitor->controller));
@@ -140,18 +138,17 @@ static const struct image *monitor_image(void *context)
     struct controller_monitor *monitor = context;
 
     monitor_refresh(monitor);
-    return monitor->last->has_caught_up ? monitor->last->image : NULL;
+    return monitor->last->quorum.has_caught_up ? monitor->last->image : NULL;
 }
 
-/* Runs on the controller's loop. Until it has caught up, the image may have users and ACLs that were revoked. */
+/* Runs on the controller's loop. */
 static void console_look(void *context, struct loop_view *view)
 {
     struct controller_monitor *monitor = context;
     struct quorum_status quorum;
 
     controller_quorum_status(monitor->controller, &quorum);
-    monitor->has_caught_up = monitor->has_caught_up || quorum.caught_up;
-    view->image = monitor->has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
+    view->image = quorum.has_caught_up ? image_ref(controller_image(monitor->controller)) : NULL;
     view->active = quorum.leader_id;
     view->epoch = (int64_t)quorum.term;
     view->stored = quorum.last_index;

@@ -91,7 +91,6 @@ struct machine {
     struct env_hook lead_hook;      /* first work of an active controller, outside of the quorum's callbacks */
     struct env_timer orphan_timer;  /* no leader for so long that nodes should ask elsewhere */
     bool orphaned;
-    bool has_caught_up; /* the quorum was seen caught up at some time since the start */
 
     struct image *ahead;      /* NULL while nothing is on its way: the image is the newest then */
     struct list writes;       /* of struct machine_write, as proposed */

@@ -265,6 +265,7 @@ void quorum_perform(struct quorum *quorum)
         return; /* what is left is freed with the core */
     }
     core->effect_count = 0;
+    quorum->has_caught_up = quorum->has_caught_up || core_caught_up(core);
     quorum_snapshot_if_due(quorum);
     quorum_save(quorum);
     if (core_has_work(core)) {
@@ -667,6 +668,7 @@ void quorum_status_get(const struct quorum *quorum, struct quorum_status *status
         .vote = core->hard_vote != 0 ? core_node_id(core->hard_vote) : QUORUM_ID_UNKNOWN,
         .is_leader = core->role_leader,
         .caught_up = core_caught_up(core),
+        .has_caught_up = quorum->has_caught_up || core_caught_up(core),
         .last_index = log_last(&core->log),
         .commit_index = core->commit_index,
         .applied_index = core->applied_index,

@@ -168,6 +168,8 @@ struct quorum_status {
     /* It leads, or has stored and applied what its leader had committed when they made contact. Its vote and its
      * acknowledgements then count in full, so the quorum can do without another voter. */
     bool caught_up;
+    /* `caught_up` has been true since the start. Until then, what is applied may include revoked users and ACLs. */
+    bool has_caught_up;
     uint64_t last_index;
     uint64_t commit_index;
     uint64_t applied_index;

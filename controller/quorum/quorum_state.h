@@ -63,6 +63,7 @@ struct quorum {
     uint64_t hard_ticket;           /* of the last term and vote */
     uint64_t warn_ns;               /* the log warns of withheld votes no sooner than this */
     bool fresh;                     /* the core's, as last performed */
+    bool has_caught_up;             /* see struct quorum_status */
 };
 
 uint64_t quorum_now_ms(struct quorum *quorum);

@@ -2,6 +2,7 @@
 import base64
 import http.client
 import shutil
+import signal
 import ssl
 import subprocess
 import tempfile
@@ -159,13 +160,34 @@ def a_restarted_controller_trusts_no_stored_user():
         with cluster.login('admin', PASSWORD, server=1) as connection:
             response = connection.ask('DescribeUserScramCredentials', users=None)
         expect('error and users', (NOT_CONTROLLER, []), (response['error_code'], response['results']))
-        expect('status of the metrics', 401, get(cluster, 1, '/metrics', 'admin')[0])
+        expect('statuses', [401, 503], [get(cluster, 1, path, 'admin')[0] for path in ('/metrics', '/api/v1/topics')])
+    finally:
+        cluster.kill_all()
+        shutil.rmtree(cluster.directory, ignore_errors=True)
+
+
+def a_controller_that_has_caught_up_keeps_its_users():
+    """No client asks it before it loses the quorum."""
+    cluster = GuardedCluster(tempfile.mkdtemp(prefix='web-', dir=BUILD), 3,
+                             ('http.ssl.enable=true', 'http.authentication=basic'))
+
+    try:
+        cluster.start()
+        cluster.set_password('admin', PASSWORD)
+        cluster.stop(1)
+        cluster.start(1)
+        cluster.stop(2)
+        cluster.set_password('other', PASSWORD)  # The commit needs controller 1.
+        cluster.set_password('third', PASSWORD)
+        cluster.stop(3, signal.SIGKILL)
+        expect('status of the metrics', 200, get(cluster, 1, '/metrics', 'admin')[0])
     finally:
         cluster.kill_all()
         shutil.rmtree(cluster.directory, ignore_errors=True)
 
 
 def run(suite):
+    suite.test('a controller that has caught up keeps its users', a_controller_that_has_caught_up_keeps_its_users)
     suite.test('a restarted controller trusts no stored user', a_restarted_controller_trusts_no_stored_user)
     directory = tempfile.mkdtemp(prefix='web-', dir=BUILD)
     cluster = GuardedCluster(directory, 1, ('http.ssl.enable=true', 'http.authentication=basic'))
