@@ -107,8 +107,8 @@ bool followers_have_deadline(const struct followers *followers, uint64_t now_ns)
 /* Whether a member of the ISR is disconnected. */
 bool followers_any_gone(const struct followers *followers);
 
-/* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are fetching or in
- * sync. Deleted records below it do not reappear when one of these replicas becomes the leader. */
+/* The low watermark: the smallest log start offset of the leader (`start`) and of all followers that are fetching, in
+ * sync or in a proposed ISR. Deleted records below it do not reappear when one of these replicas becomes the leader. */
 int64_t followers_low_watermark(const struct followers *followers, int64_t start);
 /* Whether follower `id` has reported a log start offset above `offset`. */
 bool followers_starts_after(const struct followers *followers, int32_t id, int64_t offset);

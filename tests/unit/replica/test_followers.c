@@ -414,6 +414,25 @@ static void test_low_watermark_is_where_the_last_one_begins(void **context)
     assert_int_equal(followers_low_watermark(state->followers, 150), 150);
 }
 
+/* The proposal may complete a reassignment and make the follower the leader, which then stops fetching. */
+static void test_low_watermark_counts_a_proposed_follower(void **context)
+{
+    static const int32_t both[] = {1, 2};
+    struct state *state = *context;
+    const struct leader_state leader = {.end = 20, .durable_end = 20, .now_ns = 1};
+
+    take_role(state, 2, 2, both, 20, 1);
+    for (int32_t id = 2; id <= 3; id++) {
+        const struct follower_state follower = {
+            .id = id, .broker_epoch = 100 + id, .durable_end = 20, .log_start = id == 2 ? 15 : 0, .source = state};
+
+        assert_true(followers_update(state->followers, &follower, &leader));
+    }
+    assert_true(wishes(state, 20, 20, 1));
+    assert_true(followers_disconnected(state->followers, 3, state, 2));
+    assert_int_equal(followers_low_watermark(state->followers, 15), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -435,6 +454,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_the_same_role_again_forgets_no_wish, setup, teardown),
         cmocka_unit_test_setup_teardown(test_new_epoch_knows_nobody, setup, teardown),
         cmocka_unit_test_setup_teardown(test_low_watermark_is_where_the_last_one_begins, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_low_watermark_counts_a_proposed_follower, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
