@@ -705,6 +705,21 @@ static void a_registration_is_repeated_until_its_epoch_is_written(void **state)
     assert_int_equal(incarnation.registration.previous_epoch, 41);
 }
 
+static void a_reconnect_does_not_rewrite_the_epoch(void **state)
+{
+    struct fixture *fixture = *state;
+    struct incarnation incarnation;
+
+    assert_int_equal(start_incarnation(fixture, &incarnation, 1), 1);
+    assert_int_equal(incarnation_registered(&incarnation, 40), STATUS_OK);
+    const uint64_t operations = fixture->disk.operations;
+
+    assert_int_equal(incarnation_registered(&incarnation, 40), STATUS_OK);
+    assert_int_equal(fixture->disk.operations, operations);
+    assert_int_equal(incarnation_registered(&incarnation, 41), STATUS_OK);
+    assert_int_equal(log_directory_epoch_read(&fixture->disk.disk, "/a"), 41);
+}
+
 static void a_registration_is_not_repeated_after_a_loss(void **state)
 {
     struct fixture *fixture = *state;
@@ -895,6 +910,7 @@ int main(void)
         TEST(a_directory_with_partitions_never_opened_cannot_be_marked_clean),
         TEST(a_disk_that_fails_at_any_point_is_a_problem_with_words),
         TEST(a_registration_is_repeated_until_its_epoch_is_written),
+        TEST(a_reconnect_does_not_rewrite_the_epoch),
         TEST(a_registration_is_not_repeated_after_a_loss),
         TEST(a_partition_that_is_gone_is_known_by_its_checkpoints),
         TEST(what_is_missing_is_known_to_the_next_start_too),
