@@ -232,6 +232,8 @@ static bool transactions_expire(struct scene *scene, struct transactions_part *p
     }
     transfers_count(&part->transfers, TRANSFERS_EXPIRED);
     part->committed_before_expiry = part->transfers.events[TRANSFERS_COMMITTED];
+    /* Two producers with one transactional id can fence each other for ever. */
+    part->transactors[1].retired = part->transfers.shared_id && part->transactors[0].dies_ns == 0;
     part->transfers.resting = false;
     return scene_wait(scene, transactions_go_on, part, "a producer whose ids have expired commits");
 }

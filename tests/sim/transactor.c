@@ -514,7 +514,7 @@ static void transactor_act(struct transactor_run *run)
     if (run->phase == PHASE_IDLE && run->doubtful && run->version == 1) {
         run->phase = PHASE_BEGIN; /* a late request could become part of the next transaction, or end it */
     }
-    run->transactor->rests = run->phase == PHASE_IDLE && run->transfers->resting;
+    run->transactor->rests = run->phase == PHASE_IDLE && (run->transfers->resting || run->transactor->retired);
     if (run->transactor->rests) {
         return;
     }

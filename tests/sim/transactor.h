@@ -26,6 +26,7 @@ struct transactor {
     /* From this time on it dies for good instead of ending a transaction; 0: never. Set by its owner. */
     uint64_t dies_ns;
     bool dead;
+    bool retired; /* it begins no more transactions. Set by its owner. */
     bool rests; /* it has heard that it shall, and nothing of it is open */
 };
 
