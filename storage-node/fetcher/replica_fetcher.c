@@ -258,10 +258,10 @@ static struct fetch_request_topics_partitions *fetch_add_entry(struct fetch_requ
                                                                struct fetch_request_topics_partitions **next,
                                                                const struct partition *partition)
 {
-    struct fetch_request_topics *topic = request->topics_count > 0 ? &request->topics[request->topics_count - 1] : NULL;
+    struct fetch_request_topics *topic = &request->topics[request->topics_count > 0 ? request->topics_count - 1 : 0];
     struct fetch_request_topics_partitions *entry = (*next)++;
 
-    if (topic == NULL || !uuid_equal(topic->topic_id, partition->topic->id)) {
+    if (request->topics_count == 0 || !uuid_equal(topic->topic_id, partition->topic->id)) {
         topic = &request->topics[request->topics_count++];
         fetch_request_topics_init(topic);
         topic->topic_id = partition->topic->id;
