@@ -139,10 +139,10 @@ def bad_settings_refuse_the_start(cluster):
 
 
 def a_restarted_controller_trusts_no_stored_user():
-    """Its snapshot has a super user that was deleted while the controller was down."""
+    """Its snapshot has a super user and member that was deleted while the controller was down."""
     cluster = GuardedCluster(tempfile.mkdtemp(prefix='web-', dir=BUILD), 3,
                              ('http.ssl.enable=true', 'http.authentication=basic',
-                              'metadata.log.max.snapshot.interval.ms=100'))
+                              'metadata.log.max.snapshot.interval.ms=100', 'cluster.members=User:admin'))
 
     def has_the_user():
         return any(b'admin' in path.read_bytes() for path in Path(cluster.path('controller-1')).rglob('snapshot*'))
@@ -159,6 +159,11 @@ def a_restarted_controller_trusts_no_stored_user():
         wait_until('the listener', HANG_SECONDS, lambda: 'http_listening' in cluster.read('log-1'))
         with cluster.login('admin', PASSWORD, server=1) as connection:
             response = connection.ask('DescribeUserScramCredentials', users=None)
+            producer_ids = connection.ask('AllocateProducerIds', broker_id=NODE, broker_epoch=0)
+            change = connection.ask('AlterUserScramCredentials', deletions=[{'name': 'admin', 'mechanism': 2}],
+                                    upsertions=[])['results'][0]
+        expect("error of a member's request", NOT_CONTROLLER, producer_ids['error_code'])
+        expect_in("refusal to change a member's password", 'has not loaded the current users', change['error_message'])
         expect('error and users', (NOT_CONTROLLER, []), (response['error_code'], response['results']))
         expect('statuses', [401, 503], [get(cluster, 1, path, 'admin')[0] for path in ('/metrics', '/api/v1/topics')])
     finally:
@@ -177,8 +182,9 @@ def a_controller_that_has_caught_up_keeps_its_users():
         cluster.stop(1)
         cluster.start(1)
         cluster.stop(2)
-        cluster.set_password('other', PASSWORD)  # The commit needs controller 1.
-        cluster.set_password('third', PASSWORD)
+        wait_until('a commit, which needs controller 1', HANG_SECONDS,
+                   lambda: cluster.run('topic', 'create', 'first', '--if-not-exists').returncode == 0)
+        cluster.set_password('other', PASSWORD)  # Controller 1 learns of the first commit with this one.
         cluster.stop(3, signal.SIGKILL)
         expect('status of the metrics', 200, get(cluster, 1, '/metrics', 'admin')[0])
     finally:

@@ -173,13 +173,12 @@ static bool needs_are_met(struct rpc_request *request, const struct rpc_rule *ru
     return true;
 }
 
-/* The caller has authenticated here against the image. Members must reach a controller so that it can catch up, and
- * operators must be able to see why it cannot. */
-static bool relies_on_stored_login(const struct rpc_request *request, const struct rpc_rule *rule)
+/* The connection has authenticated here against the image; the sender in an Envelope has done so at another server.
+ * Operators must be able to see why a controller cannot catch up. The quorum's own messages are not requests. */
+static bool relies_on_stored_login(const struct rpc_request *request)
 {
-    return !request->enveloped && (request->by_credential || request->by_token) &&
-           rule->callers != RPC_CLASS_MEMBERS && request->api->key != API_DESCRIBE_QUORUM &&
-           request->api->key != API_DESCRIBE_CLUSTER;
+    return (request->connection->by_credential || request->connection->by_token) &&
+           request->api->key != API_DESCRIBE_QUORUM && request->api->key != API_DESCRIBE_CLUSTER;
 }
 
 /* After a start the image is empty or that of an old snapshot: it would deny what is allowed, and admit ACLs, users and
@@ -190,7 +189,7 @@ static bool needs_image_too_early(const struct rpc_request *request, const struc
     const bool needs_acls =
         rpc_is_restricted(request) || (options->acls.enabled && request->api->key == API_DESCRIBE_ACLS);
 
-    return rule->callers != RPC_CLASS_ANYBODY && (needs_acls || relies_on_stored_login(request, rule)) &&
+    return rule->callers != RPC_CLASS_ANYBODY && (needs_acls || relies_on_stored_login(request)) &&
            options->has_caught_up != NULL && !options->has_caught_up(options->service);
 }
 
