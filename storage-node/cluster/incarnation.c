@@ -5,8 +5,10 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
                               struct uuid fresh_id)
 {
     const char *path = directories_path(directories, 0);
-    const int64_t epoch = directories_previous_epoch(directories);
     struct pending_registration found;
+    const bool has_pending = log_directory_registration_read(disk, path, &found);
+    /* A loss that is not reported yet still counts if the directories have changed since, as by a new one. */
+    const int64_t epoch = has_pending && found.previous_epoch < 0 ? -1 : directories_previous_epoch(directories);
 
     *incarnation = (struct incarnation){.registration = {fresh_id, epoch},
                                         .disk = disk,
@@ -15,8 +17,7 @@ enum status incarnation_begin(struct incarnation *incarnation, struct disk *disk
     /* If all directories have a newer epoch, the pending registration or a later one has completed, and it is
      * outdated. That does not hold for one that reports a loss: the epoch may then be left from before the power cut,
      * and the directories count as intact as soon as the process that found the loss has recovered them. */
-    if (log_directory_registration_read(disk, path, &found) && directories_intact(directories, found.previous_epoch) &&
-        (epoch <= found.previous_epoch || found.previous_epoch < 0)) {
+    if (has_pending && directories_intact(directories, found.previous_epoch) && epoch <= found.previous_epoch) {
         incarnation->registration = found;
         return STATUS_OK;
     }

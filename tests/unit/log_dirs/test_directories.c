@@ -720,6 +720,26 @@ static void a_reconnect_does_not_rewrite_the_epoch(void **state)
     assert_int_equal(log_directory_epoch_read(&fixture->disk.disk, "/a"), 41);
 }
 
+static void a_new_directory_does_not_hide_an_unreported_loss(void **state)
+{
+    struct fixture *fixture = *state;
+    struct incarnation incarnation;
+
+    fixture->options.count = 1;
+    assert_int_equal(start_incarnation(fixture, &incarnation, 1), 1);
+    assert_int_equal(incarnation_registered(&incarnation, 40), STATUS_OK);
+    close_all(fixture);
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_KEEPS);
+    assert_int_equal(start_incarnation(fixture, &incarnation, 2), 2);
+    assert_int_equal(incarnation.registration.previous_epoch, -1);
+    directories_say_alive(fixture->directories, 0);
+    kill_process(fixture);
+    fixture->options.count = 2;
+    assert_int_equal(start_incarnation(fixture, &incarnation, 3), 3);
+    assert_int_equal(directories_previous_epoch(fixture->directories), 40);
+    assert_int_equal(incarnation.registration.previous_epoch, -1);
+}
+
 static void a_registration_is_not_repeated_after_a_loss(void **state)
 {
     struct fixture *fixture = *state;
@@ -911,6 +931,7 @@ int main(void)
         TEST(a_disk_that_fails_at_any_point_is_a_problem_with_words),
         TEST(a_registration_is_repeated_until_its_epoch_is_written),
         TEST(a_reconnect_does_not_rewrite_the_epoch),
+        TEST(a_new_directory_does_not_hide_an_unreported_loss),
         TEST(a_registration_is_not_repeated_after_a_loss),
         TEST(a_partition_that_is_gone_is_known_by_its_checkpoints),
         TEST(what_is_missing_is_known_to_the_next_start_too),
