@@ -10,8 +10,8 @@
 /* So often it is looked whether all replicas have deleted the records. */
 #define DELETE_LOOK_NS (2 * NS_PER_MS)
 
-/* Kafka answers when all replicas have done it: whoever leads next must not show what was deleted. False: they have had
- * their time. */
+/* As in Kafka, the response waits until all live replicas have deleted the records, so that they stay deleted after a
+ * failover. False: the request has timed out. */
 static bool delete_records_wait(struct shard *shard, const struct rpc_request *request, struct scatter_item *item)
 {
     const struct delete_records_request *body = request->body;
