@@ -1,8 +1,11 @@
-/* A fault at every disk call of a workload on logs that share a write-ahead log. The workload has crashes of its own,
- * so the faults also hit the replay and the checkpoint of inherited files. Every start checks the model of wal_world.h:
- * nothing acknowledged is lost, and nothing truncated, compacted or deleted returns. */
+/* A fault at every eleventh disk call of a workload on logs that share a write-ahead log, or at every call with
+ * MILLRACE_SWEEP_ALL=1 in the environment. The workload has crashes of its own, so the faults also hit the replay and
+ * the checkpoint of inherited files. Every start checks the model of wal_world.h: nothing acknowledged is lost, and
+ * nothing truncated, compacted or deleted returns. */
 #include "tests/unit/log/wal_world.h"
 #include "tests/unit/log/workload.h"
+
+#include <stdlib.h>
 
 #define SEGMENT_BYTES 1100
 #define FILE_BYTES ((uint64_t)7 * WAL_BLOCK)
@@ -157,11 +160,13 @@ static bool run_with_fault(const struct sweep *sweep, uint64_t seed, uint64_t at
 static void sweep_all_calls(void **state)
 {
     const struct sweep *sweep = *state;
+    /* All points take two minutes in an optimised build, and several times as long with sanitizers. */
+    const uint64_t stride = getenv("MILLRACE_SWEEP_ALL") != NULL ? 1 : 11 * sweep_stride();
     uint64_t points = 0;
 
     /* With an even seed files are reused often; with an odd one, entries stay for long. */
     for (uint64_t seed = 1; seed <= 2; seed++) {
-        for (uint64_t at = 1; run_with_fault(sweep, seed, at); at += sweep_stride()) {
+        for (uint64_t at = 1; run_with_fault(sweep, seed, at); at += stride) {
             points++;
         }
     }
