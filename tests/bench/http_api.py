@@ -5,7 +5,8 @@ lists    the controller's CPU time for a page of each list, with a tenth of --to
          10 partitions and a group. It is measured for a user without restrictions or, with --acls, one under ACLs.
 search   a search through --gigabytes in both directions: its time, the controller's memory, and its cancellation.
 
-Fails if a list costs more than three times as much at the full size, or a search takes more than 128 MiB.
+Fails if a repeated request for a list costs more than three times as much at the full size, or a search takes
+more than 128 MiB.
 """
 import argparse
 import contextlib
@@ -104,10 +105,11 @@ def measure_lists(cluster, topics):
         first = {path: cluster.cost_us(path, 1) for path in LISTS}
         costs.append({path: (statistics.median(cluster.cost_us(path, REQUESTS // 5) for _ in range(5)), first[path])
                       for path in LISTS})
-    print(f"{'CPU us per request':32} {topics // 10:>8} {topics:>8}  ratio   first request after a sample")
+    print(f"{'CPU us per request':32} {topics // 10:>8} {topics:>8}  ratio   first request after a sample: likewise")
     for path in LISTS:
-        (small, _), (large, first) = costs[0][path], costs[1][path]
-        print(f"{path:32} {small:8.0f} {large:8.0f} {large / small:6.2f} {first:8.0f}")
+        (small, small_first), (large, first) = costs[0][path], costs[1][path]
+        print(f"{path:32} {small:8.0f} {large:8.0f} {large / small:6.2f} "
+              f"{small_first:8.0f} {first:8.0f} {first / small_first:6.2f}")
     print(f"sampling took {cluster.cpu_us(samplers=True) / 1e6:.2f} s of CPU in all; "
           f"the controller's peak memory is {cluster.peak_bytes() >> 20} MiB")
     return all(costs[1][path][0] <= 3 * costs[0][path][0] for path in LISTS)
