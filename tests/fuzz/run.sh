@@ -6,9 +6,8 @@
 # The seconds are of CPU, the fuzzer's and the system's for it: on a busy machine a target takes longer, not less.
 # Prints a line for each target, with what it has used, and ends with `N passed, N failed`. What broke is kept in
 # build/fuzz/artifacts; fixed, it belongs into tests/fuzz/regressions/TARGET/. MILLRACE_FUZZ_KEEP=1 keeps what was
-# learned in build/fuzz/learned for the next run. MILLRACE_FUZZ_RUNS=N: N inputs from a fixed seed, the same every time
-# however long they take; fewer for targets whose inputs cost more. MILLRACE_FUZZ_JOBS: compilers and fuzzers at once
-# (default: cores).
+# learned in build/fuzz/learned for the next run. MILLRACE_FUZZ_RUNS=N: N inputs from a fixed seed, however long they
+# take; fewer for targets whose inputs cost more. MILLRACE_FUZZ_JOBS: compilers and fuzzers at once (default: cores).
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 
@@ -46,7 +45,9 @@ limits_of() {
     quorum_peer | quorum_wal | rpc_server) share=2 ;;
     *) share=1 ;;
     esac
-    echo "-seed=1 -runs=$((MILLRACE_FUZZ_RUNS / share)) -timeout=300"
+    # By default libFuzzer rereads its corpus every second, and copies compared values, which include addresses, into
+    # its inputs. Both would make the inputs differ from run to run.
+    echo "-seed=1 -runs=$((MILLRACE_FUZZ_RUNS / share)) -timeout=300 -reload=0 -use_cmp=0"
 }
 
 # Writes to $out/TARGET.cpu how many seconds of CPU the children of this shell have used, in hundredths.
