@@ -30,9 +30,10 @@ void buffer_append_format(struct buffer *buffer, const char *format, ...) PRINTF
 /* The size becomes 0, the memory stays. */
 void buffer_clear(struct buffer *buffer);
 
+/* Valid until the buffer changes. Never null, even if nothing was ever appended. */
 static inline struct bytes buffer_bytes(const struct buffer *buffer)
 {
-    return (struct bytes){buffer->data, buffer->size};
+    return (struct bytes){buffer->data != NULL ? buffer->data : (const uint8_t *)"", buffer->size};
 }
 
 #endif

@@ -234,9 +234,7 @@ static enum status check_bytes(struct bytes text, struct config_problem *problem
 static enum status parse_decoded(struct bytes text, struct arena *arena, struct properties *properties,
                                  struct config_problem *problem)
 {
-    /* Empty text can have a null pointer, to which C forbids adding even zero. */
-    const uint8_t *end = text.size > 0 ? text.data + text.size : text.data;
-    struct cursor cursor = {.at = text.data, .end = end, .line = 1, .problem = problem};
+    struct cursor cursor = {.at = text.data, .end = text.data + text.size, .line = 1, .problem = problem};
     struct scratch scratch = {.data = NULL};
     enum status status = check_bytes(text, problem);
 

@@ -22,6 +22,7 @@ static void assert_decoded(struct bytes bytes, struct bytes expected)
             text_decoder_add(&decoder, bytes_of(bytes.data + at, step), &out);
         }
         text_decoder_end(&decoder, &out);
+        assert_non_null(buffer_bytes(&out).data);
         assert_int_equal(out.size, expected.size);
         assert_memory_equal(out.data, expected.data, expected.size);
         buffer_deinit(&out);
