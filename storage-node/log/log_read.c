@@ -246,6 +246,24 @@ static enum status slice_first(struct partition_log *log, struct segment *segmen
     return status == STATUS_OK ? segment_find_from(&log->files, segment, position, offset, first) : status;
 }
 
+/* A batch whose damaged header claims too high offsets would look like the end of a gap, or like a batch beyond the
+ * limits, and a reader would skip all offsets up to there. Such a batch overlaps what follows it. */
+static enum status slice_check_first(struct partition_log *log, struct segment *segment, int64_t offset,
+                                     const struct batch_place *first)
+{
+    struct batch_header next;
+    enum status status;
+
+    if (first->last_offset >= segment->end_offset) {
+        return STATUS_CORRUPT;
+    }
+    if (first->base_offset <= offset || first->position + first->size >= segment->size) {
+        return STATUS_OK;
+    }
+    status = segment_read_header(&log->files, segment, first->position + first->size, &next);
+    return status == STATUS_OK && first->last_offset >= next.base_offset ? STATUS_CORRUPT : status;
+}
+
 /* Goes over whole batches from the draft's end on, where `place` is, as far as the limits allow. */
 static enum status slice_walk(struct partition_log *log, struct segment *segment, const struct slice_limits *limits,
                               struct batch_place place, struct slice_draft *draft)
@@ -308,6 +326,7 @@ static enum status slice_from_file(struct partition_log *log, struct segment *se
         draft->start = draft->end = segment->size;
         return STATUS_OK;
     }
+    status = status == STATUS_OK ? slice_check_first(log, segment, offset, &place) : status;
     if (status != STATUS_OK) {
         return status;
     }

@@ -1,4 +1,5 @@
 """Share-partitions and share sessions at their edges, by the protocol itself. Kafka differs in several of these."""
+import glob
 import json
 import os
 import select
@@ -23,7 +24,7 @@ from queue_support import (
 )
 from suite import HANG_SECONDS, expect
 
-INVALID_REQUEST, SHARE_SESSION_NOT_FOUND = 42, 122
+CORRUPT_MESSAGE, INVALID_REQUEST, SHARE_SESSION_NOT_FOUND = 2, 42, 122
 HOUR_MS = 3_600_000
 
 
@@ -207,6 +208,39 @@ def a_lower_limit_of_decompression_spares_earlier_batches(suite):
         expect('neither the scheduled record nor the second of the key', [[1, 1, 1]], Member(queue).acquire(10))
 
 
+def a_damaged_offset_does_not_pass_for_a_gap(suite):
+    """The checksum does not cover a batch's base offset. A node has the places of its newest 128 batches in memory."""
+    needs_additions(suite.cluster)
+    suite.cluster.needs_processes()
+    size = len(batch.build([b'x']))
+    for label, isolation, count, byte, bit in (
+            ('far', 'read_uncommitted', 140, 3, 1), ('near', 'read_uncommitted', 140, 7, 64),
+            ('scanned', 'read_committed', 140, 7, 64), ('newest', 'read_committed', 10, 3, 1)):
+        with Queue(suite, label, settings={'share.isolation.level': isolation}, replicas=1) as queue:
+            leader = topics.leader(queue.cluster, queue.name)
+            for _ in range(count):
+                append(queue, 1, leader=leader)
+            path, = (found for data in suite.cluster.data
+                     for found in glob.glob(f'{data}/**/{queue.name}-0/*.log', recursive=True))
+            with open(path, 'r+b', buffering=0) as file:
+                file.seek(3 * size)
+                offset = bytearray(file.read(8))
+                expect('the base offset of the fourth batch', 3, int.from_bytes(offset, 'big'))
+                offset[byte] ^= bit
+                file.seek(3 * size)
+                file.write(offset)
+            member = Member(queue)
+            expect(f'{label}: the intact records', [[0, 2, 1]], member.acquire(3))
+            row = member.ask('ShareFetch', max_wait_ms=200, max_bytes=1 << 20, max_records=500)
+            expect(f'{label}: error of the acknowledgement', 0, member.acknowledge(0, 2, ACCEPT))
+            queue.await_lag(count - 3)
+            expect(f'{label}: error and records at the damaged batch',
+                   (CORRUPT_MESSAGE if isolation == 'read_uncommitted' else 0, []),
+                   (row['error_code'], row['acquired_records']))
+            with DELETING:  # other parts read all logs of the cluster
+                topics.delete(suite.cluster, queue.name)
+
+
 def a_replaced_session_takes_back_what_was_not_sent(suite):
     """A suspended node holds up the commit for which a fetch waits."""
     needs_additions(suite.cluster)
@@ -264,7 +298,7 @@ TESTS = (limits_of_a_fetch, start_by_duration, the_log_start_passes_unfinished_r
          a_reset_reaches_a_loaded_share_partition, a_session_spans_connections_and_refuses_bad_requests,
          key_order_begins_when_the_locks_have_ended, dead_letters_wait_for_a_target_that_opts_in,
          a_lower_limit_of_decompression_spares_earlier_batches,
-         a_new_isolation_level_begins_when_the_locks_have_ended,
+         a_new_isolation_level_begins_when_the_locks_have_ended, a_damaged_offset_does_not_pass_for_a_gap,
          added_partitions_and_a_recreated_topic_are_read_from_the_start)
 # These disturb nodes, so no other test may run beside them.
 TESTS_ALONE = (a_replaced_session_takes_back_what_was_not_sent, records_at_the_offsets_of_lost_ones_are_delivered)

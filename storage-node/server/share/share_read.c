@@ -78,6 +78,7 @@ static void scan_work(struct env_job *job)
     scan->walk.reached = scan->walk.last;
     if (scan->read.slice.size > 0 && (scan->status = share_slice_load(&scan->read.slice, &batches)) == STATUS_OK) {
         record_walk_run(&scan->walk, buffer_bytes(&batches), scan->read.slice.next_offset);
+        scan->status = scan->walk.misplaced ? STATUS_CORRUPT : STATUS_OK;
     }
     if (scan->status == STATUS_OK && scan->conclude != NULL) {
         scan->conclude(scan);

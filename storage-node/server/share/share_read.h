@@ -26,7 +26,7 @@ struct share_scan {
     void (*conclude)(struct share_scan *scan); /* on the worker, after the last visit; may be NULL */
     /* On the loop, and frees the owner. `open`: the share-partition is not closed. */
     void (*done)(struct share_scan *scan, bool open);
-    enum status status; /* unless OK, the disk has failed and the walk has no results */
+    enum status status; /* unless OK, the log is unreadable and the walk has no results */
     /* Private. */
     struct share_partition *share;
     struct env_job job;

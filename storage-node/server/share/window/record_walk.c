@@ -12,6 +12,30 @@ static enum consumer_verdict walk_emit(void *context, const struct batch_header 
     return walk->visit(walk, record) ? CONSUMER_MORE : CONSUMER_ENOUGH;
 }
 
+/* The checksum does not cover a base offset, and one that is too high looks like the end of a gap. So the batches are
+ * cut before one that follows a gap, unless the next batch shows that it fits. The log has checked the first one. */
+static struct bytes batches_in_place(struct bytes batches, int64_t first, int64_t next_offset)
+{
+    struct bytes rest = batches;
+    struct bytes batch;
+    struct batch_header header;
+    struct batch_header next;
+    size_t size = 0;
+
+    while (batch_next(&rest, &batch) == STATUS_OK && batch_header_read(batch, &header) == STATUS_OK) {
+        const int64_t last = batch_last_offset(&header);
+
+        if (header.base_offset > first &&
+            (header.base_offset >= next_offset ||
+             (batch_header_read(rest, &next) == STATUS_OK ? last >= next.base_offset : size > 0))) {
+            return bytes_of(batches.data, size);
+        }
+        first = last < INT64_MAX ? last + 1 : last;
+        size += batch.size;
+    }
+    return batches;
+}
+
 void record_walk_run(struct record_walk *walk, struct bytes batches, int64_t next_offset)
 {
     /* Not limited by the topic's max.decompressed.message.bytes, which may have been higher when a batch was written.
@@ -22,6 +46,11 @@ void record_walk_run(struct record_walk *walk, struct bytes batches, int64_t nex
     struct consumer consumer;
     int64_t next = walk->first;
 
+    batches = batches_in_place(batches, walk->first, next_offset);
+    walk->misplaced = batches.size == 0;
+    if (walk->misplaced) {
+        return;
+    }
     if (walk->aborted_count > 0) {
         limits.aborted = memory_alloc_zero(walk->aborted_count, sizeof(*limits.aborted));
     }

@@ -16,6 +16,7 @@ struct record_walk {
     /* Results. */
     int64_t reached; /* the last offset that was covered: from `first` to `last` */
     bool damaged;    /* the covered offsets are those of one unreadable batch, and none was visited */
+    bool misplaced;  /* the first batch has a damaged base offset, and there are no other results */
 };
 
 /* The first of `batches` ends at or after walk->first, and the last ends just before `next_offset`. */

@@ -76,7 +76,14 @@ static void sparse_batches_shrink_dense_ones_stay_and_others_go(void **state)
         make_log((enum compression)codec, &log);
         buffer_init(&out);
         assert_true(repack(buffer_bytes(&log), RANGES, ARRAY_COUNT(RANGES), RECORDS_MAX, &out));
-        walk_from(0, buffer_bytes(&out), &seen);
+        struct bytes rest = buffer_bytes(&out);
+        struct bytes shrunk;
+
+        /* A walk ends before a last batch that follows a gap, so the dense batch needs another. */
+        walk_from(0, rest, &seen);
+        assert_int_equal(batch_next(&rest, &shrunk), STATUS_OK);
+        seen.walk.first = seen.walk.reached + 1;
+        record_walk_run(&seen.walk, rest, 3 * BATCH_RECORDS);
         assert_int_equal(seen.count, 3 + BATCH_RECORDS);
         assert_memory_equal(seen.offsets, ((int64_t[]){3, 50, 51, 200}), 4 * sizeof(int64_t));
         assert_false(repack(bytes_of(log.data, log.size - 1), RANGES, ARRAY_COUNT(RANGES), RECORDS_MAX, &out));
@@ -111,10 +118,33 @@ static void damage_stays_visible_and_ends_no_walk_for_good(void **state)
     buffer_deinit(&log);
 }
 
+static void a_damaged_base_offset_does_not_pass_for_a_gap(void **state)
+{
+    (void)state;
+    for (int bit = 0; bit < 63; bit++) {
+        struct buffer log;
+        struct seen seen;
+        const size_t size = make_log(COMPRESSION_NONE, &log);
+
+        if ((((uint64_t)BATCH_RECORDS >> bit) & 1) == 0) {
+            log.data[size + 7 - (size_t)bit / 8] ^= (uint8_t)(1 << bit % 8);
+            walk_from(0, buffer_bytes(&log), &seen);
+            assert_int_equal(seen.walk.reached, BATCH_RECORDS - 1);
+            walk_from(0, bytes_of(log.data, 2 * size), &seen);
+            assert_int_equal(seen.walk.reached, BATCH_RECORDS - 1);
+            walk_from(BATCH_RECORDS, bytes_of(log.data + size, log.size - size), &seen);
+            assert_true(seen.walk.misplaced);
+            assert_int_equal(seen.count, 0);
+        }
+        buffer_deinit(&log);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(sparse_batches_shrink_dense_ones_stay_and_others_go),
-                                       cmocka_unit_test(damage_stays_visible_and_ends_no_walk_for_good)};
+                                       cmocka_unit_test(damage_stays_visible_and_ends_no_walk_for_good),
+                                       cmocka_unit_test(a_damaged_base_offset_does_not_pass_for_a_gap)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
