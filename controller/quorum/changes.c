@@ -63,13 +63,17 @@ static bool is_present(const struct quorum *quorum, int32_t id)
             env_now_ns(quorum->env) - peer->last_contact_ns < quorum->options.election_timeout_ms * NS_PER_MS);
 }
 
-/* Q6. A change is in force at once, so without this majority it would stop the quorum and could not be undone. */
-static bool majority_is_present(const struct quorum *quorum, const struct quorum_members *next)
+/* Q6. A change is in force at once, so without this majority it would stop the quorum and could not be undone. A voter
+ * that stopped just before the request still seems present, so each must have been heard after `since_ms`. */
+static bool majority_is_present(const struct quorum *quorum, const struct quorum_members *next, uint64_t since_ms)
 {
     int present = 0;
 
     for (int i = 0; i < next->count; i++) {
-        present += next->list[i].votes && is_present(quorum, next->list[i].id);
+        const int32_t id = next->list[i].id;
+
+        present += next->list[i].votes && is_present(quorum, id) &&
+                   (id == quorum->options.id || quorum_peer_of(quorum, id)->last_contact_ns / NS_PER_MS > since_ms);
     }
     return present > members_voter_count(next) / 2;
 }
@@ -151,7 +155,7 @@ static enum status judge(const struct quorum *quorum, struct quorum_change *chan
     } else {
         next->list[member - next->list].votes = change->kind == QUORUM_ADD_VOTER;
     }
-    return majority_is_present(quorum, next)
+    return majority_is_present(quorum, next, change->begun_ms)
                ? STATUS_OK
                : refuse(change, STATUS_BUSY, "A majority of the resulting voters must be running and caught up.");
 }

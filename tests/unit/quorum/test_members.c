@@ -163,6 +163,26 @@ static void no_change_leaves_the_quorum_without_a_running_majority(void **state)
     world_destroy(world);
 }
 
+static void a_voter_that_has_just_died_is_not_counted(void **state)
+{
+    struct world *world = world_create(3, 3, 3);
+    const int dead = (world_leader(world) + 1) % 3;
+
+    (void)state;
+    world_crash(world, dead, MEMORY_CRASH_LOSES);
+    assert_int_equal(ask(world, QUORUM_REMOVE_VOTER, (dead + 1) % 3), STATUS_TIMEOUT);
+    assert_true(commits(world));
+    world_destroy(world);
+}
+
+/* Returns when the voters have responded, just before the leader checks the request again and makes the change. */
+static void request_until_due(struct world *world, int node, struct request *request, enum quorum_change_kind kind,
+                              int id)
+{
+    request_start(world, node, request, kind, id);
+    world_run(world, world->options.heartbeat_ms * NS_PER_MS - 1);
+}
+
 /* Rule 2: only the leader has the entry that makes it need the other's vote. */
 static void a_voter_that_has_not_heard_of_its_addition_votes(void **state)
 {
@@ -170,8 +190,8 @@ static void a_voter_that_has_not_heard_of_its_addition_votes(void **state)
     struct request request;
 
     (void)state;
+    request_until_due(world, 0, &request, QUORUM_ADD_VOTER, 1);
     isolate(world, 1, true);
-    request_start(world, 0, &request, QUORUM_ADD_VOTER, 1);
     world_run(world, 2 * NS_PER_SECOND);
     assert_int_equal(request.status, STATUS_UNKNOWN_OUTCOME);
     assert_true(votes_at(world, 0, 1) && !votes_at(world, 1, 1));
@@ -190,8 +210,8 @@ static void a_voter_hears_of_its_removal_only_when_that_is_committed(void **stat
     struct request request;
 
     (void)state;
+    request_until_due(world, leader, &request, QUORUM_REMOVE_VOTER, (leader + 1) % 4);
     world->cut[leader][(leader + 2) % 4] = world->cut[leader][(leader + 3) % 4] = true;
-    request_start(world, leader, &request, QUORUM_REMOVE_VOTER, (leader + 1) % 4);
     world_run(world, 100 * NS_PER_MS);
     assert_false(votes_at(world, leader, (leader + 1) % 4));
     world_crash(world, leader, MEMORY_CRASH_KEEPS);
@@ -316,6 +336,7 @@ int main(void)
         cmocka_unit_test(a_quorum_stays_static_until_its_first_change),
         cmocka_unit_test(one_voter_grows_to_five_and_all_of_the_first_ones_leave),
         cmocka_unit_test(no_change_leaves_the_quorum_without_a_running_majority),
+        cmocka_unit_test(a_voter_that_has_just_died_is_not_counted),
         cmocka_unit_test(a_voter_that_has_not_heard_of_its_addition_votes),
         cmocka_unit_test(a_voter_hears_of_its_removal_only_when_that_is_committed),
         cmocka_unit_test(an_observer_with_a_new_disk_joins_again),
