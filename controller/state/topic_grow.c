@@ -1,6 +1,7 @@
 /* CreatePartitions (KIP-195), as a decision. */
 #include "controller/state/topic_table.h"
 
+#include "common/metadata/restore.h"
 #include "common/metadata/topic_name.h"
 #include "controller/state/assignment.h"
 #include "controller/state/repeats.h"
@@ -41,6 +42,18 @@ static bool manual_assignment(const struct growth *growth, const struct create_p
     return true;
 }
 
+/* Until the elections after a restore begin, a node may still report partitions that the topic had gained. */
+static bool awaits_restore(const struct image *image, const struct topic_image *topic)
+{
+    struct partition_image partition;
+    bool awaits = image_restore_is_pending(image);
+
+    for (int32_t i = 0; awaits && topic_image_partition(topic, i, &partition); i++) {
+        awaits = image_partition_awaits_restore(image, &partition);
+    }
+    return awaits;
+}
+
 static void grow_one(struct growth *growth, const struct create_partitions_request_topics *wanted,
                      struct create_partitions_response_results *result)
 {
@@ -64,6 +77,12 @@ static void grow_one(struct growth *growth, const struct create_partitions_reque
         fail(result, ERROR_INVALID_TOPIC_EXCEPTION,
              STRING("Partitions cannot be added to an internal topic: groups and transactions are mapped to its "
                     "partitions by their count, and would lose their state."));
+        return;
+    }
+    if (awaits_restore(decision->image, topic)) {
+        fail(result, ERROR_INVALID_PARTITIONS,
+             STRING("The metadata was restored, and the nodes may have more partitions of the topic than it lists. "
+                    "Retry when the topic has leaders."));
         return;
     }
     if (wanted->count <= before) {

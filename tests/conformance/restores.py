@@ -121,6 +121,15 @@ class Restores(LoadedCluster):
         self.assign('removed', [1, 3])
         self.expect_set_aside('only on node 3', 'node-3/removed-0*')
 
+    def growth_before_all_nodes_are_back(self):
+        self.create_on_node_1_and_back_up('grown')
+        self.restore((1,), '--restore', self.path('backup'))
+        expect_in('topic grow', 'was restored', self.refusal('topic', 'grow', 'grown', '--partitions', '2'))
+        for node in ('2', '3'):
+            self.run('dev', 'restart', 'node', node)
+        self.run('produce', 'grown', input='after\n')
+        self.run('topic', 'grow', 'grown', '--partitions', '2')
+
     def deletion_in_a_survivors_log(self):
         self.run('topic', 'create', 'deleted', '--partitions', '1', '--replicas', '3', '-c', 'min.insync.replicas=3')
         self.run('produce', 'deleted', input='perhaps not deleted\n')
@@ -137,7 +146,7 @@ def run(suite):
         for step in (cluster.start, cluster.sole_replica_on_a_new_disk, cluster.node_that_comes_after_the_elections,
                      cluster.disk_that_comes_after_the_elections,
                      cluster.node_that_is_removed_before_the_elections_and_returns,
-                     cluster.deletion_in_a_survivors_log):
+                     cluster.growth_before_all_nodes_are_back, cluster.deletion_in_a_survivors_log):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:
