@@ -19,7 +19,7 @@ static void note_log_ends(struct machine *machine, const struct broker_heartbeat
 
         if (image_topic_by_id(image, told->topic_id) != NULL) {
             log_ends_note(&machine->log_ends, told->topic_id, told->partition, told->leader_epoch,
-                          &(struct log_end){body->broker_id, told->last_epoch, told->end_offset});
+                          &(struct log_end){body->broker_id, told->last_epoch, told->end_offset, told->latest_epoch});
         }
     }
     if (body->log_ends_count > 0) {

@@ -119,6 +119,13 @@ static bool is_longer(const struct log_end *end, const struct log_end *than)
            (end->last_epoch == than->last_epoch && end->offset > than->offset);
 }
 
+/* Whether `end` is a log whose records were all deleted, and `other` a copy that had fallen behind it. Electing the
+ * copy would bring deleted records back and use their offsets again. A copy with a later epoch is a newer history. */
+static bool has_deleted_all_of(const struct log_end *end, const struct log_end *other)
+{
+    return end->last_epoch < 0 && end->offset > other->offset && end->latest_epoch >= other->last_epoch;
+}
+
 /* NULL: none has reported. */
 static const struct log_end *longest_of(const struct ended_partition *ended, const struct partition_image *partition,
                                         uint32_t active, bool *all)
@@ -131,6 +138,15 @@ static const struct log_end *longest_of(const struct ended_partition *ended, con
 
         *all = *all && (end != NULL || (active >> i & 1) == 0);
         if (end != NULL && is_longer(end, longest)) {
+            longest = end;
+        }
+    }
+    const struct log_end *first = longest;
+
+    for (int16_t i = 0; first != NULL && i < partition->replica_count; i++) {
+        const struct log_end *end = (active >> i & 1) != 0 ? end_of(ended, partition->replicas[i]) : NULL;
+
+        if (end != NULL && end->offset > longest->offset && has_deleted_all_of(end, first)) {
             longest = end;
         }
     }

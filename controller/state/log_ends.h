@@ -21,8 +21,9 @@ struct log_ends {
 
 struct log_end {
     int32_t broker_id;
-    int32_t last_epoch; /* leader epoch of the last batch; -1: the log is empty */
-    int64_t offset;     /* the log end offset */
+    int32_t last_epoch;   /* leader epoch of the last batch; -1: the log is empty */
+    int64_t offset;       /* the log end offset */
+    int32_t latest_epoch; /* the highest leader epoch in the log's history, even without records; -1: unknown */
 };
 
 void log_ends_init(struct log_ends *ends);
@@ -35,8 +36,9 @@ void log_ends_clear(struct log_ends *ends);
 void log_ends_note(struct log_ends *ends, struct uuid topic_id, int32_t partition, int32_t leader_epoch,
                    const struct log_end *end);
 /* Returns the node with the longest log among the replicas whose bits are set in `active`: the highest last epoch, then
- * the highest offset, then the first in the replica list. -1: none has reported. Sets *wait if some have not reported
- * and LOG_ENDS_WAIT_NS has not passed since the first call for this leader epoch. */
+ * the highest offset, then the first in the replica list. An empty log wins if it has deleted all records of that one.
+ * -1: none has reported. Sets *wait if some have not reported and LOG_ENDS_WAIT_NS has not passed since the first call
+ * for this leader epoch. */
 int32_t log_ends_longest(struct log_ends *ends, struct uuid topic_id, int32_t index,
                          const struct partition_image *partition, uint32_t active, uint64_t now_ns, bool *wait);
 /* Whether that node has reported a log with records for the partition's current leader epoch. */

@@ -181,6 +181,9 @@ static bool elect(const struct decision *decision, struct uuid topic_id, int32_t
     if (longest.last_epoch > row.leader_epoch && longest.last_epoch < EPOCH_MAX) {
         row.leader_epoch = longest.last_epoch;
     }
+    if (longest.latest_epoch > row.leader_epoch && longest.latest_epoch < EPOCH_MAX) {
+        row.leader_epoch = longest.latest_epoch;
+    }
     row.leader_epoch++;
     row.partition_epoch++;
     row.isr = ids_copy(decision->arena, &row.leader, 1);

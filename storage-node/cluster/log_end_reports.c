@@ -53,6 +53,7 @@ void log_end_reports_fill(struct log_end_reports *queue, struct arena *arena, st
         request->log_ends[i].partition = end->partition;
         request->log_ends[i].leader_epoch = end->leader_epoch;
         request->log_ends[i].last_epoch = end->last_epoch;
+        request->log_ends[i].latest_epoch = end->latest_epoch;
         request->log_ends[i].end_offset = end->offset;
     }
 }

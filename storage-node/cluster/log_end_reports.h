@@ -21,6 +21,7 @@ struct log_end_report {
     int32_t partition;
     int32_t leader_epoch; /* the epoch in which the partition has no leader */
     int32_t last_epoch;   /* leader epoch of the last batch; -1: the log is empty */
+    int32_t latest_epoch; /* the highest leader epoch in the log's history, even without records; -1: unknown */
     int64_t offset;       /* the log end offset */
 };
 

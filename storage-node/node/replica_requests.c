@@ -289,6 +289,7 @@ void shard_tell_end(struct shard *shard, const struct partition *partition)
                                           .leader_epoch = partition->role.leader_epoch,
                                           /* The last record's epoch, not a later one without records. */
                                           .last_epoch = partition_log_epoch_of(partition->log, end - 1),
+                                          .latest_epoch = partition_log_latest_epoch(partition->log),
                                           .offset = end}};
     report->message.deliver = node_end_reported;
     env_post(report->node->env, &report->message);

@@ -130,6 +130,18 @@ class Restores(LoadedCluster):
         self.run('produce', 'grown', input='after\n')
         self.run('topic', 'grow', 'grown', '--partitions', '2')
 
+    def emptied_log_and_a_replica_that_was_down(self):
+        self.run('topic', 'create', 'emptied', '--partitions', '1', '--replicas', '3')
+        self.run('produce', 'emptied', input='a\nb\n')
+        wait_until('node 3 has the records', HANG_SECONDS, lambda: self.holders('a', 'node-3/emptied-0'))
+        self.run('quorum', 'backup', self.path('backup'))
+        self.run('dev', 'kill', 'node', '3')
+        self.run('produce', 'emptied', input='c\nd\ne\n')
+        self.run('topic', 'trim', 'emptied', '--before', 'end', '--yes')
+        self.restore((1, 2, 3), '--restore', self.path('backup'))
+        self.run('produce', 'emptied', input='new\n')
+        expect('the records', '5 new\n', self.run('consume', 'emptied', '--exit', '--format', '%o %s\\n'))
+
     def deletion_in_a_survivors_log(self):
         self.run('topic', 'create', 'deleted', '--partitions', '1', '--replicas', '3', '-c', 'min.insync.replicas=3')
         self.run('produce', 'deleted', input='perhaps not deleted\n')
@@ -146,7 +158,8 @@ def run(suite):
         for step in (cluster.start, cluster.sole_replica_on_a_new_disk, cluster.node_that_comes_after_the_elections,
                      cluster.disk_that_comes_after_the_elections,
                      cluster.node_that_is_removed_before_the_elections_and_returns,
-                     cluster.growth_before_all_nodes_are_back, cluster.deletion_in_a_survivors_log):
+                     cluster.growth_before_all_nodes_are_back, cluster.emptied_log_and_a_replica_that_was_down,
+                     cluster.deletion_in_a_survivors_log):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:

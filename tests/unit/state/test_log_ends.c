@@ -15,7 +15,7 @@ static const struct partition_image led_by_nobody = {
 
 static void tell(struct log_ends *ends, int32_t epoch, int32_t node, int32_t last_epoch, int64_t offset)
 {
-    log_ends_note(ends, topic, 0, epoch, &(struct log_end){node, last_epoch, offset});
+    log_ends_note(ends, topic, 0, epoch, &(struct log_end){node, last_epoch, offset, last_epoch});
 }
 
 static int32_t longest(struct log_ends *ends, uint32_t active, uint64_t now_ns, bool *wait)
@@ -39,6 +39,26 @@ static void the_last_epoch_counts_more_than_the_offset(void **state)
     assert_int_equal(longest(&ends, NODE(1), 1, &wait), 1);
     tell(&ends, 5, 2, 4, 60); /* as long: the first of the replicas */
     assert_int_equal(longest(&ends, NODE(2) | NODE(3), 1, &wait), 2);
+    log_ends_deinit(&ends);
+}
+
+static void an_emptied_log_wins_only_over_records_that_it_has_deleted(void **state)
+{
+    static const struct {
+        int32_t last_epoch;
+        int64_t offset;
+        int32_t winner;
+    } others[] = {{3, 99, 2}, {2, 50, 2}, {3, 100, 1}, {2, 101, 1}, {4, 60, 1}};
+    struct log_ends ends;
+    bool wait;
+
+    (void)state;
+    log_ends_init(&ends);
+    log_ends_note(&ends, topic, 0, 5, &(struct log_end){2, -1, 100, 3});
+    for (size_t i = 0; i < ARRAY_COUNT(others); i++) {
+        tell(&ends, 5, 1, others[i].last_epoch, others[i].offset);
+        assert_int_equal(longest(&ends, NODE(1) | NODE(2), 1, &wait), others[i].winner);
+    }
     log_ends_deinit(&ends);
 }
 
@@ -122,9 +142,9 @@ static void an_unclean_election_waits_for_the_replicas_and_takes_the_longest(voi
     partition = partition_of(fixture, "a", 0);
     log_ends_init(&ends);
     assert_int_equal(elect_again(fixture, &ends, 1), 0);
-    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){1, 0, 10});
+    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){1, 0, 10, 0});
     assert_int_equal(elect_again(fixture, &ends, 2), 0);
-    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){2, 0, 11});
+    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){2, 0, 11, 0});
     assert_int_equal(elect_again(fixture, &ends, 3), 1);
     partition = partition_of(fixture, "a", 0);
     assert_int_equal(partition.leader, 2);
@@ -159,8 +179,8 @@ static void elections_on_request_take_the_longest_too(void **state)
     leave_without_leader(fixture);
     partition = partition_of(fixture, "a", 0);
     log_ends_init(&ends);
-    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){1, 0, 10});
-    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){2, 0, 11});
+    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){1, 0, 10, 0});
+    log_ends_note(&ends, image_topic_id(fixture), 0, partition.leader_epoch, &(struct log_end){2, 0, 11, 0});
     log_ends_copy(&copy, &ends);
     log_ends_deinit(&ends);
     decide(fixture);
@@ -176,6 +196,7 @@ int run_log_end_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_epoch_counts_more_than_the_offset),
+        cmocka_unit_test(an_emptied_log_wins_only_over_records_that_it_has_deleted),
         cmocka_unit_test(who_has_not_told_is_waited_for_a_second),
         cmocka_unit_test(what_was_told_of_an_earlier_epoch_does_not_count),
         cmocka_unit_test_setup_teardown(an_unclean_election_waits_for_the_replicas_and_takes_the_longest, fixture_setup,

@@ -70,7 +70,7 @@ static int16_t assign_new_disk(struct fixture *fixture)
 
 static void a_replica_on_a_new_disk_takes_part_in_the_election(void **state)
 {
-    static const struct log_end reports[] = {{1, -1, 0}, {2, 0, 5}, {3, 0, 9}};
+    static const struct log_end reports[] = {{1, -1, 0, -1}, {2, 0, 5, 0}, {3, 0, 9, 0}};
     struct fixture *fixture = *state;
 
     restore(fixture, 3, true);
@@ -87,7 +87,7 @@ static void a_sole_replica_leads_in_an_epoch_beyond_its_log(void **state)
 
     restore(fixture, 1, false);
     assert_int_equal(elect(fixture, NULL, 0).leader, -1);
-    assert_int_equal(elect(fixture, &(struct log_end){1, 200003, 5}, 1).leader_epoch, 200004);
+    assert_int_equal(elect(fixture, &(struct log_end){1, 200003, 5, 200003}, 1).leader_epoch, 200004);
 }
 
 static void a_restore_keeps_the_reports_of_all_partitions(void **state)
