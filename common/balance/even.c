@@ -13,6 +13,9 @@
 /* A step may shift at most this fraction of the gap between its two nodes. Both then end strictly between their old
  * levels, by a margin that noise in the measurements does not reverse. */
 #define GAP_SHARE_MAX 0.6
+/* A later goal keeps an earlier quantity this close to the mean. It is less than BALANCE_EVEN, where the earlier goal
+ * acts: otherwise noise in the measurements would make the two goals move replicas back and forth. */
+#define LATER_GOAL_TOLERANCE (BALANCE_EVEN / 2)
 /* A replica that weighs less than this fraction of the average one is not worth a move. */
 #define WEIGHT_MIN 0.1
 /* Replicas that are tried for one pair of nodes before the pair is given up. */
@@ -231,13 +234,15 @@ static void begin_goal(struct evening *evening, enum balance_reason reason, enum
 
 /* --- steps --- */
 
-/* Whether shifting `weight` takes either node out of the tolerance, or further out. */
+/* Whether shifting `weight` takes either node out of LATER_GOAL_TOLERANCE, or further out. */
 static bool harms(const struct evening *evening, enum quantity quantity, const struct member *from,
                   const struct member *to, double weight)
 {
-    return weight > 0 &&
-           (too_high(evening, quantity, to->level[quantity] + weight * to->scale[quantity], BALANCE_EVEN) > 0 ||
-            too_low(evening, quantity, from->level[quantity] - weight * from->scale[quantity], BALANCE_EVEN) > 0);
+    const double raised = to->level[quantity] + weight * to->scale[quantity];
+    const double lowered = from->level[quantity] - weight * from->scale[quantity];
+
+    return weight > 0 && (too_high(evening, quantity, raised, LATER_GOAL_TOLERANCE) > 0 ||
+                          too_low(evening, quantity, lowered, LATER_GOAL_TOLERANCE) > 0);
 }
 
 static bool is_allowed(const struct evening *evening, const struct candidate *candidate, const struct member *from,

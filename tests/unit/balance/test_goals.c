@@ -181,6 +181,31 @@ static void leaders_move_before_data(void **state)
     reassignment_plan_deinit(&plan);
 }
 
+/* Node 0 has one busy replica, and the others have 96 quiet ones each. */
+static size_t count_moves_to_a_busy_node(float its_load)
+{
+    struct reassignment_plan plan;
+    size_t counts[BALANCE_REASONS];
+
+    add_nodes(&plan, 3, 193, 0);
+    add_row(&plan, (int32_t[]){0}, 1, its_load, 0);
+    for (int32_t i = 0; i < 192; i++) {
+        add_row(&plan, (int32_t[]){1 + i % 2}, 1, 1e6F, 0);
+    }
+    const size_t moves = converge(&plan, counts);
+
+    assert_int_equal(moves, counts[BALANCE_COUNT]);
+    reassignment_plan_deinit(&plan);
+    return moves;
+}
+
+static void a_later_goal_stays_clear_of_where_an_earlier_one_acts(void **state)
+{
+    (void)state;
+    assert_int_equal(count_moves_to_a_busy_node(98e6F), 3);
+    assert_int_equal(count_moves_to_a_busy_node(107e6F), 0); /* 7 % above the mean */
+}
+
 static void little_load_is_ignored(void **state)
 {
     struct reassignment_plan plan;
@@ -371,6 +396,7 @@ int main(void)
         cmocka_unit_test(the_fewest_copies_are_healed_first),
         cmocka_unit_test(what_cannot_be_healed_is_counted_by_its_cause),
         cmocka_unit_test(leaders_move_before_data),
+        cmocka_unit_test(a_later_goal_stays_clear_of_where_an_earlier_one_acts),
         cmocka_unit_test(little_load_is_ignored),
         cmocka_unit_test(a_hot_partition_stays_and_its_neighbours_leave),
         cmocka_unit_test(a_full_disk_is_relieved_and_no_other_is_filled),
