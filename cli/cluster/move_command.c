@@ -73,6 +73,7 @@ int move_plan_command(struct cli *cli)
 {
     struct reply cluster_reply = {.done = false};
     struct reply topics_reply = {.done = false};
+    struct reply moves_reply = {.done = false};
     struct reassignment_plan plan;
     int64_t from;
     int64_t replicas;
@@ -90,12 +91,14 @@ int move_plan_command(struct cli *cli)
     }
     const struct describe_cluster_response *cluster =
         cluster_nodes_or_complain(server, "plan reassignments", &cluster_reply);
+    const struct list_partition_reassignments_response *moves =
+        cluster != NULL ? reassignments_list(cli, server, &moves_reply) : NULL;
     const struct metadata_response *topics =
-        cluster != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
+        moves != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
 
     if (topics != NULL) {
         reassignments_init_plan(&plan, cluster, topics);
-        if (reassignments_prepare_plan(cli, server, cluster, &plan) && fill_plan(&plan, from, replicas)) {
+        if (reassignments_prepare_plan(cli, server, cluster, moves, &plan) && fill_plan(&plan, from, replicas)) {
             print_plan(cli, &plan);
             code = EXIT_DONE;
         }
@@ -103,6 +106,7 @@ int move_plan_command(struct cli *cli)
     }
     reply_deinit(&cluster_reply);
     reply_deinit(&topics_reply);
+    reply_deinit(&moves_reply);
     return code;
 }
 

@@ -105,9 +105,12 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *me
 {
     struct reply cluster_reply = {.done = false};
     struct reply topics_reply = {.done = false};
+    struct reply moves_reply = {.done = false};
     const struct describe_cluster_response *cluster =
         cluster_nodes_or_complain(metadata, "drain the node", &cluster_reply);
-    const struct metadata_response *topics = cluster != NULL ? cluster_topics(metadata, NULL, 0, &topics_reply) : NULL;
+    const struct list_partition_reassignments_response *moves =
+        cluster != NULL ? reassignments_list(cli, server, &moves_reply) : NULL;
+    const struct metadata_response *topics = moves != NULL ? cluster_topics(metadata, NULL, 0, &topics_reply) : NULL;
     struct reassignment_plan plan;
     bool begun = false;
 
@@ -117,12 +120,13 @@ static bool empty_node(struct cli *cli, struct server *server, struct server *me
             cli_error("the cluster has no node %d", id);
             cli_hint("list the nodes: millrace node ls");
         } else {
-            begun = reassignments_prepare_plan(cli, server, cluster, &plan) &&
+            begun = reassignments_prepare_plan(cli, server, cluster, moves, &plan) &&
                     move_replicas_off(cli, server, &plan, id);
         }
         reassignment_plan_deinit(&plan);
     }
     reply_deinit(&topics_reply);
+    reply_deinit(&moves_reply);
     reply_deinit(&cluster_reply);
     return begun;
 }

@@ -182,7 +182,8 @@ static void assume_finished(struct reassignment_plan *plan, const struct list_pa
         for (int32_t j = 0; j < body->topics[i].partitions_count; j++) {
             const struct list_partition_reassignments_response_topics_partitions *row = &body->topics[i].partitions[j];
             const struct reassignment_in_progress running = {body->topics[i].name, row->partition_index,
-                                                             row->removing_replicas, row->removing_replicas_count};
+                                                             row->removing_replicas, row->removing_replicas_count,
+                                                             row->replicas_count};
 
             buffer_append(&list, &running, sizeof(running));
         }
@@ -210,13 +211,16 @@ static bool exclude_drained(struct server *server, const struct describe_cluster
 }
 
 bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
-                                const struct describe_cluster_response *cluster, struct reassignment_plan *plan)
+                                const struct describe_cluster_response *cluster,
+                                const struct list_partition_reassignments_response *earlier,
+                                struct reassignment_plan *plan)
 {
     struct reply reply = {.done = false};
     const struct list_partition_reassignments_response *moves = reassignments_list(cli, server, &reply);
 
     if (moves != NULL) {
         assume_finished(plan, moves);
+        assume_finished(plan, earlier);
     }
     reply_deinit(&reply);
     /* Only nodes describe the settings of nodes. */

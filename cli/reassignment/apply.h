@@ -24,8 +24,12 @@ int64_t reassignments_cancel(const struct cli *cli, struct server *server,
 void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
                              const struct metadata_response *topics);
 /* Adds to a new plan what Metadata does not show: drained nodes get no replicas, and partitions that are being
- * reassigned count with their target replicas. False after an error line. */
+ * reassigned count with their target replicas. `earlier` must have been listed before that Metadata request: a
+ * reassignment that ends just after it would otherwise pass for a higher replication factor. False after an error
+ * line. */
 bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
-                                const struct describe_cluster_response *cluster, struct reassignment_plan *plan);
+                                const struct describe_cluster_response *cluster,
+                                const struct list_partition_reassignments_response *earlier,
+                                struct reassignment_plan *plan);
 
 #endif

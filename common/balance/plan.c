@@ -219,7 +219,7 @@ void reassignment_plan_assume_finished(struct reassignment_plan *plan, const str
         struct reassignment_row **found =
             bsearch(&key, sorted, plan->row_count, sizeof(struct reassignment_row *), compare_rows);
 
-        if (found != NULL) {
+        if (found != NULL && (*found)->count == running[i].replica_count) {
             drop_leaving(plan, *found, &running[i]);
         }
     }

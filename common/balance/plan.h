@@ -52,6 +52,7 @@ struct reassignment_in_progress {
     int32_t partition;
     const int32_t *removing; /* the replicas that it removes when it completes */
     int32_t removing_count;
+    int32_t replica_count; /* with those that it adds and removes; a row with another count is from another time */
 };
 
 /* Allocates for so many nodes and partitions; the caller adds no more than that. */

@@ -103,15 +103,16 @@ static void an_unusable_node_gets_nothing(void **state)
 static void a_plan_starts_from_the_targets_of_running_moves(void **state)
 {
     const int32_t leaving = 1;
-    const struct reassignment_in_progress running[] = {{STRING("other"), 3, &leaving, 1},
-                                                       {STRING("a"), 3, &leaving, 1}};
+    const struct reassignment_in_progress running[] = {{STRING("other"), 3, &leaving, 1, 2},
+                                                       {STRING("a"), 3, &leaving, 1, 3}, /* began or ended since */
+                                                       {STRING("a"), 3, &leaving, 1, 2}};
     struct reassignment_plan plan;
 
     (void)state;
     prepare(&plan, 2, NODES);
-    reassignment_plan_assume_finished(&plan, running, 1);
-    check_rows(&plan, 2);
     reassignment_plan_assume_finished(&plan, running, 2);
+    check_rows(&plan, 2);
+    reassignment_plan_assume_finished(&plan, running, 3);
     assert_int_equal(reassignment_plan_changes(&plan), 0);
     assert_int_equal(plan.nodes[0].replicas, PARTITIONS - 1);
     assert_true(reassignment_plan_empty(&plan, 1));
