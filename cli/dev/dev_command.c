@@ -118,7 +118,6 @@ int dev_up_command(struct cli *cli)
 {
     const uint64_t began_ms = dev_now_ms();
     struct dev_cluster cluster;
-    bool expected[DEV_MEMBERS_MAX];
     bool ok = false;
 
     if (!find_directory(cli, &cluster, true)) {
@@ -139,10 +138,7 @@ int dev_up_command(struct cli *cli)
     if (!ok && status != STATUS_OK) {
         dev_files_leave(&cluster);
     }
-    if (ok) {
-        memset(expected, true, sizeof(expected));
-        ok = dev_start_all(&cluster) && dev_wait_ready(cli, &cluster, expected);
-    }
+    ok = ok && dev_start_all(cli, &cluster);
     if (ok) {
         dev_report(cli, &cluster, dev_now_ms() - began_ms, false);
     }
@@ -318,7 +314,7 @@ int dev_restart_command(struct cli *cli)
 {
     struct dev_cluster cluster;
     const struct dev_member *member = NULL;
-    bool expected[DEV_MEMBERS_MAX];
+    enum dev_presence presence[DEV_MEMBERS_MAX];
     char name[32];
     bool ok = true;
 
@@ -340,18 +336,14 @@ int dev_restart_command(struct cli *cli)
     if (lock < 0) {
         return EXIT_FAILED;
     }
-    for (size_t i = 0; i < cluster.member_count; i++) {
-        struct process_id id;
-
-        expected[i] = dev_member_process(&cluster, &cluster.members[i], &id);
-    }
+    dev_find_members(&cluster, presence);
     /* One after the other, as in an upgrade: the cluster stays up. */
     for (size_t i = 0; i < cluster.member_count && ok; i++) {
         if (member == NULL || member == &cluster.members[i]) {
-            expected[i] = true;
+            presence[i] = DEV_STARTED;
             (void)dev_ask_stop(&cluster, &cluster.members[i]);
             ok = dev_await_end(&cluster, &cluster.members[i]) && dev_start(&cluster, &cluster.members[i]) &&
-                 dev_wait_ready(cli, &cluster, expected);
+                 dev_wait_ready(cli, &cluster, presence);
         }
     }
     close(lock);
@@ -368,19 +360,16 @@ int dev_restart_command(struct cli *cli)
 static const struct dev_member *add_member(struct cli *cli, struct dev_cluster *cluster, enum dev_role role)
 {
     const struct dev_member *member = dev_cluster_add(cluster, role);
-    bool expected[DEV_MEMBERS_MAX];
+    enum dev_presence presence[DEV_MEMBERS_MAX];
 
     if (member == NULL) {
         cli_error("the cluster in %s has no room or no free port for another %s", cluster->directory,
                   dev_role_name(role));
         return NULL;
     }
-    for (size_t i = 0; i < cluster->member_count; i++) {
-        struct process_id id;
-
-        expected[i] = &cluster->members[i] == member || dev_member_process(cluster, &cluster->members[i], &id);
-    }
-    if (!dev_files_add(cluster, member) || !dev_start(cluster, member) || !dev_wait_ready(cli, cluster, expected)) {
+    dev_find_members(cluster, presence);
+    presence[member - cluster->members] = DEV_STARTED;
+    if (!dev_files_add(cluster, member) || !dev_start(cluster, member) || !dev_wait_ready(cli, cluster, presence)) {
         return NULL;
     }
     /* The new controller forwards the request. */

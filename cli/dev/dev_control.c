@@ -164,8 +164,17 @@ bool dev_start(const struct dev_cluster *cluster, const struct dev_member *membe
     return status == STATUS_OK;
 }
 
-/* Members that were started and run no more: says so with the end of their logs. */
-static bool all_alive(const struct cli *cli, const struct dev_cluster *cluster, const bool *expected)
+void dev_find_members(const struct dev_cluster *cluster, enum dev_presence *presence)
+{
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        struct process_id id;
+
+        presence[i] = dev_member_process(cluster, &cluster->members[i], &id) ? DEV_FOUND : DEV_DOWN;
+    }
+}
+
+/* Treats members that have exited as their presence says. False after an error line with the end of a log. */
+static bool handle_exits(const struct cli *cli, const struct dev_cluster *cluster, enum dev_presence *presence)
 {
     bool alive = true;
 
@@ -175,7 +184,18 @@ static bool all_alive(const struct cli *cli, const struct dev_cluster *cluster, 
         char log[DEV_PATH_MAX];
         char name[32];
 
-        if (!expected[i] || dev_member_process(cluster, member, &id)) {
+        if (presence[i] == DEV_DOWN || dev_member_process(cluster, member, &id)) {
+            continue;
+        }
+        if (presence[i] == DEV_FOUND) {
+            presence[i] = DEV_DOWN;
+            cli_note("%s has exited; start it: millrace dev restart %s%s", dev_member_name(member, name), name,
+                     cluster->option);
+            continue;
+        }
+        if (presence[i] == DEV_REQUIRED) {
+            presence[i] = DEV_STARTED;
+            alive = dev_start(cluster, member) && alive;
             continue;
         }
         alive = false;
@@ -261,29 +281,30 @@ static bool changes_taken(struct session *session, const struct dev_member *cont
     return taken;
 }
 
-static size_t count_members(const struct dev_cluster *cluster, enum dev_role role, const bool *which)
+/* The members of a role that are not down; all of them if `presence` is NULL. */
+static size_t count_members(const struct dev_cluster *cluster, enum dev_role role, const enum dev_presence *presence)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < cluster->member_count; i++) {
-        count += cluster->members[i].role == role && (which == NULL || which[i]);
+        count += cluster->members[i].role == role && (presence == NULL || presence[i] != DEV_DOWN);
     }
     return count;
 }
 
 /* The first expected member that does not do its part yet, and why; NULL if there is none. */
 static const struct dev_member *find_unready(struct session *session, const struct dev_cluster *cluster,
-                                             const bool *expected, const char **why)
+                                             const enum dev_presence *presence, const char **why)
 {
-    const size_t nodes = count_members(cluster, DEV_NODE, expected);
+    const size_t nodes = count_members(cluster, DEV_NODE, presence);
     const bool majority =
-        count_members(cluster, DEV_CONTROLLER, expected) * 2 > count_members(cluster, DEV_CONTROLLER, NULL);
+        count_members(cluster, DEV_CONTROLLER, presence) * 2 > count_members(cluster, DEV_CONTROLLER, NULL);
     const struct dev_member *controller = NULL;
 
     for (size_t i = 0; i < cluster->member_count; i++) {
         const struct dev_member *member = &cluster->members[i];
 
-        if (!expected[i]) {
+        if (presence[i] == DEV_DOWN) {
             continue;
         }
         if (member->role == DEV_CONTROLLER) {
@@ -306,7 +327,8 @@ static const struct dev_member *find_unready(struct session *session, const stru
 }
 
 /* Says so if a controller reports that a restore of the metadata waits for nodes. Returns whether it has. */
-static bool explain_restore(struct session *session, const struct dev_cluster *cluster, const bool *expected)
+static bool explain_restore(struct session *session, const struct dev_cluster *cluster,
+                            const enum dev_presence *presence)
 {
     struct describe_cluster_request request;
     bool told = false;
@@ -314,7 +336,7 @@ static bool explain_restore(struct session *session, const struct dev_cluster *c
     describe_cluster_request_init(&request);
     request.include_problems = true;
     for (size_t i = 0; i < cluster->member_count && !told; i++) {
-        if (!expected[i] || cluster->members[i].role != DEV_CONTROLLER) {
+        if (presence[i] == DEV_DOWN || cluster->members[i].role != DEV_CONTROLLER) {
             continue;
         }
         struct server *server = server_at_host(session, STRING(DEV_HOST), cluster->members[i].port);
@@ -343,7 +365,7 @@ uint64_t dev_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
-bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bool *expected)
+bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, enum dev_presence *presence)
 {
     struct session *session;
     const uint64_t deadline = dev_now_ms() + cli->timeout_ms;
@@ -358,16 +380,16 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
     }
     for (;;) {
         const char *why = "";
-        const struct dev_member *unready = find_unready(session, cluster, expected, &why);
+        const struct dev_member *unready = find_unready(session, cluster, presence, &why);
         char name[32];
 
         if (unready == NULL) {
             return true;
         }
-        if (!all_alive(cli, cluster, expected)) {
+        if (!handle_exits(cli, cluster, presence)) {
             return false;
         }
-        explained = explained || (dev_now_ms() > explain_ms && explain_restore(session, cluster, expected));
+        explained = explained || (dev_now_ms() > explain_ms && explain_restore(session, cluster, presence));
         if (dev_now_ms() > deadline) {
             const enum status refusal = server_at_host(session, STRING(DEV_HOST), unready->port)->why;
 
@@ -382,6 +404,20 @@ bool dev_wait_ready(struct cli *cli, const struct dev_cluster *cluster, const bo
         session_sleep(session, pause_ms);
         pause_ms = (uint32_t)backoff_next(pause_ms, READY_POLL_MS_MIN, READY_POLL_MS_MAX);
     }
+}
+
+bool dev_start_all(struct cli *cli, const struct dev_cluster *cluster)
+{
+    enum dev_presence presence[DEV_MEMBERS_MAX];
+
+    dev_find_members(cluster, presence);
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        presence[i] = presence[i] == DEV_FOUND ? DEV_REQUIRED : DEV_STARTED;
+        if (presence[i] == DEV_STARTED && !dev_start(cluster, &cluster->members[i])) {
+            return false;
+        }
+    }
+    return dev_wait_ready(cli, cluster, presence);
 }
 
 bool dev_ask_stop(const struct dev_cluster *cluster, const struct dev_member *member)

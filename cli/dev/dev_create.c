@@ -84,15 +84,3 @@ bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct
     buffer_deinit(&extra[DEV_NODE]);
     return ok;
 }
-
-bool dev_start_all(const struct dev_cluster *cluster)
-{
-    for (size_t i = 0; i < cluster->member_count; i++) {
-        struct process_id id;
-
-        if (!dev_member_process(cluster, &cluster->members[i], &id) && !dev_start(cluster, &cluster->members[i])) {
-            return false;
-        }
-    }
-    return true;
-}

@@ -1,5 +1,4 @@
-/* Making a local cluster of the members that were chosen, and starting it. Whatever fails here has printed its error
- * line. */
+/* Making a local cluster of the members that were chosen. Whatever fails here has printed its error line. */
 #ifndef CLI_DEV_CREATE_H
 #define CLI_DEV_CREATE_H
 
@@ -17,7 +16,5 @@ struct dev_default {
 void dev_set_option(struct dev_cluster *cluster, const char *path);
 /* Draws the cluster's id and writes its files, with the lines of --set and --set-controller. */
 bool dev_create(const struct cli *cli, struct dev_cluster *cluster, const struct dev_default *defaults, size_t count);
-/* Starts all members that do not run. */
-bool dev_start_all(const struct dev_cluster *cluster);
 
 #endif

@@ -154,7 +154,6 @@ int dev_run_command(struct cli *cli)
 {
     const uint64_t began_ms = dev_now_ms();
     struct dev_cluster cluster = {.member_count = 0};
-    bool expected[DEV_MEMBERS_MAX];
     bool ok;
     int code;
 
@@ -172,11 +171,10 @@ int dev_run_command(struct cli *cli)
     if (lock < 0) {
         return EXIT_FAILED;
     }
-    memset(expected, true, sizeof(expected));
     cluster.secure = arguments_has(&cli->arguments, "secure");
     ok = dev_create(cli, &cluster, run_defaults, ARRAY_COUNT(run_defaults));
     if (ok) {
-        ok = dev_start_all(&cluster) && dev_wait_ready(cli, &cluster, expected);
+        ok = dev_start_all(cli, &cluster);
         if (ok) {
             dev_report(cli, &cluster, dev_now_ms() - began_ms, true);
             /* Others may stop and start its members. */

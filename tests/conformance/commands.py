@@ -4,8 +4,10 @@ import os
 import pathlib
 import random
 import re
+import signal
 import subprocess
 import tempfile
+import threading
 
 import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
@@ -180,6 +182,23 @@ class Commands:
             finally:
                 producer.kill()
 
+    def while_exiting(self, role, *words):
+        """Runs a dev command that finds a member's process, which exits afterwards, as one does soon after kill -9."""
+        pid = int(pathlib.Path(self.cluster.directory, f'{role}.pid').read_text().split()[0])
+        killer = threading.Timer(2, os.kill, (pid, signal.SIGKILL))
+        os.kill(pid, signal.SIGSTOP)
+        killer.start()
+        try:
+            return self.result('dev', *words)
+        finally:
+            killer.join()
+
+    def members_exit_late(self):
+        self.while_exiting('controller-101', 'up')
+        self.result('dev', 'status')
+        expect('dev restart', {'restarted': 1}, self.while_exiting('node-2', 'restart', 'node', '1'))
+        self.result('dev', 'up')
+
     def node_commands(self):
         targets = self.scrape_targets()
         expect('targets of each job', [3, 2], [len(set(job)) for job in targets])
@@ -203,7 +222,7 @@ def run(suite):
                          commands.plan_with_log_dirs,
                          commands.advice_fits_the_command, commands.added_replicas_do_not_raise_the_minimum,
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
-                         commands.aborted_transaction, commands.node_commands):
+                         commands.aborted_transaction, commands.members_exit_late, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')
