@@ -104,12 +104,10 @@ const struct metadata_response *cluster_topics(struct server *server, const char
     return body;
 }
 
-const struct metadata_response *cluster_argument_topics(const struct cli *cli, struct server *server, const char *what,
-                                                        struct reply *reply)
+const struct metadata_response *cluster_existing_topics(struct server *server, const char *const *names, int count,
+                                                        const char *what, struct reply *reply)
 {
-    const int count = cli->arguments.value_count;
-    const struct metadata_response *topics =
-        cluster_topics(server, count > 0 ? cli->arguments.values : NULL, count, reply);
+    const struct metadata_response *topics = cluster_topics(server, count > 0 ? names : NULL, count, reply);
     bool exist = true;
 
     if (topics == NULL) {

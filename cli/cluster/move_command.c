@@ -71,10 +71,7 @@ static bool fill_plan(struct reassignment_plan *plan, int64_t from, int64_t repl
 
 int move_plan_command(struct cli *cli)
 {
-    struct reply cluster_reply = {.done = false};
-    struct reply topics_reply = {.done = false};
-    struct reply moves_reply = {.done = false};
-    struct reassignment_plan plan;
+    struct reassignment_draft draft;
     int64_t from;
     int64_t replicas;
     int code = EXIT_FAILED;
@@ -86,27 +83,15 @@ int move_plan_command(struct cli *cli)
     struct session *session = cli_session(cli);
     struct server *server = session != NULL ? session_metadata(session) : NULL;
 
-    if (server == NULL) {
+    if (server == NULL || !reassignment_draft_init(&draft, cli, server, server, cli->arguments.values,
+                                                   cli->arguments.value_count, "plan reassignments")) {
         return EXIT_FAILED;
     }
-    const struct describe_cluster_response *cluster =
-        cluster_nodes_or_complain(server, "plan reassignments", &cluster_reply);
-    const struct list_partition_reassignments_response *moves =
-        cluster != NULL ? reassignments_list(cli, server, &moves_reply) : NULL;
-    const struct metadata_response *topics =
-        moves != NULL ? cluster_argument_topics(cli, server, "plan reassignments", &topics_reply) : NULL;
-
-    if (topics != NULL) {
-        reassignments_init_plan(&plan, cluster, topics);
-        if (reassignments_prepare_plan(cli, server, cluster, moves, &plan) && fill_plan(&plan, from, replicas)) {
-            print_plan(cli, &plan);
-            code = EXIT_DONE;
-        }
-        reassignment_plan_deinit(&plan);
+    if (fill_plan(&draft.plan, from, replicas)) {
+        print_plan(cli, &draft.plan);
+        code = EXIT_DONE;
     }
-    reply_deinit(&cluster_reply);
-    reply_deinit(&topics_reply);
-    reply_deinit(&moves_reply);
+    reassignment_draft_deinit(&draft);
     return code;
 }
 
@@ -403,7 +388,9 @@ static bool named_topics_exist(struct cli *cli)
 {
     struct server *server = session_metadata(cli->session);
     struct reply reply = {.done = false};
-    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel reassignments", &reply) != NULL;
+    const bool exist = server != NULL && cluster_existing_topics(server, cli->arguments.values,
+                                                                 cli->arguments.value_count, "cancel reassignments",
+                                                                 &reply) != NULL;
 
     reply_deinit(&reply);
     return exist;

@@ -103,31 +103,19 @@ static bool move_replicas_off(struct cli *cli, struct server *server, struct rea
 /* Begins the moves; false after an error line. */
 static bool empty_node(struct cli *cli, struct server *server, struct server *metadata, int32_t id)
 {
-    struct reply cluster_reply = {.done = false};
-    struct reply topics_reply = {.done = false};
-    struct reply moves_reply = {.done = false};
-    const struct describe_cluster_response *cluster =
-        cluster_nodes_or_complain(metadata, "drain the node", &cluster_reply);
-    const struct list_partition_reassignments_response *moves =
-        cluster != NULL ? reassignments_list(cli, server, &moves_reply) : NULL;
-    const struct metadata_response *topics = moves != NULL ? cluster_topics(metadata, NULL, 0, &topics_reply) : NULL;
-    struct reassignment_plan plan;
+    struct reassignment_draft draft;
     bool begun = false;
 
-    if (topics != NULL) {
-        reassignments_init_plan(&plan, cluster, topics);
-        if (!reassignment_plan_knows(&plan, id)) {
-            cli_error("the cluster has no node %d", id);
-            cli_hint("list the nodes: millrace node ls");
-        } else {
-            begun = reassignments_prepare_plan(cli, server, cluster, moves, &plan) &&
-                    move_replicas_off(cli, server, &plan, id);
-        }
-        reassignment_plan_deinit(&plan);
+    if (!reassignment_draft_init(&draft, cli, server, metadata, NULL, 0, "drain the node")) {
+        return false;
     }
-    reply_deinit(&topics_reply);
-    reply_deinit(&moves_reply);
-    reply_deinit(&cluster_reply);
+    if (reassignment_plan_knows(&draft.plan, id)) {
+        begun = move_replicas_off(cli, server, &draft.plan, id);
+    } else {
+        cli_error("the cluster has no node %d", id);
+        cli_hint("list the nodes: millrace node ls");
+    }
+    reassignment_draft_deinit(&draft);
     return begun;
 }
 

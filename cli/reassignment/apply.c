@@ -1,6 +1,7 @@
 /* The requests that start, list and cancel reassignments; see apply.h. */
 #include "cli/reassignment/apply.h"
 
+#include "cli/client/cluster.h"
 #include "cli/client/configs.h"
 #include "common/base/memory.h"
 #include "common/wire/error.h"
@@ -149,8 +150,8 @@ int64_t reassignments_cancel(const struct cli *cli, struct server *server,
     return accepted;
 }
 
-void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
-                             const struct metadata_response *topics)
+static void init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
+                      const struct metadata_response *topics)
 {
     size_t partitions = 0;
 
@@ -210,21 +211,42 @@ static bool exclude_drained(struct server *server, const struct describe_cluster
     return cordons != NULL;
 }
 
-bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
-                                const struct describe_cluster_response *cluster,
-                                const struct list_partition_reassignments_response *earlier,
-                                struct reassignment_plan *plan)
+bool reassignment_draft_init(struct reassignment_draft *draft, const struct cli *cli, struct server *admin,
+                             struct server *metadata, const char *const *names, int count, const char *what)
 {
-    struct reply reply = {.done = false};
-    const struct list_partition_reassignments_response *moves = reassignments_list(cli, server, &reply);
+    struct reply before_reply = {.done = false};
+    struct reply after_reply = {.done = false};
 
-    if (moves != NULL) {
-        assume_finished(plan, moves);
-        assume_finished(plan, earlier);
-    }
-    reply_deinit(&reply);
+    *draft = (struct reassignment_draft){.cluster_reply.done = false};
+    const struct describe_cluster_response *cluster = cluster_nodes_or_complain(metadata, what, &draft->cluster_reply);
+    /* Reassignments are listed before and after the Metadata request. Otherwise one that starts or ends meanwhile
+     * would pass for a higher replication factor. */
+    const struct list_partition_reassignments_response *before =
+        cluster != NULL ? reassignments_list(cli, admin, &before_reply) : NULL;
+    const struct metadata_response *topics =
+        before != NULL ? cluster_existing_topics(metadata, names, count, what, &draft->topics_reply) : NULL;
+    const struct list_partition_reassignments_response *after =
+        topics != NULL ? reassignments_list(cli, admin, &after_reply) : NULL;
     /* Only nodes describe the settings of nodes. */
-    struct server *node = moves != NULL ? session_node(server->session) : NULL;
+    struct server *node = after != NULL ? session_node(admin->session) : NULL;
 
-    return node != NULL && exclude_drained(node, cluster, plan);
+    if (node != NULL) {
+        init_plan(&draft->plan, cluster, topics);
+        assume_finished(&draft->plan, after);
+        assume_finished(&draft->plan, before);
+    }
+    reply_deinit(&after_reply);
+    reply_deinit(&before_reply);
+    if (node == NULL || !exclude_drained(node, cluster, &draft->plan)) {
+        reassignment_draft_deinit(draft);
+        return false;
+    }
+    return true;
+}
+
+void reassignment_draft_deinit(struct reassignment_draft *draft)
+{
+    reassignment_plan_deinit(&draft->plan);
+    reply_deinit(&draft->topics_reply);
+    reply_deinit(&draft->cluster_reply);
 }

@@ -20,16 +20,20 @@ int64_t reassignments_cancel(const struct cli *cli, struct server *server,
                              bool (*selects)(const void *context, struct string topic,
                                              const struct list_partition_reassignments_response_topics_partitions *row),
                              const void *context, size_t *count);
-/* Starts a plan from the cluster's assignment; fenced nodes get no replicas. The plan borrows from both responses. */
-void reassignments_init_plan(struct reassignment_plan *plan, const struct describe_cluster_response *cluster,
-                             const struct metadata_response *topics);
-/* Adds to a new plan what Metadata does not show: drained nodes get no replicas, and partitions that are being
- * reassigned count with their target replicas. `earlier` must have been listed before that Metadata request: a
- * reassignment that ends just after it would otherwise pass for a higher replication factor. False after an error
- * line. */
-bool reassignments_prepare_plan(const struct cli *cli, struct server *server,
-                                const struct describe_cluster_response *cluster,
-                                const struct list_partition_reassignments_response *earlier,
-                                struct reassignment_plan *plan);
+
+/* A plan without changes yet, and the responses that it borrows names from. */
+struct reassignment_draft {
+    struct reassignment_plan plan;
+    struct reply cluster_reply;
+    struct reply topics_reply;
+};
+
+/* Starts a plan from the cluster's assignment of the `count` topics in `names`, or of all topics if `count` is 0.
+ * Fenced and drained nodes get no replicas; partitions that are being reassigned count with their target replicas.
+ * `admin` lists the reassignments; `what` names the purpose in errors. False after an error line, with nothing to
+ * release. */
+MUST_USE bool reassignment_draft_init(struct reassignment_draft *draft, const struct cli *cli, struct server *admin,
+                                      struct server *metadata, const char *const *names, int count, const char *what);
+void reassignment_draft_deinit(struct reassignment_draft *draft);
 
 #endif
