@@ -162,6 +162,12 @@ void restore_adopt(const struct decision *decision, const struct broker_heartbea
     }
 }
 
+/* A reported epoch that leaves no room for later ones is ignored. */
+static int32_t higher_epoch(int32_t known, int32_t reported)
+{
+    return reported > known && reported < EPOCH_MAX ? reported : known;
+}
+
 /* False: the partition goes on waiting. Replicas on nodes that the operator has unregistered are not waited for. */
 static bool elect(const struct decision *decision, struct uuid topic_id, int32_t index, struct partition_image row)
 {
@@ -178,13 +184,8 @@ static bool elect(const struct decision *decision, struct uuid topic_id, int32_t
         return false;
     }
     row.leader = longest.broker_id;
-    if (longest.last_epoch > row.leader_epoch && longest.last_epoch < EPOCH_MAX) {
-        row.leader_epoch = longest.last_epoch;
-    }
-    if (longest.latest_epoch > row.leader_epoch && longest.latest_epoch < EPOCH_MAX) {
-        row.leader_epoch = longest.latest_epoch;
-    }
-    row.leader_epoch++;
+    /* Older nodes report no latest_epoch. */
+    row.leader_epoch = higher_epoch(higher_epoch(row.leader_epoch, longest.last_epoch), longest.latest_epoch) + 1;
     row.partition_epoch++;
     row.isr = ids_copy(decision->arena, &row.leader, 1);
     row.isr_count = 1;
