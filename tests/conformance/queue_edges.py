@@ -26,6 +26,7 @@ from suite import HANG_SECONDS, expect
 
 CORRUPT_MESSAGE, INVALID_REQUEST, SHARE_SESSION_NOT_FOUND = 2, 42, 122
 HOUR_MS = 3_600_000
+TRANSACTIONAL = 0x10  # among the attributes of a batch
 
 
 def append(queue, count, timestamp=None, size=1, leader=None):
@@ -177,6 +178,48 @@ def a_new_isolation_level_begins_when_the_locks_have_ended(suite):
         expect('afterwards', [[1, 1, 1]], member.acquire(9))
 
 
+def abort_a_transaction(queue):
+    """Appends one record and the marker that aborts it."""
+    def granted(connection, api, **values):
+        answer = connection.ask(api, transactional_id=queue.name, **values)
+        return answer if answer['error_code'] == 0 else None
+
+    def coordinator():
+        with wire.Connection(topics.first(queue.cluster.bootstrap)) as connection:
+            found = connection.ask('FindCoordinator', key_type=1, coordinator_keys=[queue.name])['coordinators'][0]
+        return found['error_code'] == 0 and f'{found["host"]}:{found["port"]}'
+
+    with wire.Connection(wait_until('a coordinator', HANG_SECONDS, coordinator)) as connection:
+        found = wait_until('a producer id', HANG_SECONDS, lambda: granted(
+            connection, 'InitProducerId', transaction_timeout_ms=HANG_SECONDS * 1000))
+        producer = {name: found[name] for name in ('producer_id', 'producer_epoch')}
+        records = batch.build([b'aborted'], None, *producer.values(), sequence=0, attributes=TRANSACTIONAL)
+        with wire.Connection(topics.leader(queue.cluster, queue.name)) as leader:
+            wait_until('the leader to reach the coordinator', HANG_SECONDS, lambda: leader.ask(
+                'Produce', transactional_id=queue.name, acks=-1, timeout_ms=HANG_SECONDS * 1000,
+                topic_data=[{'topic_id': queue.topic_id, 'partition_data': [{'records': records}]}],
+            )['responses'][0]['partition_responses'][0]['error_code'] == 0)
+        wait_until('the abort', HANG_SECONDS, lambda: granted(connection, 'EndTxn', committed=False, **producer))
+
+
+def an_isolation_level_that_never_began_leaves_no_aborted_records(suite):
+    """With delivery headers the leader reads ahead at either level."""
+    needs_additions(suite.cluster)
+    with Queue(suite, 'reverted', settings={'share.isolation.level': 'read_committed'},
+               topic_settings={'delivery.headers.enable': 'true'}) as queue:
+        append(queue, 1)
+        member = Member(queue)
+        expect('before', [[0, 0, 1]], member.acquire(1))
+        configure(queue, 'share.isolation.level', 'read_uncommitted')
+        abort_a_transaction(queue)
+        expect('while locks are held', [],
+               member.ask('ShareFetch', max_wait_ms=200, max_records=9).get('acquired_records', []))
+        configure(queue, 'share.isolation.level', 'read_committed')
+        append(queue, 1)
+        (first, _, _), = member.acquire(1)
+        expect('the aborted record was delivered', False, first == 1)
+
+
 def dead_letters_wait_for_a_target_that_opts_in(suite):
     needs_additions(suite.cluster)
     target = f'dlq.{suite.tag}-closed'
@@ -299,6 +342,7 @@ TESTS = (limits_of_a_fetch, start_by_duration, the_log_start_passes_unfinished_r
          key_order_begins_when_the_locks_have_ended, dead_letters_wait_for_a_target_that_opts_in,
          a_lower_limit_of_decompression_spares_earlier_batches,
          a_new_isolation_level_begins_when_the_locks_have_ended, a_damaged_offset_does_not_pass_for_a_gap,
+         an_isolation_level_that_never_began_leaves_no_aborted_records,
          added_partitions_and_a_recreated_topic_are_read_from_the_start)
 # These disturb nodes, so no other test may run beside them.
 TESTS_ALONE = (a_replaced_session_takes_back_what_was_not_sent, records_at_the_offsets_of_lost_ones_are_delivered)

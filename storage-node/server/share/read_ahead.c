@@ -25,7 +25,7 @@ static void read_failed(struct share_partition *share, enum status status)
 
 static enum read_isolation isolation_of(const struct share_partition *share)
 {
-    return share->config.read_committed ? READ_COMMITTED : READ_UNCOMMITTED;
+    return share->committed_only ? READ_COMMITTED : READ_UNCOMMITTED;
 }
 
 /* Frees `owner` unless the scan starts. */

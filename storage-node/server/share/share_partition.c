@@ -58,12 +58,12 @@ void share_partition_wake(struct share_partition *share)
 
 int64_t share_partition_readable_end(const struct share_partition *share)
 {
-    return share->config.read_committed ? partition_stable_end(share->partition) : share->partition->high_watermark;
+    return share->committed_only ? partition_stable_end(share->partition) : share->partition->high_watermark;
 }
 
 bool share_partition_inspects(const struct share_partition *share)
 {
-    return share->ordered || share->config.read_committed || share->window.schedule.floor >= 0 ||
+    return share->ordered || share->committed_only || share->window.schedule.floor >= 0 ||
            share->partition->topic->config.cleanup_compact;
 }
 

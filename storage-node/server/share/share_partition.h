@@ -82,7 +82,7 @@ struct share_partition {
     struct share_config config; /* owns the name of the dead-letter topic */
     int64_t config_offset;      /* of the image that `config` is from */
     bool ordered;               /* as the window was built; when the config differs, it drains and closes */
-    bool committed_only;        /* likewise */
+    bool committed_only;        /* likewise. Reads obey these two, because the config may change back */
     bool loaded;
     bool full; /* counted in the tally's full_windows */
     struct share_window window;
