@@ -35,6 +35,7 @@ struct target {
     int32_t leader;
     size_t size_max;
     bool schedules; /* it would obey the delivery headers of the original */
+    bool compacted;
 };
 
 struct dead_letter_job {
@@ -205,7 +206,8 @@ static const char *target_find(const struct share_partition *share, struct targe
     *target = (struct target){.topic_id = topic_image_id(topic),
                               .partition = share->key.partition % topic_image_partition_count(topic),
                               .size_max = (size_t)effective.max_message_bytes,
-                              .schedules = effective.delivery_headers_enable};
+                              .schedules = effective.delivery_headers_enable,
+                              .compacted = effective.cleanup_compact};
     target->leader = topic_image_partition(topic, target->partition, &row) ? row.leader : -1;
     return target->leader >= 0 ? NULL : "its partition has no leader";
 }
@@ -334,7 +336,9 @@ static void produce_answered(void *context, struct list *items, const void *resp
         const bool open = share_partition_job_done(share);
 
         if (open && error != ERROR_NONE) {
-            letters_failed(share, kafka_error_name(error));
+            letters_failed(share, error == ERROR_INVALID_RECORD && job->target.compacted
+                                      ? "it is compacted, and a dead letter has no key"
+                                      : kafka_error_name(error));
         }
         for (size_t i = 0; open && error == ERROR_NONE && i < job->range_count; i++) {
             const struct share_range *range = &job->ranges[i];
