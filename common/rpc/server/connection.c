@@ -130,13 +130,18 @@ void rpc_connection_close(struct rpc_connection *connection)
 /* So many requests in flight of a connection that the service knows are listened behind, whatever others hold. */
 #define RPC_KNOWN_HEARD 8
 
+static bool rpc_connection_is_known(const struct rpc_connection *connection)
+{
+    return connection->session != NULL && !connection->client_session;
+}
+
 /* True if answers must be given, or taken by the client, or a throttle time must pass, before it is listened
  * to again. */
 static bool rpc_connection_is_full(const struct rpc_connection *connection)
 {
     const struct rpc_server *server = connection->server;
     /* Those whom the service knows may have the word that the requests that hold the memory wait for. */
-    const uint32_t heard = connection->session != NULL ? RPC_KNOWN_HEARD : 0;
+    const uint32_t heard = rpc_connection_is_known(connection) ? RPC_KNOWN_HEARD : 0;
 
     return connection->ahead != NULL || connection->in_flight >= server->options.requests_in_flight_max ||
            connection->throttle.muted_until_ns != 0 ||
@@ -247,7 +252,7 @@ static bool rpc_connection_borrow(struct rpc_connection *connection)
     struct rpc_block_pool *pool = &connection->server->blocks;
 
     if (connection->block != NULL ||
-        (connection->upgraded == NULL && (connection->session == NULL || pool->lent >= RPC_BLOCKS_LENT))) {
+        (connection->upgraded == NULL && (!rpc_connection_is_known(connection) || pool->lent >= RPC_BLOCKS_LENT))) {
         return false;
     }
     connection->block = rpc_block_lend(pool);

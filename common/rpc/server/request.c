@@ -560,5 +560,14 @@ void **rpc_request_session(struct rpc_request *request, void (*gone)(void *sessi
         connection->session_gone(other);
     }
     connection->session_gone = gone;
+    connection->client_session = false;
     return &connection->session;
+}
+
+void **rpc_request_client_session(struct rpc_request *request, void (*gone)(void *session))
+{
+    void **slot = rpc_request_session(request, gone);
+
+    request->connection->client_session = true;
+    return slot;
 }

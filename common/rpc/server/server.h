@@ -275,5 +275,7 @@ bool rpc_request_sign_in(struct rpc_request *request, struct string principal);
 /* A place for a service to keep what belongs to a connection, NULL at first; `gone` is called when it closes,
  * or when the place is asked for with another `gone`. */
 void **rpc_request_session(struct rpc_request *request, void (*gone)(void *session));
+/* The same for a client. Its connection does not get the reserves of memory that one with a server's session has. */
+void **rpc_request_client_session(struct rpc_request *request, void (*gone)(void *session));
 
 #endif

@@ -400,9 +400,11 @@ static void whom_the_service_knows_waits_for_no_receive_memory(void **state)
 {
     struct fixture *fixture = *state;
     struct fake_stream *known;
+    struct fake_stream *client;
     struct fake_stream *other;
     struct buffer frames;
     size_t at = 0;
+    size_t client_at = 0;
 
     fixture->options.receive_bytes_max = 256 * 1024;
     start(fixture);
@@ -410,6 +412,11 @@ static void whom_the_service_knows_waits_for_no_receive_memory(void **state)
     push_produce(known, 1, 10);
     world_run(&fixture->world);
     rpc_request_complete(fixture->held[0]);
+    client = connect_to(fixture);
+    push_produce(client, 1, 10);
+    world_run(&fixture->world);
+    *rpc_request_client_session(fixture->held[1], NULL) = fixture;
+    rpc_request_complete(fixture->held[1]);
     buffer_init(&frames);
     frame_produce(&frames, 1, 100);
     stream_push(connect_to(fixture), frames.data, 5);
@@ -419,8 +426,11 @@ static void whom_the_service_knows_waits_for_no_receive_memory(void **state)
     other = connect_to(fixture);
     push_number(other, 2, 2);
     push_number(known, 2, 2);
+    push_number(client, 2, 2);
     world_run(&fixture->world);
     assert_answers(known, &at, 1, 2);
+    assert_answers(client, &client_at, 1, 1);
+    assert_no_more(client, client_at);
     assert_no_more(other, 0);
 }
 
