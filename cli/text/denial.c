@@ -88,10 +88,25 @@ static const struct need *need_find(const char *command, int16_t code)
     return NULL;
 }
 
+/* The dead-letter topic that `config set` names, or NULL. A denial of a topic then refers to that one. */
+static const char *dead_letter_topic(const struct arguments *arguments)
+{
+    static const char key[] = "errors.deadletterqueue.topic.name=";
+
+    for (int i = 0; strcmp(arguments->command->name, "config set") == 0 && i < arguments->value_count; i++) {
+        if (strncmp(arguments->values[i], key, sizeof(key) - 1) == 0) {
+            return arguments->values[i] + sizeof(key) - 1;
+        }
+    }
+    return NULL;
+}
+
 bool denial_advice(const struct arguments *arguments, int16_t code, struct string user, struct named_resource resource,
                    struct buffer *out)
 {
-    const struct need *need = need_find(arguments->command->name, code);
+    static const struct need write_target = {"Write", NULL, TOPIC, NO_ARGUMENT};
+    const char *target = code == ERROR_TOPIC_AUTHORIZATION_FAILED ? dead_letter_topic(arguments) : NULL;
+    const struct need *need = target != NULL ? &write_target : need_find(arguments->command->name, code);
     struct buffer text;
 
     if (need == NULL) {
@@ -99,7 +114,9 @@ bool denial_advice(const struct arguments *arguments, int16_t code, struct strin
     }
     struct acl acl = {.resource_type = need->type, .pattern_type = ACL_LITERAL, .name = STRING("NAME")};
 
-    if ((int8_t)resource.type == need->type) {
+    if (target != NULL) {
+        acl.name = string_of(target);
+    } else if ((int8_t)resource.type == need->type) {
         acl.name = resource.name;
     } else if (need->argument != NO_ARGUMENT && need->argument < arguments->value_count) {
         acl.name = string_of(arguments->values[need->argument]);

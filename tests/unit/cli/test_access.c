@@ -195,6 +195,11 @@ static void a_denial_names_the_grant(void **state)
     expect_text(&text, "this needs Read on group:g\\*; an administrator can grant it: "
                        "millrace acl add 'a b' Read 'group:g\\*'");
     arguments_deinit(&line.arguments);
+    parse(&line, "config set group g errors.deadletterqueue.topic.name=d");
+    buffer_init(&text);
+    assert_true(denial_advice(&line.arguments, ERROR_TOPIC_AUTHORIZATION_FAILED, STRING("a"), group, &text));
+    expect_text(&text, "this needs Write on topic:d; an administrator can grant it: millrace acl add a Write topic:d");
+    arguments_deinit(&line.arguments);
 }
 
 static void quotas_have_units(void **state)
