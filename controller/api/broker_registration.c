@@ -68,6 +68,10 @@ void api_decide_registration(const struct decision *decision, struct rpc_request
     if (response->error_code == ERROR_NONE && decision->records->count == 0) {
         heard(machine, request, response->broker_epoch);
     }
+    if (response->error_code == ERROR_NONE && response->broker_epoch < 0) {
+        /* A new process may have lost records, and is unfenced before it has reported all its logs again. */
+        log_ends_forget_node(&machine->log_ends, body->broker_id);
+    }
     elections_continue(machine, decision);
     if (response->error_code == ERROR_POLICY_VIOLATION) {
         /* The answer has no room for words. */

@@ -103,6 +103,21 @@ void log_ends_note(struct log_ends *ends, struct uuid topic_id, int32_t partitio
     }
 }
 
+void log_ends_forget_node(struct log_ends *ends, int32_t broker_id)
+{
+    struct ended_partition *ended;
+    size_t at = 0;
+
+    while ((ended = map_next(&ends->partitions, &at)) != NULL) {
+        for (int16_t i = 0; i < ended->count; i++) {
+            if (ended->ends[i].broker_id == broker_id) {
+                ended->ends[i] = ended->ends[--ended->count];
+                break;
+            }
+        }
+    }
+}
+
 static const struct log_end *end_of(const struct ended_partition *ended, int32_t broker_id)
 {
     for (int16_t i = 0; i < ended->count; i++) {

@@ -35,6 +35,8 @@ void log_ends_clear(struct log_ends *ends);
  * epoch. */
 void log_ends_note(struct log_ends *ends, struct uuid topic_id, int32_t partition, int32_t leader_epoch,
                    const struct log_end *end);
+/* Drops all reports of the node. It visits every tracked partition. */
+void log_ends_forget_node(struct log_ends *ends, int32_t broker_id);
 /* Returns the node with the longest log among the replicas whose bits are set in `active`: the highest last epoch, then
  * the highest offset, then the first in the replica list. An empty log wins if it has deleted all records of that one.
  * -1: none has reported. Sets *wait if some have not reported and LOG_ENDS_WAIT_NS has not passed since the first call

@@ -142,6 +142,20 @@ class Restores(LoadedCluster):
         self.run('produce', 'emptied', input='new\n')
         expect('the records', '5 new\n', self.run('consume', 'emptied', '--exit', '--format', '%o %s\\n'))
 
+    def node_that_loses_records_after_it_has_reported_them(self):
+        self.run('topic', 'create', 'reported', '--partitions', '30', '--replicas', '3', '-c', 'min.insync.replicas=3')
+        self.run('produce', 'reported', '-K', ':', input=''.join(f'{i}:{i}\n' for i in range(300)))
+        self.restore((1, 2), '--recover')
+        self.run('dev', 'kill', 'node', '1')
+        wait_until('node 1 is fenced', HANG_SECONDS, lambda: 'event=broker_fenced broker=1 ' in self.run(
+            'dev', 'logs', 'controller', '101', '-n', '100').rpartition('event=metadata_restored')[2])
+        for path in glob.glob(self.path('data', 'node-1', 'reported-*')):
+            shutil.rmtree(path)
+        for node in ('3', '1'):
+            self.run('dev', 'restart', 'node', node)
+        self.run('status', '--wait', '--timeout', str(UP_SECONDS))
+        expect('the number of records', 300, len(self.run('consume', 'reported', '--exit').split()))
+
     def deletion_in_a_survivors_log(self):
         self.run('topic', 'create', 'deleted', '--partitions', '1', '--replicas', '3', '-c', 'min.insync.replicas=3')
         self.run('produce', 'deleted', input='perhaps not deleted\n')
@@ -159,7 +173,7 @@ def run(suite):
                      cluster.disk_that_comes_after_the_elections,
                      cluster.node_that_is_removed_before_the_elections_and_returns,
                      cluster.growth_before_all_nodes_are_back, cluster.emptied_log_and_a_replica_that_was_down,
-                     cluster.deletion_in_a_survivors_log):
+                     cluster.node_that_loses_records_after_it_has_reported_them, cluster.deletion_in_a_survivors_log):
             if not suite.test(step.__name__.replace('_', ' '), step):
                 break
     finally:

@@ -62,6 +62,24 @@ static void an_emptied_log_wins_only_over_records_that_it_has_deleted(void **sta
     log_ends_deinit(&ends);
 }
 
+static void a_forgotten_node_must_report_again(void **state)
+{
+    struct log_ends ends;
+    bool wait;
+
+    (void)state;
+    log_ends_init(&ends);
+    tell(&ends, 5, 1, 3, 100);
+    tell(&ends, 5, 2, 3, 90);
+    log_ends_forget_node(&ends, 1);
+    assert_int_equal(longest(&ends, NODE(1) | NODE(2), 1, &wait), 2);
+    assert_true(wait);
+    tell(&ends, 5, 1, 3, 95);
+    assert_int_equal(longest(&ends, NODE(1) | NODE(2), 1, &wait), 1);
+    assert_false(wait);
+    log_ends_deinit(&ends);
+}
+
 static void who_has_not_told_is_waited_for_a_second(void **state)
 {
     struct log_ends ends;
@@ -197,6 +215,7 @@ int run_log_end_tests(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_last_epoch_counts_more_than_the_offset),
         cmocka_unit_test(an_emptied_log_wins_only_over_records_that_it_has_deleted),
+        cmocka_unit_test(a_forgotten_node_must_report_again),
         cmocka_unit_test(who_has_not_told_is_waited_for_a_second),
         cmocka_unit_test(what_was_told_of_an_earlier_epoch_does_not_count),
         cmocka_unit_test_setup_teardown(an_unclean_election_waits_for_the_replicas_and_takes_the_longest, fixture_setup,
