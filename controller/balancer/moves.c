@@ -5,6 +5,7 @@
 #include "common/base/ids.h"
 #include "common/metadata/move_marks.h"
 #include "common/trace/trace.h"
+#include "controller/state/election.h"
 #include "controller/state/partition_table.h"
 
 /* These two bound the time of one tick. */
@@ -95,15 +96,22 @@ static void undo_needless_healing(struct batch *batch, struct topic_partition ke
     }
 }
 
-/* A copy to a node that is down takes no slot: it would block the steps that replace that node. */
-static void count_copies(const struct roster *roster, const struct partition_image *partition)
+/* A copy to a node that is down, or into a failed log directory, takes no slot. It makes no progress, and would block
+ * other steps for as long, including those that replace that node. */
+static void count_copies(const struct roster *roster, const struct image *image,
+                         const struct partition_image *partition)
 {
     struct roster_node *leader = roster_find(roster, partition->leader);
+    struct partition_next next;
+
+    partition_next_init(&next, partition);
+    const struct partition_rules rules = {.active = election_active(image, NULL, &next)};
 
     for (int16_t i = 0; leader != NULL && i < partition->adding_count; i++) {
         struct roster_node *node = roster_find(roster, partition->adding[i]);
 
-        if (node != NULL && node->active && !ids_have(partition->isr, partition->isr_count, node->id)) {
+        if (node != NULL && partition_next_active(&next, &rules, node->id) &&
+            !ids_have(partition->isr, partition->isr_count, node->id)) {
             node->copies_in++;
             leader->copies_out++;
         }
@@ -128,7 +136,7 @@ static void review_running(struct batch *batch)
         if (!balancer_find_moving(image, key, &partition)) {
             continue;
         }
-        count_copies(roster, &partition);
+        count_copies(roster, image, &partition);
         if (balance_reason_parse(mark.value) == BALANCE_HEAL && settings->mode != BALANCER_OFF && !settings->paused) {
             undo_needless_healing(batch, key, &partition);
         }

@@ -179,6 +179,37 @@ static struct partition_move start_move(struct fixture *fixture)
     return move;
 }
 
+static int32_t copies_to(struct fixture *fixture, struct balancer *balancer, int32_t id)
+{
+    balancer_decide_moves(balancer, decide(fixture));
+    commit(fixture);
+    return roster_find(&balancer->term.roster, id)->copies_in;
+}
+
+static void a_copy_into_a_failed_directory_takes_no_slot(void **state)
+{
+    struct fixture *fixture = *state;
+    struct balancer balancer = {.settings = settings_of(fixture)};
+    struct uuid other_disk = uuid_of(201);
+
+    prepare(fixture, &balancer.term.roster);
+    const int32_t target = start_move(fixture).replicas[2];
+
+    assert_int_equal(copies_to(fixture, &balancer, target), 1);
+    struct broker_registration_change_record *change =
+        record_list_add(decide(fixture)->records, METADATA_BROKER_REGISTRATION_CHANGE_RECORD);
+
+    change->broker_id = target;
+    change->broker_epoch = image_broker(fixture->image, target)->epoch;
+    change->log_dirs_count = 1;
+    change->log_dirs = &other_disk;
+    commit(fixture);
+    assert_int_equal(copies_to(fixture, &balancer, target), 0);
+    assert_int_equal(roster_find(&balancer.term.roster, partition_of(fixture, "a", 0).leader)->copies_out, 0);
+    buffer_deinit(&balancer.written);
+    roster_deinit(&balancer.term.roster);
+}
+
 static void the_rate_follows_produce_latency_and_stays_above_the_inflow(void **state)
 {
     struct fixture *fixture = *state;
@@ -344,6 +375,7 @@ int run_balancer_tests(void)
         TEST(the_clock_starts_again_after_a_mass_failure),
         TEST(a_whole_rack_is_not_replaced),
         TEST(a_node_of_an_earlier_release_holds_up_everything),
+        TEST(a_copy_into_a_failed_directory_takes_no_slot),
         TEST(the_rate_follows_produce_latency_and_stays_above_the_inflow),
         TEST(operators_reassignments_and_excluded_topics_are_left_alone),
         TEST(a_tick_starts_few_moves_and_no_node_gets_more_than_two),
