@@ -80,6 +80,10 @@ void consume_place(struct consume *consume);
 /* The same for all partitions, which are new: waits until they have leaders, as members of groups do, whose places
  * count for others. False after an error line. */
 bool consume_place_all(struct consume *consume);
+/* For --exit, when all partitions are done: asks the leaders for the end offsets, and resumes the partitions that have
+ * not reached them. A new leader's fetch responses may carry a high watermark that is too low, whereas ListOffsets
+ * fails until it has caught up. Waits for that, and sets `failed` after the command's timeout. */
+void consume_confirm_ends(struct consume *consume);
 /* Finds where partitions go on whose start has moved over their place. Asks leaders, and waits. */
 void consume_find_lost(struct consume *consume);
 /* Prints and counts a record, unless --count is reached. */

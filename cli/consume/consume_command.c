@@ -188,10 +188,16 @@ void consume_step(struct consume *consume)
 
 static void consume_run(struct consume *consume)
 {
+    bool confirmed = false; /* only once, or a steady producer would keep the command running */
+
     consume->progress_ns = env_now_ns(consume->session->env);
     while (!consume_done(consume)) {
         consume_step(consume);
         complain_stuck(consume);
+        if (consume->until_end && !confirmed && consume_done(consume) && !consume_stopped(consume)) {
+            confirmed = true;
+            consume_confirm_ends(consume);
+        }
         if (consume->group != NULL && !consume_group_tend(consume) && !become_member(consume)) {
             consume->failed = true;
         }

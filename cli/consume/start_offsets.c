@@ -1,4 +1,4 @@
-/* Where `millrace consume` begins in each partition: see consume.h. */
+/* Where `millrace consume` begins and ends in each partition: see consume.h. */
 #include "cli/client/offsets.h"
 #include "cli/consume/consume.h"
 #include "common/base/memory.h"
@@ -139,6 +139,28 @@ static void find_positions(struct consume *consume, bool waits)
     memory_free(lists.indexes);
     memory_free(lists.start);
     memory_free(lists.other);
+}
+
+void consume_confirm_ends(struct consume *consume)
+{
+    const size_t count = consume->partition_count;
+    int32_t *indexes = memory_alloc_zero(count + 1, sizeof(int32_t));
+    int64_t *ends = memory_alloc_zero(count + 1, sizeof(int64_t));
+
+    for (size_t i = 0; i < count; i++) {
+        indexes[i] = consume->partitions[i].index;
+    }
+    if (!list_offsets(consume, &(struct offset_lists){.count = count, .indexes = indexes}, OFFSETS_END, ends)) {
+        consume->failed = true;
+    }
+    for (size_t i = 0; i < count && !consume->failed; i++) {
+        struct consume_partition *partition = &consume->partitions[i];
+
+        partition->done = partition->offset >= ends[i] || partition->offset >= partition->offset_stop;
+    }
+    consume->progress_ns = env_now_ns(consume->session->env);
+    memory_free(indexes);
+    memory_free(ends);
 }
 
 void consume_place(struct consume *consume)

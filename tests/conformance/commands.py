@@ -182,6 +182,25 @@ class Commands:
             finally:
                 producer.kill()
 
+    def consume_awaits_a_known_end(self):
+        """A new leader cannot tell whether the records above its high watermark were acknowledged."""
+        def consume(*words):
+            return subprocess.run([MILLRACE, '-b', self.cluster.bootstrap, 'consume', 'tail', '--exit', *words],
+                                  capture_output=True, text=True, timeout=SECONDS, check=False)
+
+        self.result('topic', 'create', 'tail', '--partitions', '1', '--replicas', '2', '-c', 'min.insync.replicas=2')
+        self.cluster.kill('node', 2)
+        wait_until('node 1 is alone', SECONDS,
+                   lambda: self.result('topic', 'describe', 'tail')['topics'][0]['partitions'][0]['isr'] == [1])
+        expect('exit code of produce', 0, self.call('produce', 'tail', '--acks', '1', text='a').returncode)
+        self.cluster.restart('node', 1)
+        try:
+            wait_until('the error', SECONDS, lambda: 'OFFSET_NOT_AVAILABLE' in consume('--timeout', '1').stderr)
+            expect('exit code of consume', 1, consume('--timeout', '1').returncode)
+        finally:
+            self.cluster.restart('node', 2)
+        expect('the records', 'a\n', consume().stdout)
+
     def while_exiting(self, role, *words):
         """Runs a dev command that finds a member's process, which exits afterwards, as one does soon after kill -9."""
         pid = int(pathlib.Path(self.cluster.directory, f'{role}.pid').read_text().split()[0])
@@ -222,7 +241,8 @@ def run(suite):
                          commands.plan_with_log_dirs,
                          commands.advice_fits_the_command, commands.added_replicas_do_not_raise_the_minimum,
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
-                         commands.aborted_transaction, commands.members_exit_late, commands.node_commands):
+                         commands.aborted_transaction, commands.consume_awaits_a_known_end,
+                         commands.members_exit_late, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
             commands.call('dev', 'down')
