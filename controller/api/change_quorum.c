@@ -132,9 +132,12 @@ void api_change_quorum(struct rpc_request *request)
     const struct string cluster_id = read_request(request, &pending->change);
 
     pending->request = request;
-    if (!machine->active && (pending->change.kind == QUORUM_TRANSFER ||
-                             (pending->change.kind == QUORUM_REMOVE_VOTER &&
-                              pending->change.id == machine->forwarder.target))) {
+    if (!machine->active && rpc_request_claims_forwarding(request)) {
+        /* A node is about to close its connection to this controller, and would lose the response. */
+        api_fail(request, ERROR_NOT_CONTROLLER);
+    } else if (!machine->active && (pending->change.kind == QUORUM_TRANSFER ||
+                                    (pending->change.kind == QUORUM_REMOVE_VOTER &&
+                                     pending->change.id == machine->forwarder.target))) {
         forwarder_pass(&machine->forwarder, request, leader_left);
     } else if (!machine->active) {
         api_pass_on(request);

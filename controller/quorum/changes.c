@@ -64,21 +64,16 @@ static bool is_present(const struct quorum *quorum, int32_t id)
 }
 
 /* Q6. A change is in force at once, so without this majority it would stop the quorum and could not be undone. A voter
- * that stopped just before the request still seems present, so each must have been heard after `begun_ms`.
- *
- * A new leader counts from its election instead. The request may be one to remove its predecessor, which is older than
- * the election; and while it waited, nodes would switch controllers and make their clients send it a second time. */
-static bool majority_is_present(const struct quorum *quorum, const struct quorum_members *next, uint64_t begun_ms)
+ * that stopped just before the request still seems present, so each must have been heard after `since_ms`. */
+static bool majority_is_present(const struct quorum *quorum, const struct quorum_members *next, uint64_t since_ms)
 {
-    const uint64_t elected_ms = quorum->core.elected_ms;
-    const uint64_t since_ms = begun_ms < elected_ms + quorum->options.election_timeout_ms ? elected_ms : begun_ms + 1;
     int present = 0;
 
     for (int i = 0; i < next->count; i++) {
         const int32_t id = next->list[i].id;
 
         present += next->list[i].votes && is_present(quorum, id) &&
-                   (id == quorum->options.id || quorum_peer_of(quorum, id)->last_contact_ns / NS_PER_MS >= since_ms);
+                   (id == quorum->options.id || quorum_peer_of(quorum, id)->last_contact_ns / NS_PER_MS > since_ms);
     }
     return present > members_voter_count(next) / 2;
 }

@@ -136,7 +136,6 @@ struct core {
     uint64_t saving_index;
     uint64_t saving_keep;        /* log entries up to here may go when it is */
     uint64_t own_index;          /* leader: the entry that makes it ready; 0: not appended yet */
-    uint64_t elected_ms;         /* when own_index was submitted */
     /* Leader, by member: since when it has done nothing but deny what it is known to have; 0: it has not. */
     uint64_t denied_ms[QUORUM_MEMBERS_MAX];
     uint64_t hurry_end_ms;       /* elections begin soon until then; 0: after the ordinary timeout */

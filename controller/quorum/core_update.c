@@ -370,7 +370,6 @@ void core_settle(struct core *core)
             /* Commits what earlier leaders left behind, and tells when this node may speak for all of it. */
             core_submit_barrier(core);
             core->own_index = core->barrier_index;
-            core->elected_ms = core->now_ms;
             again = core->own_index != 0;
         }
         while (!core->failed && !core->raft.snapshot.installing && core->applied_index < core->commit_index) {

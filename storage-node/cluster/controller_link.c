@@ -572,8 +572,7 @@ static void link_heartbeat(struct controller_link *link)
     arena_deinit(&arena);
 }
 
-/* There is news that should not wait for the next beat. */
-static void link_hurry(struct controller_link *link)
+void controller_link_hurry(struct controller_link *link)
 {
     if (link->registered && link->control_open && !link->calling) {
         link_heartbeat(link);
@@ -587,7 +586,7 @@ static void link_image(void *context, struct image *image)
     link->handler->image(link->context, image);
     /* Caught up with our own registration: say so at once instead of with the next beat. */
     if (link->fenced) {
-        link_hurry(link);
+        controller_link_hurry(link);
     }
 }
 
@@ -663,7 +662,7 @@ void controller_link_destroy(struct controller_link *link)
 void controller_link_want_stop(struct controller_link *link)
 {
     link->want_stop = true;
-    link_hurry(link);
+    controller_link_hurry(link);
 }
 
 void controller_link_offline_dirs(struct controller_link *link, const struct uuid *dirs, size_t count)
@@ -672,7 +671,7 @@ void controller_link_offline_dirs(struct controller_link *link, const struct uui
     link->offline_dirs = memory_copy(dirs, count * sizeof(*dirs));
     link->offline_dir_count = count;
     link->offline_news = true;
-    link_hurry(link);
+    controller_link_hurry(link);
 }
 
 void controller_link_tell_strays(struct controller_link *link, struct broker_heartbeat_request_strays *strays,
@@ -681,13 +680,13 @@ void controller_link_tell_strays(struct controller_link *link, struct broker_hea
     memory_free(link->strays);
     link->strays = strays;
     link->stray_count = count;
-    link_hurry(link);
+    controller_link_hurry(link);
 }
 
 void controller_link_synced(struct controller_link *link, int64_t mark)
 {
     link->synced_mark = mark;
-    link_hurry(link);
+    controller_link_hurry(link);
 }
 
 void controller_link_tell_end(struct controller_link *link, const struct log_end_report *end)

@@ -103,6 +103,8 @@ void controller_link_tell_strays(struct controller_link *link, struct broker_hea
                                  int32_t count);
 /* Heartbeats from now on confirm this unsynced mark (common/config/reported_settings.h). */
 void controller_link_synced(struct controller_link *link, int64_t mark);
+/* Sends a heartbeat now, unless one is in flight. The node thereby learns whether its controller is still active. */
+void controller_link_hurry(struct controller_link *link);
 /* The open connection for requests on behalf of clients, or NULL. */
 struct rpc_client *controller_link_client(struct controller_link *link);
 /* The controller that takes our heartbeats: the active one. NULL: none does now. */

@@ -8,8 +8,10 @@ import random
 import shutil
 import socket
 import subprocess
+import time
 
 import clients
+import wire
 from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
 from suite import HANG_SECONDS, command, expect, expect_in
 from upgrade import LoadedCluster
@@ -17,6 +19,7 @@ from upgrade import LoadedCluster
 CONTROLLER = os.path.join(os.path.dirname(MILLRACE), 'millrace-controller')
 TOOL = 'org.apache.kafka.tools.MetadataQuorumCommand'
 NODES = (1, 2, 3)
+NOT_CONTROLLER = 41
 
 
 def free_port(host):
@@ -152,6 +155,19 @@ class Quorum(LoadedCluster):
         expect('the voters', [101, 102, 103], self.voters())
         self.takes_changes()
 
+    def leader_removed_through_a_node(self, rounds=8):
+        """The node changes controllers meanwhile. If it lost the response, a retry would get VOTER_NOT_FOUND."""
+        with wire.Connection(self.node_address()) as node:
+            for _ in range(rounds):
+                leader = self.describe()['leader']
+                deadline = time.monotonic() + HANG_SECONDS
+                error = NOT_CONTROLLER
+                while error == NOT_CONTROLLER and time.monotonic() < deadline:
+                    error = node.ask('RemoveRaftVoter', cluster_id=None, voter_id=leader)['error_code']
+                expect(f'the error of removing controller {leader}', 0, error)
+                expect('the voters', sorted({101, 102, 103} - {leader}), self.voters())
+                self.run('quorum', 'add', str(leader))
+
     def with_our_commands(self):
         for _ in range(2):
             self.run('dev', 'add', 'controller')
@@ -253,6 +269,7 @@ def run(suite):
     try:
         for name, step in (('a cluster under load', quorum.start),
                            ("3, 5 and 3 voters with Kafka's tool", quorum.with_kafkas_tool),
+                           ('the leader is removed through a node', quorum.leader_removed_through_a_node),
                            ('3, 5 and 3 voters with millrace quorum', quorum.with_our_commands),
                            ('all controllers move to other hosts', quorum.on_other_hosts),
                            ("a new controller with a voter's id", quorum.with_a_voters_id), *recoveries,

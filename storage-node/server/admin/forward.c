@@ -40,12 +40,24 @@ static void forward_failed(struct rpc_request *request, enum status why)
     rpc_request_complete(request);
 }
 
+/* These fail if they are repeated, and they often coincide with a change of the active controller. A node closes its
+ * connections to any other controller, so it forwards them only when it is registered (decision 24). */
+static bool changes_quorum(const struct rpc_request *request)
+{
+    const int16_t key = request->api->key;
+
+    return key == API_ADD_RAFT_VOTER || key == API_REMOVE_RAFT_VOTER || key == API_UNREGISTER_CONTROLLER;
+}
+
 static void forward_next(struct service *service);
 
 static void forward_answered(struct rpc_request *request)
 {
     struct service *service = shard_of_request(request)->service;
 
+    if (changes_quorum(request)) {
+        controller_link_hurry(service->link); /* a former leader refuses retries until the node finds its successor */
+    }
     forward_amend(request);
     service->forwards.count--;
     forward_next(service);
@@ -70,6 +82,10 @@ static void forward_pass(struct service *service, struct rpc_request *request)
     }
     if (env_now_ns(service->shards[0].env) > request->received_ns + FORWARD_TIMEOUT_MS * NS_PER_MS) {
         forward_failed(request, STATUS_TIMEOUT);
+        return;
+    }
+    if (changes_quorum(request) && controller_link_active(service->link) == NULL) {
+        forward_failed(request, STATUS_NOT_LEADER);
         return;
     }
     /* Only in the version it came in: another could not say all that the request says. */

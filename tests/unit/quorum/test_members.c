@@ -175,24 +175,6 @@ static void a_voter_that_has_just_died_is_not_counted(void **state)
     world_destroy(world);
 }
 
-/* The successor has heard the other voters since its election, so it does not wait for their next heartbeat. */
-static void a_new_leader_removes_its_predecessor_at_once(void **state)
-{
-    struct world *world = world_create(3, 3, 3);
-    const int former = world_leader(world);
-    const int successor = (former + 1) % 3;
-    struct request request;
-
-    (void)state;
-    assert_int_equal(ask(world, QUORUM_TRANSFER, successor), STATUS_OK);
-    request_start(world, successor, &request, QUORUM_REMOVE_VOTER, former);
-    world_run(world, NS_PER_MS);
-    assert_false(votes_at(world, successor, former));
-    assert_true(commits(world));
-    assert_int_equal(request.status, STATUS_OK);
-    world_destroy(world);
-}
-
 /* Returns when the voters have responded, just before the leader checks the request again and makes the change. */
 static void request_until_due(struct world *world, int node, struct request *request, enum quorum_change_kind kind,
                               int id)
@@ -355,7 +337,6 @@ int main(void)
         cmocka_unit_test(one_voter_grows_to_five_and_all_of_the_first_ones_leave),
         cmocka_unit_test(no_change_leaves_the_quorum_without_a_running_majority),
         cmocka_unit_test(a_voter_that_has_just_died_is_not_counted),
-        cmocka_unit_test(a_new_leader_removes_its_predecessor_at_once),
         cmocka_unit_test(a_voter_that_has_not_heard_of_its_addition_votes),
         cmocka_unit_test(a_voter_hears_of_its_removal_only_when_that_is_committed),
         cmocka_unit_test(an_observer_with_a_new_disk_joins_again),
