@@ -143,20 +143,25 @@ static void find_positions(struct consume *consume, bool waits)
 
 void consume_confirm_ends(struct consume *consume)
 {
-    const size_t count = consume->partition_count;
-    int32_t *indexes = memory_alloc_zero(count + 1, sizeof(int32_t));
-    int64_t *ends = memory_alloc_zero(count + 1, sizeof(int64_t));
+    int32_t *indexes = memory_alloc_zero(consume->partition_count + 1, sizeof(int32_t));
+    int64_t *ends = memory_alloc_zero(consume->partition_count + 1, sizeof(int64_t));
+    size_t count = 0;
 
-    for (size_t i = 0; i < count; i++) {
-        indexes[i] = consume->partitions[i].index;
+    for (size_t i = 0; i < consume->partition_count; i++) {
+        if (consume->partitions[i].offset < consume->partitions[i].offset_stop) {
+            indexes[count++] = consume->partitions[i].index;
+        }
     }
-    if (!list_offsets(consume, &(struct offset_lists){.count = count, .indexes = indexes}, OFFSETS_END, ends)) {
+    if (count > 0 && !offsets_list(consume->session, &consume->routes, indexes, count, OFFSETS_END,
+                                   consume->properties.read_committed, ends)) {
         consume->failed = true;
     }
-    for (size_t i = 0; i < count && !consume->failed; i++) {
+    for (size_t i = 0, next = 0; next < count && !consume->failed; i++) {
         struct consume_partition *partition = &consume->partitions[i];
 
-        partition->done = partition->offset >= ends[i] || partition->offset >= partition->offset_stop;
+        if (partition->index == indexes[next]) {
+            partition->done = partition->offset >= ends[next++];
+        }
     }
     consume->progress_ns = env_now_ns(consume->session->env);
     memory_free(indexes);
