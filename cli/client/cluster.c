@@ -126,6 +126,12 @@ const struct metadata_response *cluster_existing_topics(struct server *server, c
     return exist ? topics : NULL;
 }
 
+const struct metadata_response *cluster_argument_topics(const struct cli *cli, struct server *server, const char *what,
+                                                        struct reply *reply)
+{
+    return cluster_existing_topics(server, cli->arguments.values, cli->arguments.value_count, what, reply);
+}
+
 static bool topic_settled(const struct metadata_response_topics *topic, bool present)
 {
     struct partition_totals totals = {0};

@@ -34,6 +34,9 @@ const struct metadata_response *cluster_topics(struct server *server, const char
  * if the server does not respond or a named topic does not exist. The reply is for reply_deinit in any case. */
 const struct metadata_response *cluster_existing_topics(struct server *server, const char *const *names, int count,
                                                         const char *what, struct reply *reply);
+/* The same for the topics that the command line names. */
+const struct metadata_response *cluster_argument_topics(const struct cli *cli, struct server *server, const char *what,
+                                                        struct reply *reply);
 
 /* After a change that controllers have made: waits until the nodes of the command line that answer know all the topics,
  * with leaders, or none of them. Two seconds at most: the change stands in any case, this only spares the next command

@@ -90,8 +90,7 @@ int leader_prefer_command(struct cli *cli)
     request.timeout_ms = (int32_t)cli->timeout_ms;
     request.topic_partitions_count = -1;
     if (cli->arguments.value_count > 0) {
-        const struct metadata_response *topics = cluster_existing_topics(
-            metadata, cli->arguments.values, cli->arguments.value_count, "elect leaders", &topics_reply);
+        const struct metadata_response *topics = cluster_argument_topics(cli, metadata, "elect leaders", &topics_reply);
 
         if (topics == NULL) {
             reply_deinit(&topics_reply);

@@ -388,9 +388,7 @@ static bool named_topics_exist(struct cli *cli)
 {
     struct server *server = session_metadata(cli->session);
     struct reply reply = {.done = false};
-    const bool exist = server != NULL && cluster_existing_topics(server, cli->arguments.values,
-                                                                 cli->arguments.value_count, "cancel reassignments",
-                                                                 &reply) != NULL;
+    const bool exist = server != NULL && cluster_argument_topics(cli, server, "cancel reassignments", &reply) != NULL;
 
     reply_deinit(&reply);
     return exist;

@@ -261,8 +261,7 @@ static bool topic_exists(struct cli *cli)
 {
     struct server *server = cli_node(cli);
     struct reply reply = {.done = false};
-    const bool exists = server != NULL && cluster_existing_topics(server, cli->arguments.values,
-                                                                  cli->arguments.value_count, WHAT, &reply) != NULL;
+    const bool exists = server != NULL && cluster_argument_topics(cli, server, WHAT, &reply) != NULL;
 
     reply_deinit(&reply);
     return exists;
