@@ -22,7 +22,7 @@ static void node_session_gone(void *context)
 
 void api_bind_node(struct rpc_request *request, int32_t broker_id)
 {
-    void **place = rpc_request_session(request, node_session_gone);
+    void **place = rpc_request_session(request, RPC_SESSION_SERVER, node_session_gone);
     struct node_session *session = *place;
 
     if (session == NULL) {

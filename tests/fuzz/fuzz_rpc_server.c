@@ -87,7 +87,7 @@ static void handle(struct rpc_request *request)
     struct world *world = request->service;
     struct connection *connection = &world->connections[request->listener];
     const enum ending ending = ending_of(request);
-    void **session = rpc_request_session(request, session_gone);
+    void **session = rpc_request_session(request, RPC_SESSION_SERVER, session_gone);
     struct pending *pending;
 
     if (*session == NULL) {

@@ -132,7 +132,7 @@ void rpc_connection_close(struct rpc_connection *connection)
 
 static bool rpc_connection_is_known(const struct rpc_connection *connection)
 {
-    return connection->session != NULL && !connection->client_session;
+    return connection->session != NULL && connection->server_session;
 }
 
 /* True if answers must be given, or taken by the client, or a throttle time must pass, before it is listened

@@ -146,7 +146,7 @@ struct rpc_connection {
     bool closing;
     bool parsing;             /* handlers are being called: requests stay in the pipeline until that is over */
     bool blocked;             /* no more is read or parsed before an answer has left */
-    bool client_session;      /* `session` is a client's, so the limits of memory apply in full */
+    bool server_session;      /* `session` is a server's, so the connection may use the reserves of memory */
     void *upgraded;           /* not Kafka's protocol: see struct rpc_upgrade */
     void *session;
     void (*session_gone)(void *session);

@@ -548,7 +548,7 @@ uint64_t rpc_request_connection_serial(const struct rpc_request *request)
     return request->connection->serial;
 }
 
-void **rpc_request_session(struct rpc_request *request, void (*gone)(void *session))
+void **rpc_request_session(struct rpc_request *request, enum rpc_session_peer peer, void (*gone)(void *session))
 {
     struct rpc_connection *connection = request->connection;
 
@@ -560,14 +560,6 @@ void **rpc_request_session(struct rpc_request *request, void (*gone)(void *sessi
         connection->session_gone(other);
     }
     connection->session_gone = gone;
-    connection->client_session = false;
+    connection->server_session = peer == RPC_SESSION_SERVER;
     return &connection->session;
-}
-
-void **rpc_request_client_session(struct rpc_request *request, void (*gone)(void *session))
-{
-    void **slot = rpc_request_session(request, gone);
-
-    request->connection->client_session = true;
-    return slot;
 }

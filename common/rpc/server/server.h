@@ -272,10 +272,10 @@ uint64_t rpc_request_connection_serial(const struct rpc_request *request);
 /* From now on the connection is `principal`, "User:alice"; the request itself, too. Once: false if it is somebody else
  * already. On the request's own loop. */
 bool rpc_request_sign_in(struct rpc_request *request, struct string principal);
+/* Who is at the other end of a session. Only a server's connection may use the reserves of memory. */
+enum rpc_session_peer { RPC_SESSION_CLIENT, RPC_SESSION_SERVER };
 /* A place for a service to keep what belongs to a connection, NULL at first; `gone` is called when it closes,
  * or when the place is asked for with another `gone`. */
-void **rpc_request_session(struct rpc_request *request, void (*gone)(void *session));
-/* The same for a client. Its connection does not get the reserves of memory that one with a server's session has. */
-void **rpc_request_client_session(struct rpc_request *request, void (*gone)(void *session));
+void **rpc_request_session(struct rpc_request *request, enum rpc_session_peer peer, void (*gone)(void *session));
 
 #endif

@@ -175,7 +175,7 @@ static struct replica_session *session_create(struct rpc_request *request)
 static int16_t find_session(struct rpc_request *request, struct replica_session **session)
 {
     const struct fetch_request *body = request->body;
-    void **slot = rpc_request_session(request, session_gone);
+    void **slot = rpc_request_session(request, RPC_SESSION_SERVER, session_gone);
 
     if (body->session_epoch == 0) {
         session_gone(*slot);

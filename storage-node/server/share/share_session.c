@@ -139,8 +139,9 @@ struct shard *share_session_route(struct share_request *share)
 {
     const struct session_name name = {share->demand.group_id, share->member_id};
     const struct origin origin = {shard_of_request(share->request), share->connection};
-    void **slot =
-        share->epoch == SHARE_EPOCH_OPEN ? rpc_request_client_session(share->request, connection_closed) : NULL;
+    void **slot = share->epoch == SHARE_EPOCH_OPEN
+                      ? rpc_request_session(share->request, RPC_SESSION_CLIENT, connection_closed)
+                      : NULL;
 
     if (slot != NULL && *slot == NULL) {
         *slot = memory_copy(&origin, sizeof(origin));

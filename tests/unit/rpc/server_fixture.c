@@ -44,7 +44,7 @@ static void handle_hold(struct rpc_request *request)
     request->handler_state = fixture;
     request->release = on_release;
     request->release_context = fixture;
-    *rpc_request_session(request, on_session_gone) = fixture;
+    *rpc_request_session(request, RPC_SESSION_SERVER, on_session_gone) = fixture;
 }
 
 /* InitProducerId: answered at once with its number. */

@@ -52,7 +52,7 @@ static void a_handler_never_sees_the_session_of_another(void **state)
     start(fixture);
     push_produce(connect_to(fixture), 0, 10);
     world_run(&fixture->world);
-    assert_null(*rpc_request_session(fixture->held[0], other_session_gone));
+    assert_null(*rpc_request_session(fixture->held[0], RPC_SESSION_SERVER, other_session_gone));
     assert_int_equal(fixture->sessions_gone, 1);
     rpc_request_complete_by_closing(fixture->held[0]);
 }
@@ -415,7 +415,7 @@ static void whom_the_service_knows_waits_for_no_receive_memory(void **state)
     client = connect_to(fixture);
     push_produce(client, 1, 10);
     world_run(&fixture->world);
-    *rpc_request_client_session(fixture->held[1], NULL) = fixture;
+    *rpc_request_session(fixture->held[1], RPC_SESSION_CLIENT, NULL) = fixture;
     rpc_request_complete(fixture->held[1]);
     buffer_init(&frames);
     frame_produce(&frames, 1, 100);
