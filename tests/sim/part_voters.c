@@ -2,6 +2,7 @@
  * moves the leadership throughout the storm. The watch checks the quorum's promises meanwhile. At the end, the
  * controllers that the nodes' files list are replaced and go away, and the nodes must restart without them. */
 #include "common/base/memory.h"
+#include "common/wire/error.h"
 #include "controller/controller.h"
 #include "tests/sim/agent.h"
 #include "tests/sim/process.h"
@@ -37,6 +38,7 @@ struct changer {
     bool due;
     int16_t key;
     const char *situation; /* of the request in flight, if it succeeds */
+    unsigned leaving;      /* the set of the controller that was active when the client asked to remove it */
 };
 
 /* The active controller's voters; 0 if there is none. Sets *leader to its index. */
@@ -82,6 +84,10 @@ static void changer_answered(struct rpc_call *call)
         (changer->key == API_ADD_RAFT_VOTER ? added->error_code : removed->error_code) == 0) {
         sim_reached(changer->agent.world, changer->situation);
     }
+    if (call->status == STATUS_OK && changer->key == API_REMOVE_RAFT_VOTER &&
+        removed->error_code != ERROR_NOT_CONTROLLER) {
+        changer->leaving = 0; /* a refusal may need another change first: the last voter cannot be removed */
+    }
     rpc_call_deinit(call);
     changer_pause(changer);
 }
@@ -104,7 +110,11 @@ static void changer_change(struct changer *changer, struct rpc_client *rpc, unsi
     const uint64_t whim = changer->part->storming ? prng_below(prng, 8) : 2;
     unsigned index = (unsigned)prng_below(prng, CLUSTER_CONTROLLERS_MAX);
 
-    while (whim >= 2 && (differing >> index & 1) == 0) {
+    /* An active controller only hands over and responds NOT_CONTROLLER. Its successor removes it on the retry. */
+    changer->leaving &= voters & differing;
+    const unsigned candidates = changer->leaving != 0 ? changer->leaving : differing;
+
+    while (whim >= 2 && (candidates >> index & 1) == 0) {
         index = (index + 1) % CLUSTER_CONTROLLERS_MAX;
     }
     const int32_t id = (int32_t)index + 1;
@@ -118,8 +128,11 @@ static void changer_change(struct changer *changer, struct rpc_client *rpc, unsi
         changer_send(changer, rpc, API_ADD_RAFT_VOTER, &request,
                      whim == 1 ? "quorum leadership transferred" : "voter added");
     } else {
+        if (index == leader) {
+            changer->leaving = 1U << index;
+        }
         changer_send(changer, rpc, API_REMOVE_RAFT_VOTER, &(struct remove_raft_voter_request){.voter_id = id},
-                     index == leader ? "active controller removed" : "voter removed");
+                     changer->leaving != 0 ? "active controller removed" : "voter removed");
     }
 }
 
