@@ -11,7 +11,6 @@ balancer's waiting times are shortened: its move rate is the default one.
 import argparse
 import json
 import os
-import random
 import shutil
 import subprocess
 import sys
@@ -135,12 +134,13 @@ def main():
     import clients  # noqa: PLC0415
     import topics  # noqa: PLC0415
     from cluster import MILLRACE, Cluster  # noqa: PLC0415
+    from ports import cluster_port  # noqa: PLC0415
 
     folder = tempfile.mkdtemp(prefix="balance-", dir=os.path.join(ROOT, "build"))
     cluster = Cluster(directory=os.path.join(folder, ".local"))
     try:
         subprocess.run([MILLRACE, "dev", "up", "--dir", cluster.directory, "--nodes", "5", "--port",
-                        str(random.randrange(10000, 24000, 4)),
+                        str(cluster_port()),
                         *(word for setting in SETTINGS for word in ("--set-controller", setting))],
                        check=True, stdout=subprocess.DEVNULL)
         topics.create(cluster, TOPIC, PARTITIONS, 3)

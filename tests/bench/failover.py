@@ -136,10 +136,11 @@ def main():
     import topics  # noqa: PLC0415
     import wire  # noqa: PLC0415
     from cluster import MILLRACE, Cluster, wait_until  # noqa: PLC0415
+    from ports import cluster_port  # noqa: PLC0415
 
     folder = tempfile.mkdtemp(prefix="failover-", dir=os.path.join(ROOT, "build"))
     directory = os.path.join(folder, ".local")
-    subprocess.run([MILLRACE, "dev", "up", "--dir", directory, "--port", str(random.randrange(10000, 25000, 4))],
+    subprocess.run([MILLRACE, "dev", "up", "--dir", directory, "--port", str(cluster_port())],
                    check=True, stdout=subprocess.DEVNULL)
     cluster = Cluster(directory=directory)
     found = {}

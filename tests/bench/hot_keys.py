@@ -19,7 +19,8 @@ import threading
 import time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'conformance'))
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster
+from cluster import MILLRACE, UP_SECONDS, Cluster
+from ports import cluster_port
 from suite import command
 
 CHUNKS_PER_SECOND = 100
@@ -119,7 +120,7 @@ def main():
         try:
             for enabled in ('true', 'false'):
                 clusters.append(Cluster(directory=os.path.join(folder, enabled)))
-                clusters[-1].dev('up', '--controllers', '1', '--nodes', '1', '--port', str(random.randrange(*PORTS)),
+                clusters[-1].dev('up', '--controllers', '1', '--nodes', '1', '--port', str(cluster_port()),
                                  '--set', 'hot.keys.enable=' + enabled)
             return 0 if measure(*clusters, arguments) else 1
         finally:

@@ -31,7 +31,8 @@ import batch
 import clients
 import topics
 import wire
-from cluster import PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import UP_SECONDS, Cluster, wait_until
+from ports import cluster_port
 from suite import HANG_SECONDS, ROOT, command, expect
 
 RECORDS = 200
@@ -89,7 +90,7 @@ def started(build):
         directory = os.path.join(folder, 'cluster')
         try:
             command([millrace, 'dev', 'up', '--dir', directory, '--controllers', '1', '--nodes', '1',
-                     '--port', str(random.randrange(*PORTS)), '--set', 'num.loops=2'], UP_SECONDS)
+                     '--port', str(cluster_port()), '--set', 'num.loops=2'], UP_SECONDS)
             yield Node(millrace, directory)
         finally:
             command([millrace, 'dev', 'down', '--dir', directory], UP_SECONDS)

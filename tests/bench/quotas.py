@@ -8,7 +8,6 @@ within 10 % of its quota, or if the flood doubles the other tenant's p99. Run it
 import argparse
 import multiprocessing
 import os
-import random
 import statistics
 import sys
 import tempfile
@@ -17,7 +16,8 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), 'conformance'))
 import batch
 import topics
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster
+from cluster import MILLRACE, UP_SECONDS, Cluster
+from ports import cluster_port
 from quota_load import WARM_UP_SECONDS, Tenant, set_quotas, shares_of_quotas
 from suite import command
 
@@ -92,7 +92,7 @@ def main():
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         try:
             command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1', '--nodes', '1',
-                     '--port', str(random.randrange(*PORTS)), '--set', 'num.loops=2'], UP_SECONDS)
+                     '--port', str(cluster_port()), '--set', 'num.loops=2'], UP_SECONDS)
             return 0 if measure(cluster, arguments) else 1
         finally:
             cluster.dev('down')

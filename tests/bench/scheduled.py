@@ -22,7 +22,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 import batch
 import topics
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port
 from suite import HANG_SECONDS, command, expect
 
 NAME = 'scheduled'
@@ -169,7 +170,7 @@ def main():
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         try:
             command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1', '--nodes', '1',
-                     '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+                     '--port', str(cluster_port())], UP_SECONDS)
             return 0 if measure(cluster, arguments) else 1
         finally:
             cluster.dev('down')

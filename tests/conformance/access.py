@@ -1,7 +1,6 @@
 """ACLs. Every API gives the responses that Apache Kafka gave in the same state of rights (access_kafka.txt), at a node,
 the active controller and a follower. A refused request changes nothing, and a revocation reaches open sessions."""
 import os
-import random
 import re
 import shutil
 import tempfile
@@ -11,7 +10,8 @@ import wire
 from access_cases import CASES, METADATA_TOPIC
 from access_matrix import read_table, run_matrix
 from access_world import NODE_SETTINGS, PASSWORD, SETTINGS, World
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster
+from cluster import MILLRACE, UP_SECONDS, Cluster
+from ports import cluster_port
 from suite import BUILD, Failure, command, expect
 
 EQUAL_MIN = 300
@@ -37,7 +37,7 @@ def start(directory):
         file.write('security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.username=member\n'
                    f'sasl.password={PASSWORD}\n')
     cluster = Cluster(directory=os.path.join(directory, 'cluster'))
-    words = ['up', '--port', str(random.randrange(*PORTS)), '--nodes', '1', '--controllers', '3', '-X',
+    words = ['up', '--port', str(cluster_port()), '--nodes', '1', '--controllers', '3', '-X',
              '@' + credentials]
     for setting in (*SETTINGS, 'super.users=User:super'):
         words += ['--set', setting, '--set-controller', setting]

@@ -12,7 +12,8 @@ import tempfile
 
 import clients
 from apps import Application, properties
-from cluster import MILLRACE, NODE_SETTINGS, PORTS, UP_SECONDS, wait_until
+from cluster import MILLRACE, NODE_SETTINGS, UP_SECONDS, wait_until
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
 
 PASSWORD = ' p\\a#s=s '  # needs escapes in a properties file
@@ -34,7 +35,7 @@ class Teams:
         settings = [*NODE_SETTINGS, 'offsets.topic.num.partitions=2', 'transaction.state.log.num.partitions=2',
                     'super.users=User:root']
         words = ' '.join(f'--set {setting}' for setting in settings)
-        self.bootstrap = self.json(f'dev up --secure --nodes 2 --controllers 1 --port {random.randrange(*PORTS)} '
+        self.bootstrap = self.json(f'dev up --secure --nodes 2 --controllers 1 --port {cluster_port()} '
                                    f'{words}')['bootstrap']
 
     def stop(self):

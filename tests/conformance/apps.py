@@ -12,7 +12,8 @@ import urllib.request
 
 import clients
 import topics
-from cluster import MILLRACE, PORTS, wait_until
+from cluster import MILLRACE, wait_until
+from ports import free_port
 from suite import BUILD, Failure, command, expect
 
 SECONDS = 90
@@ -145,7 +146,7 @@ class Files:
     def worker(self, suite, name, **more):
         """The settings of a worker, and the port where it takes orders."""
         converter = 'org.apache.kafka.connect.storage.StringConverter'
-        port = random.randrange(*PORTS)
+        port = free_port()
         return properties(self.path(name), bootstrap_servers=suite.cluster.bootstrap, key_converter=converter,
                           value_converter=converter, offset_flush_interval_ms=500,
                           listeners=f'http://127.0.0.1:{port}', **more), port

@@ -2,7 +2,6 @@
 import collections
 import json
 import os
-import random
 import subprocess
 import tempfile
 
@@ -10,8 +9,9 @@ import batch
 import clients
 import topics
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from drills import Producer, check_stored
+from ports import cluster_port
 from replicas import partition_rows
 from suite import BUILD, HANG_SECONDS, HERE, command, expect, expect_in
 
@@ -31,7 +31,7 @@ class Fleet:
 
     def start(self):
         words = [MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '5',
-                 '--port', str(random.randrange(PORTS[0], 24000, PORTS[2]))]
+                 '--port', str(cluster_port())]
         for option, settings in (('--set-controller', CONTROLLER_SETTINGS), ('--set', NODE_SETTINGS)):
             for setting in settings:
                 words += [option, setting]

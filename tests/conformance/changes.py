@@ -1,12 +1,12 @@
 """Clients go on while the cluster changes under them: their topic is deleted and made again, their node starts."""
 import os
-import random
 import shutil
 import subprocess
 import tempfile
 
 import clients
-from cluster import MILLRACE, PORTS, UP_SECONDS
+from cluster import MILLRACE, UP_SECONDS
+from ports import cluster_port
 from suite import BUILD, HERE, command, expect
 
 SECONDS = 120
@@ -29,7 +29,7 @@ def consumer_goes_on(suite):
 
 def start_once(words, directory):
     """A cluster of one node, whose first client has waited for it."""
-    port = str(random.randrange(*PORTS))
+    port = str(cluster_port())
     dev = ['--dir', directory]
     client = subprocess.Popen([*words, f'127.0.0.1:{port}', 'early'], stdout=subprocess.PIPE, text=True)
     try:

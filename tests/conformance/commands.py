@@ -2,7 +2,6 @@
 import json
 import os
 import pathlib
-import random
 import re
 import signal
 import subprocess
@@ -10,7 +9,8 @@ import tempfile
 import threading
 
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
 SECONDS = HANG_SECONDS
@@ -25,7 +25,7 @@ class Commands:
 
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
-                 '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+                 '--port', str(cluster_port())], UP_SECONDS)
         path = pathlib.Path(self.cluster.directory, 'node-1.properties')
         path.write_text(re.sub(r'(?m)^log.dirs=.*$', 'log.dirs=' + ','.join(self.log_dirs), path.read_text()))
         self.cluster.restart('node', 1)

@@ -2,16 +2,15 @@
 import json
 import os
 import pathlib
-import random
 import re
-import socket
 import subprocess
 import tempfile
 import urllib.request
 
 import topics
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port, free_port
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
 SECONDS = HANG_SECONDS
@@ -27,12 +26,11 @@ class GroupCommands:
 
     def __init__(self, folder):
         self.cluster = Cluster(directory=os.path.join(folder, 'cluster'))
-        with socket.create_server(('127.0.0.1', 0)) as free:
-            self.http_port = free.getsockname()[1]
+        self.http_port = free_port()
 
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '2',
-                 '--port', str(random.randrange(*PORTS)), '--set', 'offsets.topic.replication.factor=1',
+                 '--port', str(cluster_port()), '--set', 'offsets.topic.replication.factor=1',
                  '--set', 'offsets.topic.num.partitions=2', '--set', 'group.consumer.session.timeout.ms=50000'],
                 UP_SECONDS)
         path = pathlib.Path(self.cluster.directory, 'node-1.properties')

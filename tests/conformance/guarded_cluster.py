@@ -2,13 +2,13 @@
 import hashlib
 import json
 import os
-import random
 import signal
 import ssl
 import subprocess
 
 import clients
-from cluster import MILLRACE, PORTS, wait_until
+from cluster import MILLRACE, wait_until
+from ports import free_port
 from suite import HANG_SECONDS, command, expect
 from wire import Connection
 
@@ -29,7 +29,7 @@ class GuardedCluster:
     def __init__(self, directory, controllers, settings=()):
         self.directory = directory
         self.controllers = list(range(1, controllers + 1))
-        self.first_port = random.randrange(PORTS[0], PORTS[1] - 3 * (NODE + 1))
+        self.ports = {server: [free_port() for _ in range(3)] for server in (*self.controllers, NODE)}
         self.settings = list(settings)
         self.processes = {}
         self.openssl('req', '-x509', '-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:P-256', '-nodes', '-keyout',
@@ -40,7 +40,7 @@ class GuardedCluster:
         return os.path.join(self.directory, name)
 
     def port(self, server, index=0):
-        return self.first_port + 3 * server + index
+        return self.ports[server][index]
 
     @staticmethod
     def openssl(*words):

@@ -2,14 +2,13 @@
 import http.client
 import os
 import pathlib
-import random
 import re
-import socket
 import subprocess
 import tempfile
 
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port, free_port
 from suite import BUILD, command, expect, expect_in
 
 SECONDS = 120
@@ -47,7 +46,7 @@ def quorum_asks_for_a_majority():
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         try:
             command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--nodes', '1',
-                     '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+                     '--port', str(cluster_port())], UP_SECONDS)
             for member in cluster.members('controller')[:2]:
                 cluster.kill('controller', member)
             words = [MILLRACE, 'quorum', '--controllers', cluster.controllers, '--timeout', '1']
@@ -66,10 +65,9 @@ class Health:
 
     def start(self):
         command([MILLRACE, 'dev', 'up', '--dir', self.cluster.directory, '--controllers', '1', '--nodes', '1',
-                 '--port', str(random.randrange(*PORTS)), '--set', 'broker.heartbeat.interval.ms=200'], UP_SECONDS)
+                 '--port', str(cluster_port()), '--set', 'broker.heartbeat.interval.ms=200'], UP_SECONDS)
         for role in ('controller', 'node'):
-            with socket.create_server(('127.0.0.1', 0)) as free:
-                port = self.http_ports[role] = free.getsockname()[1]
+            port = self.http_ports[role] = free_port()
             path = next(pathlib.Path(self.cluster.directory).glob(f'{role}-*.properties'))
             path.write_text(re.sub(r'(?m)^http.port=.*$', '', path.read_text()) + f'\nhttp.port={port}\n')
             self.cluster.restart(role, self.cluster.members(role)[0])

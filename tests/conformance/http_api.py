@@ -4,7 +4,6 @@ import base64
 import gzip
 import json
 import os
-import random
 import re
 import select
 import signal
@@ -17,7 +16,8 @@ import urllib.parse
 
 import clients
 from api_client import Api, content
-from cluster import MILLRACE, PORTS, Cluster, await_equal, wait_until
+from cluster import MILLRACE, Cluster, await_equal, wait_until
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, command, expect, expect_in
 from wire import Connection
 
@@ -28,7 +28,7 @@ class World(Cluster):
     def __init__(self, *options):
         super().__init__(directory=tempfile.mkdtemp(prefix='api-', dir=BUILD))
         self.own = True
-        report = json.loads(self.dev('up', '-o', 'json', '--port', str(random.randrange(*PORTS)), '--set',
+        report = json.loads(self.dev('up', '-o', 'json', '--port', str(cluster_port()), '--set',
                                      'group.initial.rebalance.delay.ms=0', '--set',
                                      'group.streams.initial.rebalance.delay.ms=0', *options))
         self.api = Api(urllib.parse.urlsplit(report['console']).port)

@@ -2,7 +2,6 @@
 import glob
 import json
 import os
-import random
 import shutil
 import subprocess
 import sys
@@ -11,7 +10,8 @@ import threading
 import urllib.request
 
 import clients
-from cluster import MILLRACE, PORTS, UP_SECONDS
+from cluster import MILLRACE, UP_SECONDS
+from ports import cluster_port
 from suite import BUILD, HERE, Failure, command, expect, expect_in
 
 SECONDS = 90
@@ -46,7 +46,7 @@ class Secured:
 
     def __init__(self, directory):
         self.directory = directory
-        port = random.randrange(*PORTS)
+        port = cluster_port()
         self.bootstrap = f'127.0.0.1:{port}'
         self.files = os.path.join(directory, 'files')
         os.mkdir(self.files)

@@ -4,7 +4,6 @@ import contextlib
 import hmac
 import json
 import os
-import random
 import re
 import shutil
 import signal
@@ -14,9 +13,10 @@ import time
 import urllib.request
 
 import clients
-from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
+from cluster import MILLRACE, UP_SECONDS, wait_until
 from issuer import AUDIENCE, NAME, SHORT_SECONDS, Issuer, Key, encode, openssl, token, unsigned
 from logins import programs
+from ports import cluster_port, free_port
 from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
 from wire import Closed, Connection
 
@@ -85,7 +85,7 @@ class Cluster:
         self.directory, self.issuer = os.path.join(directory, 'cluster'), issuer
         self.token_file = os.path.join(directory, 'token')
         self.member = os.path.join(directory, 'member.conf')
-        port = random.randrange(*PORTS)
+        port = cluster_port()
         self.bootstrap = f'127.0.0.1:{port}'
         write(self.member, f'security.protocol=SASL_PLAINTEXT\nsasl.jaas.config={MEMBER}\n')
         words = ['dev', 'up', '--port', str(port), '--nodes', '1', '--controllers', '1', '--dir', self.directory]
@@ -222,7 +222,7 @@ class Controller:
 
     def __init__(self, directory, url):
         folder = tempfile.mkdtemp(dir=directory)
-        self.address, self.log = f'127.0.0.1:{random.randrange(*PORTS)}', os.path.join(folder, 'log')
+        self.address, self.log = f'127.0.0.1:{free_port()}', os.path.join(folder, 'log')
         settings = (*SETTINGS, 'node.id=1', f'controller.quorum.voters=1@{self.address}', 'http.port=0',
                     f'listeners=CONTROLLER://{self.address}', f'metadata.log.dir={folder}/data',
                     f'listener.name.controller.oauthbearer.sasl.oauthbearer.jwks.endpoint.url={url}')

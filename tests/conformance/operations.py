@@ -14,8 +14,9 @@ import threading
 
 import operations_doctor
 import operations_server
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from guarded_cluster import ACL_CLUSTER, ACL_TOPIC, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
 
 READ, BROKER_LOGGER = 3, 8
@@ -261,7 +262,7 @@ def restart_check_names_the_partitions(folder):
         return done.returncode, sorted((blocker['topic'], blocker['unavoidable']) for blocker in blockers)
 
     command([MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1',
-             '--port', str(random.randrange(*PORTS))], UP_SECONDS)
+             '--port', str(cluster_port())], UP_SECONDS)
     try:
         create = [MILLRACE, 'topic', 'create', '-b', cluster.bootstrap, '-r', '3']
         patiently = ('--wait', '--timeout', str(HANG_SECONDS))
@@ -297,7 +298,7 @@ def a_removed_controller_and_a_restore(folder):
                                '--timeout', str(HANG_SECONDS)], check=False, capture_output=True, text=True,
                               timeout=2 * HANG_SECONDS)
 
-    cluster.dev('up', '--controllers', '2', '--nodes', '2', '--port', str(random.randrange(*PORTS)))
+    cluster.dev('up', '--controllers', '2', '--nodes', '2', '--port', str(cluster_port()))
     try:
         expect('exit code of the removal', 0, call('quorum', 'remove', '102', '--yes').returncode)
         # After a stall the controller counts as stopped and is unregistered, but it registers again.

@@ -6,7 +6,7 @@ import subprocess
 
 import topics
 from cluster import MILLRACE, wait_until
-from quorum import free_port
+from ports import free_port
 from suite import HANG_SECONDS, command, expect, expect_in
 from wire import Connection
 

@@ -3,7 +3,6 @@ bytes that only a write-ahead log had made durable. After the next start every a
 import glob
 import json
 import os
-import random
 import signal
 import struct
 import tempfile
@@ -12,7 +11,8 @@ import threading
 import batch
 import topics
 import wire
-from cluster import PORTS, Cluster, await_equal, wait_until
+from cluster import Cluster, await_equal, wait_until
+from ports import cluster_port
 from replicas import PARTITIONS, REPLICAS, in_sync, replicas_agree
 from suite import BUILD, HANG_SECONDS, Failure
 
@@ -110,7 +110,7 @@ def has_open_files(pid):
 
 
 def nothing_acknowledged_is_lost(cluster):
-    cluster.dev('up', '--port', str(random.randrange(*PORTS)), '--set', 'log.flush.offset.checkpoint.interval.ms=200')
+    cluster.dev('up', '--port', str(cluster_port()), '--set', 'log.flush.offset.checkpoint.interval.ms=200')
     topic_id, acknowledged = fail_power(cluster)
     for node in cluster.data:
         lost = lose_page_cache(node)

@@ -1,7 +1,6 @@
 """ssl.principal.mapping.rules in a cluster whose members and clients authenticate by certificates, with ACLs on."""
 import contextlib
 import os
-import random
 import ssl
 import subprocess
 import tempfile
@@ -9,8 +8,9 @@ import tempfile
 import clients
 import wire
 from access_world import acl, errors
-from cluster import MILLRACE, PORTS, wait_until
+from cluster import MILLRACE, wait_until
 from health import check_config
+from ports import free_port
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
 SUBJECTS = {'controller-101': '/OU=Servers/CN=c1', 'controller-102': '/OU=Servers/CN=c2', 'node-1': '/OU=Nodes/CN=n1',
@@ -30,8 +30,7 @@ class Certified:
 
     def __init__(self, directory, stack):
         self.directory = directory
-        first = random.randrange(*PORTS)
-        self.ports = {'controller-101': first, 'controller-102': first + 1, 'SSL': first + 2, 'SECOND': first + 3}
+        self.ports = {name: free_port() for name in ('controller-101', 'controller-102', 'SSL', 'SECOND')}
         self.certify('authority', '/CN=authority')
         for name, subject in SUBJECTS.items():
             self.certify(name, subject, '-CA', self.path('authority.crt'), '-CAkey', self.path('authority.key'),
@@ -39,7 +38,8 @@ class Certified:
         for name in ('controller-101', 'controller-102'):
             self.start(stack, name, f'listeners=CONTROLLER://127.0.0.1:{self.ports[name]}',
                        f'metadata.log.dir={self.path(name)}')
-        self.start(stack, 'node-1', f'listeners=SSL://127.0.0.1:{first + 2},SECOND://127.0.0.1:{first + 3}',
+        self.start(stack, 'node-1',
+                   f'listeners=SSL://127.0.0.1:{self.ports["SSL"]},SECOND://127.0.0.1:{self.ports["SECOND"]}',
                    f'log.dirs={self.path("node-1")}', *NODE_SETTINGS)
 
     def path(self, name):

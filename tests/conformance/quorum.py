@@ -6,13 +6,13 @@ import json
 import os
 import random
 import shutil
-import socket
 import subprocess
 import time
 
 import clients
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
+from cluster import MILLRACE, UP_SECONDS, wait_until
+from ports import free_port
 from suite import HANG_SECONDS, command, expect, expect_in
 from upgrade import LoadedCluster
 
@@ -20,16 +20,6 @@ CONTROLLER = os.path.join(os.path.dirname(MILLRACE), 'millrace-controller')
 TOOL = 'org.apache.kafka.tools.MetadataQuorumCommand'
 NODES = (1, 2, 3)
 NOT_CONTROLLER = 41
-
-
-def free_port(host):
-    while True:
-        with socket.socket() as probe:
-            try:
-                probe.bind((host, random.randrange(*PORTS)))
-            except OSError:
-                continue
-            return probe.getsockname()[1]
 
 
 def properties(path):

@@ -2,7 +2,6 @@
 import contextlib
 import json
 import os
-import random
 import re
 import subprocess
 import tempfile
@@ -13,7 +12,8 @@ import batch
 import tools
 import topics
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port
 from quota_load import Tenant, set_quotas, shares_of_quotas
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
@@ -235,7 +235,7 @@ def run(suite):
     with tempfile.TemporaryDirectory(prefix='quotas-', dir=BUILD) as folder:
         cluster = Cluster(directory=os.path.join(folder, 'cluster'))
         words = [MILLRACE, 'dev', 'up', '--dir', cluster.directory, '--controllers', '1', '--nodes', '2',
-                 '--port', str(random.randrange(*PORTS)), '--set', 'num.loops=4',
+                 '--port', str(cluster_port()), '--set', 'num.loops=4',
                  '--set', f'queued.max.request.bytes={RECEIVE_BYTES}']
         for setting in AUTHORIZER:
             words += ['--set', setting, '--set-controller', setting]

@@ -1,15 +1,15 @@
 """Over TLS every client gets in with the right authority, and is told so if the server's certificate is not right. The
 certificate is exchanged while the cluster runs."""
 import os
-import random
 import shutil
 import ssl
 import tempfile
 import time
 
 import clients
-from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
+from cluster import MILLRACE, UP_SECONDS, wait_until
 from logins import programs, side_by_side
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, command, expect, expect_in
 
 SECONDS = HANG_SECONDS
@@ -20,7 +20,7 @@ class Secure:
 
     def __init__(self, directory):
         self.directory = os.path.join(directory, 'cluster')
-        port = random.randrange(*PORTS)
+        port = cluster_port()
         self.port = port
         self.bootstrap = f'127.0.0.1:{port}'
         command([MILLRACE, 'dev', 'up', '--secure', '--port', str(port), '--nodes', '1', '--controllers', '1', '--dir',

@@ -5,7 +5,6 @@ import hashlib
 import hmac
 import os
 import pathlib
-import random
 import re
 import shutil
 import subprocess
@@ -14,7 +13,8 @@ import time
 
 import clients
 import wire
-from cluster import MILLRACE, PORTS, UP_SECONDS, Cluster, wait_until
+from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
 
 KEY = 'token-key-hidden-91c4'
@@ -101,7 +101,7 @@ class Tests:
         self.member = self.write('member.conf', f'sasl.username=member\nsasl.password={PASSWORD}\n')
 
     def start(self):
-        words = ['up', '--port', str(random.randrange(*PORTS)), '--nodes', '2', '--controllers', '3']
+        words = ['up', '--port', str(cluster_port()), '--nodes', '2', '--controllers', '3']
         for setting in SETTINGS:
             words += ['--set', setting, '--set-controller', setting]
         self.cluster.dev(*words, '-X', '@' + self.member)

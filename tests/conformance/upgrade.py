@@ -4,14 +4,14 @@ from the repository's history, unless MILLRACE_PREVIOUS names its `millrace`."""
 import glob
 import json
 import os
-import random
 import re
 import shutil
 import subprocess
 import tempfile
 import threading
 
-from cluster import MILLRACE, PORTS, UP_SECONDS, wait_until
+from cluster import MILLRACE, UP_SECONDS, wait_until
+from ports import cluster_port
 from suite import BUILD, HANG_SECONDS, ROOT, Failure, Skip, command, expect, expect_in
 
 RELEASE = '5edbf29'
@@ -85,7 +85,7 @@ class LoadedCluster:
 
     def up(self, program, *options):
         self.is_up = True
-        self.run('dev', 'up', *options, '--port', str(random.randrange(*PORTS)), program=program)
+        self.run('dev', 'up', *options, '--port', str(cluster_port()), program=program)
         self.run('topic', 'create', 'orders', '--partitions', '3', program=program)
 
     def begin_load(self):

@@ -1,32 +1,18 @@
 """Clusters of real processes that a test may treat badly: it knows each process's id, memory, log and exit code."""
 import os
-import random
 import resource
 import shutil
 import signal
-import socket
 import subprocess
 
 import wire
 from cluster import wait_until
+from ports import free_port
 from suite import HANG_SECONDS, ROOT, Failure
 
 BIN = os.environ.get('MILLRACE_BIN', os.path.join(ROOT, 'build', 'release', 'bin'))
 CLUSTER_ID = 'hosTiLehosTiLehosTiLeA'
 MIB = 1 << 20
-numbers = iter(range(int(os.environ.get('HOSTILE_PORT') or random.randrange(10000, 28000, 100)), 65000))
-
-
-def free_port():
-    """The next one that nobody has at the moment."""
-    for port in numbers:
-        with socket.socket() as probe:
-            try:
-                probe.bind(('127.0.0.1', port))
-                return port
-            except OSError:
-                continue
-    raise Failure('no port is free')
 
 
 class Server:

@@ -9,7 +9,6 @@
 #
 #   HOSTILE_SCALE    small (default, what ./check runs) or full: the long form, which holds neighbours to 2x of their
 #                    quiet p99 and pauses for up to 30 s
-#   HOSTILE_PORT     first of the ports of the clusters (default: by chance below 29000)
 #   HOSTILE_DIR      where they keep their files (default build/hostile)
 #   HOSTILE_TESTS    only tests whose names contain one of these words
 #   HOSTILE_KEEP     any text: leave the files where they are
@@ -17,6 +16,6 @@
 set -u
 cd "$(dirname "$0")/../.." || exit 1
 case "${1:-}" in
--h | --help) sed -n '2,18s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
+-h | --help) sed -n '2,15s/^# \{0,1\}//p' tests/hostile/run.sh; exit 0 ;;
 esac
 exec python3 -B tests/hostile/hostile.py "$@"

@@ -9,7 +9,6 @@ import dataclasses
 import http.client
 import os
 import pathlib
-import random
 import re
 import subprocess
 import sys
@@ -18,10 +17,12 @@ import time
 
 from pages import ROOT, check_or_write, sources, table
 
+sys.path.append(str(ROOT / 'tests' / 'conformance'))
+from ports import cluster_port  # noqa: E402
+
 PAGE = ROOT / 'docs' / 'metrics.md'
 COMMAND = 'tests/references/metrics.py --write build/debug/bin'
 SECONDS = 90  # reached only by a failure
-PORTS = (10000, 29000, 4)  # below the ephemeral ports
 ENDPOINTS = (('node', '/metrics'), ('controller', '/metrics'), ('node', '/metrics/partitions'))
 SECTIONS = {
     ENDPOINTS[:2]: 'Nodes and controllers: `/metrics`',
@@ -97,7 +98,7 @@ class Cluster:
         """Returns the HTTP port of each server. `dev up` avoids taken ports for the Kafka listeners only."""
         for _ in range(3):
             self.run('dev', 'up', '--secure', '--controllers', '1', '--nodes', '1', '--port',
-                     str(random.randrange(*PORTS)), '--set', 'offsets.topic.num.partitions=1',
+                     str(cluster_port()), '--set', 'offsets.topic.num.partitions=1',
                      '--set', 'group.initial.rebalance.delay.ms=0', '--set', f'audit.log.file={self.directory}/node',
                      '--set-controller', f'audit.log.file={self.directory}/controller')
             logs = ''.join(path.read_text() for path in pathlib.Path(self.directory).glob('.local/*.log'))
