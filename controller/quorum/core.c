@@ -20,6 +20,8 @@
 #define CORE_VOTE_VERSION 2
 #define CORE_VOTE_RESULT_VERSION 2
 #define CORE_APPEND_RESULT_VERSION 2
+/* A Raft id that no configuration has: node ids are 32 bits wide. */
+#define CORE_NO_MEMBER UINT64_MAX
 
 static void core_trace(struct raft_tracer *tracer, int type, const void *info)
 {
@@ -154,7 +156,7 @@ void core_prepare(struct core *core, uint64_t term, uint64_t vote, bool fresh, s
         effect->entry = log_entry_ref(entry);
         log_append(&core->log, entry);
     }
-    if (core_stored_members(&core->log, snapshot, &core->members) && !core_has_peers(core)) {
+    if (core_stored_members(&core->log, snapshot, &core->members) && !core_has_peers(core) && !core_abstains(core)) {
         /* The library lets a sole voter lead without an election; a term of its own makes two lives of it tell
          * apart. */
         core_hard_state(core, core->hard_term + 1, core_raft_id(core->options.identity.id));
@@ -181,6 +183,17 @@ static struct raft_entry *core_start_entries(const struct core *core)
     return entries;
 }
 
+/* The start or a timeout, at which the library stands for election if its configuration makes it a voter. */
+static int core_step_unprompted(struct core *core, struct raft_event *event)
+{
+    int error;
+
+    core->raft.id = core_abstains(core) ? CORE_NO_MEMBER : core->raft.id;
+    error = core_step(core, event);
+    core->raft.id = core_raft_id(core->options.identity.id);
+    return error;
+}
+
 void core_start(struct core *core, uint64_t now_ms, const struct core_snapshot *snapshot)
 {
     struct raft_entry *entries = core_start_entries(core);
@@ -204,7 +217,7 @@ void core_start(struct core *core, uint64_t now_ms, const struct core_snapshot *
     event.start.entries = entries;
     event.start.n_entries = (unsigned)core->log.count;
     if (!core->failed) {
-        entries = core_step(core, &event) == 0 ? entries : NULL;
+        entries = core_step_unprompted(core, &event) == 0 ? entries : NULL;
         core_settle(core);
     }
     if (entries != NULL) {
@@ -528,6 +541,10 @@ bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *messa
     if (message->kind == EDGE_APPEND && !core_append_is_ours(core, message)) {
         return true;
     }
+    if ((message->kind == EDGE_VOTE || message->kind == EDGE_TIMEOUT_NOW) && core_abstains(core)) {
+        core->abstained_ms = core->abstained_ms != 0 ? core->abstained_ms : core->now_ms;
+        return true;
+    }
     verdict = edge_judge(&core->options.rules, &view, message);
     switch (verdict) {
     case EDGE_DROP:
@@ -579,7 +596,7 @@ void core_timeout(struct core *core, uint64_t now_ms)
             core_end_hurry(core);
         }
         core->ballot = (struct core_ballot){0}; /* a candidate asks anew */
-        core_step(core, &event);
+        core_step_unprompted(core, &event);
         core_settle(core);
     }
 }

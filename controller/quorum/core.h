@@ -26,6 +26,7 @@
 
 struct core_options {
     struct edge_identity identity;
+    struct uuid directory_id;
     int32_t voters[QUORUM_VOTERS_MAX]; /* that the quorum starts with, ascending; none: this controller joins one */
     int voter_count;
     uint32_t election_timeout_ms;
@@ -126,6 +127,7 @@ struct core {
     struct core_goal fresh_goal; /* fresh: what the disk must have to end that */
     struct core_goal contact;    /* the first commit index since contact with the present leader began */
     struct core_ballot ballot;   /* candidate */
+    uint64_t abstained_ms;       /* when it first left a candidate without its vote since it heard a leader; 0: never */
     uint64_t commit_index;       /* highest seen */
     uint64_t applied_index;
     bool started;
@@ -233,7 +235,8 @@ uint64_t core_match_index(const struct core *core, int32_t id);
 int32_t core_leader_id(const struct core *core);
 /* As quorum_status.caught_up. */
 bool core_caught_up(const struct core *core);
-/* True if a majority has voted for this candidate in the present round, and too many of them are fresh. */
+/* True if a majority has voted for this candidate in the present round, and too many of them are fresh; or if this
+ * controller abstains, and no leader has been elected without it. */
 bool core_ballot_withheld(const struct core *core);
 
 /* Raft ids begin at 1, node ids at 0. */
@@ -279,6 +282,8 @@ void core_feed_vote(struct core *core, struct raft_message *request, int32_t sen
 int core_feed(struct core *core, struct raft_message *message, int32_t sender);
 /* The election timeout has passed. */
 void core_observer_timeout(struct core *core);
+/* Whether this controller takes no part in elections, because its directory is new and the members may have changed. */
+bool core_abstains(const struct core *core);
 /* Candidate: notes a vote that was granted. True: the votes of this round count, those that came before too. */
 bool core_ballot_take(struct core *core, int voter, const struct edge_message *message);
 /* The leader of `term` says that everything up to `index` is committed. */

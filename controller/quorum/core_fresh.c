@@ -8,11 +8,16 @@
  *        has an entry of that leader's term or a later one. What that leader had committed is at or below the index,
  *        and what earlier leaders had committed precedes its first entry. The voter need not hear that this entry is
  *        committed: the leader may die before it says so, and a fresh voter beside one that is not elects nobody.
+ *     3. Rule 1 counts by the candidate's list of voters, which can be outdated once the members have changed. A fresh
+ *        controller that knows of such changes therefore neither votes nor stands for election (core_abstains).
  *
  * Whether it is fresh stands beside term and vote in the log, so there is no crash between formatting and marking. */
 #include "controller/quorum/core.h"
 
 #include "common/base/assert.h"
+
+/* Election timeouts within which the other voters elect a leader if they can. */
+#define ABSTENTION_WARN_TIMEOUTS UINT64_C(5)
 
 /* Whether an entry that was ever committed is known to one of those who have voted, whatever a minority of disks has
  * forgotten: each of them has compared its log with the candidate's. */
@@ -23,16 +28,25 @@ static bool core_ballot_counts(const struct core *core)
     const int granted = __builtin_popcount(core->ballot.granted);
     const int fresh = __builtin_popcount(core->ballot.fresh);
 
-    /* Nobody is left who could know more. */
-    if (granted == voters) {
-        return true;
-    }
     /* A majority of disks was not lost, so these never had anything: the first start of all. */
-    if (fresh >= majority) {
+    if (fresh >= majority && core->members.lineage == 0) {
         return true;
     }
     /* Of any majority one is among them that is not fresh, or they are too few for the library anyway. */
     return granted - fresh > voters - majority;
+}
+
+bool core_abstains(const struct core *core)
+{
+    const struct quorum_member *self = members_find(&core->members, core->options.identity.id);
+
+    if (!core->fresh || (core->options.voter_count > 0 && core->members.lineage == 0)) {
+        return false;
+    }
+    /* An entry that names this directory follows all that an earlier one acknowledged. A new voter depends on this: it
+     * can be needed before the end of its freshness is on disk. */
+    return self == NULL || uuid_is_zero(self->directory_id) ||
+           !uuid_equal(self->directory_id, core->options.directory_id);
 }
 
 bool core_ballot_take(struct core *core, int voter, const struct edge_message *message)
@@ -57,6 +71,10 @@ bool core_ballot_take(struct core *core, int voter, const struct edge_message *m
 
 bool core_ballot_withheld(const struct core *core)
 {
+    if (core_abstains(core)) {
+        return core->abstained_ms != 0 &&
+               core->now_ms - core->abstained_ms >= ABSTENTION_WARN_TIMEOUTS * core->options.election_timeout_ms;
+    }
     return core->raft.state == RAFT_CANDIDATE &&
            __builtin_popcount(core->ballot.granted) > members_voter_count(&core->members) / 2 &&
            !core_ballot_counts(core);
@@ -72,6 +90,7 @@ void core_hear_commit(struct core *core, uint64_t term, uint64_t index)
 {
     const struct core_goal goal = {term, index};
 
+    core->abstained_ms = 0;
     /* A leader's first commit index stays the goal, because a disk never reaches the last one of a busy leader. The
      * next leader's replaces it, unless only the disk has yet to finish. */
     if (core->fresh && core->fresh_goal.term != term && !core_goal_met(core, core->fresh_goal, log_last(&core->log))) {

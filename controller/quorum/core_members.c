@@ -163,7 +163,7 @@ void core_observer_timeout(struct core *core)
 {
     struct raft *raft = &core->raft;
 
-    if (raft->state == RAFT_FOLLOWER && !core_is_voter(core, core->options.identity.id) &&
+    if (raft->state == RAFT_FOLLOWER && (!core_is_voter(core, core->options.identity.id) || core_abstains(core)) &&
         !raft->snapshot.installing && core->now_ms >= raft_timeout(raft)) {
         raft_free(raft->follower_state.current_leader.address);
         raft->follower_state.current_leader.address = NULL;

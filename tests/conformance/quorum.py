@@ -52,6 +52,10 @@ class Controller:
             self.process.kill()
             self.process.wait()
 
+    def has_logged(self, event):
+        with open(self.directory + '.log', encoding='utf-8') as log:
+            return event in log.read()
+
     def offline(self, *words):
         return command([CONTROLLER, '--config', self.config, *words], HANG_SECONDS)
 
@@ -191,17 +195,37 @@ class Quorum(LoadedCluster):
         bootstrap = ','.join(voter.address for voter in voters)
         twin = Controller(self.home, voters[0].number, '127.0.0.7', bootstrap, '-twin')
 
-        def refuses(voter):
-            with open(voter.directory + '.log', encoding='utf-8') as log:
-                return 'controller_id_in_use' in log.read()
-
         twin.start()
         try:
-            wait_until('the other voters to refuse it', HANG_SECONDS, lambda: all(map(refuses, voters[1:])))
+            wait_until('the other voters to refuse it', HANG_SECONDS,
+                       lambda: all(voter.has_logged('controller_id_in_use') for voter in voters[1:]))
             self.run('quorum', 'transfer', str(twin.number))
             self.takes_changes()
         finally:
             twin.kill()
+
+    def two_new_disks_beside_an_outdated_voter(self):
+        """The empty controllers are a majority of the list that the outdated one knows, but a minority of the voters."""
+        outdated, *emptied = first = self.voters()
+        self.kill(outdated)
+        for host in ('127.0.0.8', '127.0.0.9'):
+            self.add(host)
+        added = sorted(set(self.voters()) - set(first))
+        self.run('topic', 'create', 'missed', '--partitions', '1', '--replicas', '1')
+        for number in (*emptied, *added):
+            self.kill(number)
+        for number in emptied:
+            shutil.rmtree(self.own[number].directory)
+        for number in first:
+            self.own[number].start()
+        wait_until('the empty controllers to abstain', HANG_SECONDS,
+                   lambda: all(self.own[number].has_logged('election_waits') for number in emptied))
+        for number in added:
+            self.own[number].start()
+        self.run('status', '--wait', '--timeout', str(UP_SECONDS))
+        expect_in('the topics', 'missed', self.run('topic', 'ls'))
+        for number in added:
+            self.retire(number)
 
     def comes_back(self, controller):
         """After a restore: the nodes, and two more voters."""
@@ -262,7 +286,9 @@ def run(suite):
                            ('the leader is removed through a node', quorum.leader_removed_through_a_node),
                            ('3, 5 and 3 voters with millrace quorum', quorum.with_our_commands),
                            ('all controllers move to other hosts', quorum.on_other_hosts),
-                           ("a new controller with a voter's id", quorum.with_a_voters_id), *recoveries,
+                           ("a new controller with a voter's id", quorum.with_a_voters_id),
+                           ('two new disks beside an outdated voter', quorum.two_new_disks_beside_an_outdated_voter),
+                           *recoveries,
                            ('restore from a backup', quorum.from_a_backup),
                            ('every record is there once', quorum.nothing_is_lost)):
             if not suite.test(name, step):

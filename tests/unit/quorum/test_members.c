@@ -235,8 +235,115 @@ static void an_observer_with_a_new_disk_joins_again(void **state)
     world_destroy(world);
 }
 
+/* Crashes the node and gives it an empty disk. `joins`: its list of voters is replaced by bootstrap addresses. */
+static void lose_disk(struct world *world, int node, bool joins)
+{
+    if (world->nodes[node].quorum != NULL) {
+        world_crash(world, node, MEMORY_CRASH_LOSES);
+    }
+    world_replace_disk(world, node);
+    world->nodes[node].joins = joins;
+}
+
+/* Node 0 leads `voters` of the nodes. Node `absent` crashes, and the others grow to five voters and commit. */
+static struct world *grow_without(int voters, int absent)
+{
+    struct world *world = world_create(7, voters, NODES);
+
+    assert_int_equal(ask(world, QUORUM_TRANSFER, 0), STATUS_OK);
+    if (voters == 1) {
+        assert_int_equal(ask(world, QUORUM_ADD_VOTER, absent), STATUS_OK);
+    }
+    world_crash(world, absent, MEMORY_CRASH_KEEPS);
+    for (int id = voters; id < NODES; id++) {
+        assert_true(id == absent || ask(world, QUORUM_ADD_VOTER, id) == STATUS_OK);
+    }
+    assert_true(commits(world));
+    return world;
+}
+
+/* Runs only the nodes up to `last`, which must not elect a leader; then all of them, which must recover. */
+static void assert_minority_waits(struct world *world, int last)
+{
+    const uint64_t elections = world->elections;
+
+    for (int id = 0; id < NODES; id++) {
+        if (world->nodes[id].quorum != NULL) {
+            world_crash(world, id, MEMORY_CRASH_KEEPS);
+        }
+        assert_true(id > last || world_start(world, id));
+    }
+    world_run(world, 20 * NS_PER_SECOND);
+    assert_int_equal(world->elections, elections);
+    world_heal(world);
+    assert_true(commits(world));
+    world_run(world, 10 * NS_PER_SECOND);
+    assert_true(world_is_even(world));
+    world_destroy(world);
+}
+
+static void two_new_disks_do_not_elect_a_voter_that_missed_a_change(void **state)
+{
+    struct world *world = grow_without(3, 2);
+
+    (void)state;
+    lose_disk(world, 0, true);
+    lose_disk(world, 1, true);
+    assert_minority_waits(world, 2);
+}
+
+static void one_new_disk_does_not_complete_an_outdated_even_majority(void **state)
+{
+    struct world *world = grow_without(2, 1);
+
+    (void)state;
+    lose_disk(world, 0, true);
+    assert_minority_waits(world, 1);
+}
+
+/* The log begins with a quorum of node 0 alone, which is all that its new disk knows for a while. */
+static void the_first_voter_does_not_lead_alone_while_it_catches_up(void **state)
+{
+    (void)state;
+    for (int restarts = 0; restarts < 2; restarts++) {
+        struct world *world = grow_without(1, 4);
+
+        lose_disk(world, 0, true);
+        world->options.inflight_entries_max = 1;
+        for (int id = 1; id < NODES; id++) {
+            if (id != 4) {
+                world_crash(world, id, MEMORY_CRASH_KEEPS);
+            }
+            assert_true(world_start(world, id));
+        }
+        assert_true(commits(world) && world_start(world, 0));
+        for (int i = 0; i < 1000000 && members_at(world, 0)->count == 0; i++) {
+            world_run(world, NS_PER_MS / 100);
+        }
+        isolate(world, 0, true);
+        world_run(world, 50 * NS_PER_MS);
+        assert_true(votes_at(world, 0, 0) && members_voter_count(members_at(world, 0)) == 1);
+        if (restarts > 0) {
+            world_crash(world, 0, MEMORY_CRASH_KEEPS);
+            assert_true(world_start(world, 0));
+        }
+        world_run(world, 5 * NS_PER_SECOND);
+        assert_false(world->nodes[0].leader);
+        assert_minority_waits(world, 0);
+    }
+}
+
+/* The node stays down until a leader that still counts its acknowledgements has stepped down. */
+static void lose_any_disk(struct world *world)
+{
+    const int node = (int)prng_below(&world->prng, NODES);
+
+    lose_disk(world, node, true);
+    world->nodes[node].down_until_ns = world->now_ns + 3 * world->options.election_timeout_ms * NS_PER_MS;
+}
+
 /* One request at a time, to any node that believes it leads. */
-static void shake_with_changes(struct world *world, struct request *request)
+static void shake_with_changes(struct world *world, struct request *request, bool loses_disks)
 {
     static const enum quorum_change_kind kinds[] = {QUORUM_ADD_VOTER,    QUORUM_ADD_VOTER, QUORUM_REMOVE_VOTER,
                                                     QUORUM_REMOVE_VOTER, QUORUM_FORGET,    QUORUM_TRANSFER};
@@ -251,6 +358,9 @@ static void shake_with_changes(struct world *world, struct request *request)
             request->change.timeout_ms = 100;
         }
         world_shake(world, 100 * NS_PER_MS);
+        if (loses_disks && prng_below(&world->prng, 40) == 0) {
+            lose_any_disk(world);
+        }
     }
 }
 
@@ -265,7 +375,8 @@ static bool all_agree(const struct world *world)
     return agree;
 }
 
-static bool run_seed(uint64_t seed)
+/* After lost disks the quorum may have no majority left, so only its safety is checked then. */
+static bool run_seed(uint64_t seed, bool loses_disks)
 {
     struct world *world = world_create(seed, seed % 2 == 0 ? 3 : 1, NODES);
     struct request request = {.pending = false};
@@ -274,13 +385,14 @@ static bool run_seed(uint64_t seed)
     world->options.snapshot_bytes = 10000 * (1 + seed % 10);
     world->faults =
         (struct world_faults){.lose = true, .reorder = seed % 3 == 0, .cut = true, .crash = true, .pause = true};
-    shake_with_changes(world, &request);
+    shake_with_changes(world, &request, loses_disks);
+    world_run(world, NS_PER_SECOND);
     world_heal(world);
     good = commits(world);
     for (int i = 0; i < 60 && good && !all_agree(world); i++) {
         world_run(world, NS_PER_SECOND);
     }
-    good = good && all_agree(world) && world->violation[0] == '\0';
+    good = ((good && all_agree(world)) || loses_disks) && world->violation[0] == '\0';
     if (!good) {
         print_message("seed %llu, %d nodes: %s\n", (unsigned long long)seed, NODES,
                       world->violation[0] != '\0' ? world->violation : "does not recover after the faults end");
@@ -291,7 +403,7 @@ static bool run_seed(uint64_t seed)
 }
 
 /* MILLRACE_SEEDS=COUNT and MILLRACE_SEED=FIRST widen or replay a run. */
-static void members_change_under_all_faults(void **state)
+static void run_seeds(bool loses_disks)
 {
     const char *first_text = getenv("MILLRACE_SEED");
     const char *count_text = getenv("MILLRACE_SEEDS");
@@ -299,11 +411,22 @@ static void members_change_under_all_faults(void **state)
     const uint64_t count = count_text != NULL ? strtoull(count_text, NULL, 10) : 30;
     int failing = 0;
 
-    (void)state;
     for (uint64_t seed = first; seed < first + count; seed++) {
-        failing += !run_seed(seed);
+        failing += !run_seed(seed, loses_disks);
     }
     assert_int_equal(failing, 0);
+}
+
+static void members_change_under_all_faults(void **state)
+{
+    (void)state;
+    run_seeds(false);
+}
+
+static void lost_disks_never_undo_a_committed_entry(void **state)
+{
+    (void)state;
+    run_seeds(true);
 }
 
 static void a_configuration_with_any_changed_byte_is_refused_or_read_as_it_is(void **state)
@@ -340,7 +463,11 @@ int main(void)
         cmocka_unit_test(a_voter_that_has_not_heard_of_its_addition_votes),
         cmocka_unit_test(a_voter_hears_of_its_removal_only_when_that_is_committed),
         cmocka_unit_test(an_observer_with_a_new_disk_joins_again),
+        cmocka_unit_test(two_new_disks_do_not_elect_a_voter_that_missed_a_change),
+        cmocka_unit_test(one_new_disk_does_not_complete_an_outdated_even_majority),
+        cmocka_unit_test(the_first_voter_does_not_lead_alone_while_it_catches_up),
         cmocka_unit_test(members_change_under_all_faults),
+        cmocka_unit_test(lost_disks_never_undo_a_committed_entry),
         cmocka_unit_test(a_configuration_with_any_changed_byte_is_refused_or_read_as_it_is),
     };
 

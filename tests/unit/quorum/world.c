@@ -396,10 +396,14 @@ bool world_start(struct world *world, int index)
     ASSERT(node->quorum == NULL);
     options.id = node->id;
     options.directory_id.data[0] = (uint8_t)(1 + index);
-    if (index >= options.voter_count) {
+    options.directory_id.data[1] = node->new_disks;
+    if (index >= options.voter_count || node->joins) {
         options.self = options.voters[index];
-        options.bootstrap_count = index > 1 ? 2 : 1;
-        memcpy(options.bootstrap, options.voters, 2 * sizeof(*options.voters));
+        for (int i = 0; i < (node->joins ? world->node_count : 2); i++) {
+            if (i != index) {
+                options.bootstrap[options.bootstrap_count++] = options.voters[i];
+            }
+        }
         options.voter_count = 0;
     }
     node->life++;
@@ -451,6 +455,7 @@ void world_replace_disk(struct world *world, int index)
     size_t at = 0;
 
     ASSERT(world->nodes[index].quorum == NULL);
+    world->nodes[index].new_disks++;
     while (at < disk->now.count) {
         const struct memory_name *name = &disk->now.names[at];
         char path[DISK_PATH_MAX];

@@ -38,6 +38,8 @@ struct world_node {
     struct memory_disk disk;
     struct quorum *quorum; /* NULL: down */
     uint64_t life;         /* counts starts */
+    uint8_t new_disks;     /* each has another directory id */
+    bool joins;            /* it starts with bootstrap addresses even if options.voters lists it */
     uint64_t paused_until_ns;
     uint64_t down_until_ns; /* faults do not start it before */
     bool refuses;           /* it cannot read the snapshots of the others */
