@@ -103,6 +103,10 @@ static enum status judge_addition(const struct quorum *quorum, struct quorum_cha
     if (members_voter_count(&quorum->members) == QUORUM_DYNAMIC_VOTERS_MAX) {
         return refuse(change, STATUS_INVALID, "The quorum has 7 voters, which is the maximum.");
     }
+    if (member == NULL && quorum->members.count == QUORUM_MEMBERS_MAX) {
+        return refuse(change, STATUS_BUSY,
+                      "The quorum has 10 controllers, which is the maximum. Unregister an observer first.");
+    }
     if (member == NULL) {
         return refuse(change, STATUS_BUSY,
                       "No controller with this id observes the quorum. Start it with an empty directory, the cluster's "
@@ -265,6 +269,15 @@ static bool is_outdated(const struct quorum_member *stored, const struct quorum_
            !uuid_equal(stored->directory_id, said->directory_id);
 }
 
+/* A controller repeats its hello while it has no leader. Its silence would not do as a measure, because a new leader
+ * counts that from its election. */
+static bool asks_to_join(const struct quorum *quorum, const struct quorum_peer *peer)
+{
+    const uint64_t life_ns = (uint64_t)HELLO_LIFE * quorum->options.election_timeout_ms * NS_PER_MS;
+
+    return peer->applies && peer->greeted_ns != 0 && env_now_ns(quorum->env) - peer->greeted_ns < life_ns;
+}
+
 /* Edits `next` for one peer, and returns the words for the log; NULL: nothing is to change. */
 static const char *tend_peer(const struct quorum *quorum, const struct quorum_peer *peer, struct quorum_members *next)
 {
@@ -272,7 +285,7 @@ static const char *tend_peer(const struct quorum *quorum, const struct quorum_pe
     struct quorum_member said = peer->said;
 
     if (member == NULL) {
-        if (!peer->applies || peer_is_silent(quorum, peer, HELLO_LIFE) || next->count == QUORUM_MEMBERS_MAX) {
+        if (!asks_to_join(quorum, peer) || next->count == QUORUM_MEMBERS_MAX) {
             return NULL;
         }
         members_put(next, &said);

@@ -205,7 +205,7 @@ class Quorum(LoadedCluster):
             twin.kill()
 
     def two_new_disks_beside_an_outdated_voter(self):
-        """The empty controllers are a majority of the list that the outdated one knows, but a minority of the voters."""
+        """The empty controllers are a majority of the outdated one's list, but a minority of the voters."""
         outdated, *emptied = first = self.voters()
         self.kill(outdated)
         for host in ('127.0.0.8', '127.0.0.9'):

@@ -235,6 +235,27 @@ static void an_observer_with_a_new_disk_joins_again(void **state)
     world_destroy(world);
 }
 
+static void an_unregistered_controller_stays_away_after_an_election(void **state)
+{
+    struct world *world = world_create(8, 3, 4);
+    const int successor = (world_leader(world) + 1) % 3;
+
+    (void)state;
+    /* The restart makes its hello recent enough for the followers to remember it. */
+    world_crash(world, 3, MEMORY_CRASH_KEEPS);
+    assert_true(world_start(world, 3));
+    world_run(world, NS_PER_SECOND);
+    world_crash(world, 3, MEMORY_CRASH_KEEPS);
+    assert_int_equal(ask(world, QUORUM_FORGET, 3), STATUS_OK);
+    assert_int_equal(ask(world, QUORUM_TRANSFER, successor), STATUS_OK);
+    world_run(world, NS_PER_SECOND);
+    assert_null(members_find(members_at(world, successor), 3));
+    assert_true(world_start(world, 3));
+    world_run(world, 2 * NS_PER_SECOND);
+    assert_non_null(members_find(members_at(world, successor), 3));
+    world_destroy(world);
+}
+
 /* Crashes the node and gives it an empty disk. `joins`: its list of voters is replaced by bootstrap addresses. */
 static void lose_disk(struct world *world, int node, bool joins)
 {
@@ -463,6 +484,7 @@ int main(void)
         cmocka_unit_test(a_voter_that_has_not_heard_of_its_addition_votes),
         cmocka_unit_test(a_voter_hears_of_its_removal_only_when_that_is_committed),
         cmocka_unit_test(an_observer_with_a_new_disk_joins_again),
+        cmocka_unit_test(an_unregistered_controller_stays_away_after_an_election),
         cmocka_unit_test(two_new_disks_do_not_elect_a_voter_that_missed_a_change),
         cmocka_unit_test(one_new_disk_does_not_complete_an_outdated_even_majority),
         cmocka_unit_test(the_first_voter_does_not_lead_alone_while_it_catches_up),
