@@ -20,8 +20,6 @@
 #define CORE_VOTE_VERSION 2
 #define CORE_VOTE_RESULT_VERSION 2
 #define CORE_APPEND_RESULT_VERSION 2
-/* A Raft id that no configuration has: node ids are 32 bits wide. */
-#define CORE_NO_MEMBER UINT64_MAX
 
 static void core_trace(struct raft_tracer *tracer, int type, const void *info)
 {
@@ -183,17 +181,6 @@ static struct raft_entry *core_start_entries(const struct core *core)
     return entries;
 }
 
-/* The start or a timeout, at which the library stands for election if its configuration makes it a voter. */
-static int core_step_unprompted(struct core *core, struct raft_event *event)
-{
-    int error;
-
-    core->raft.id = core_abstains(core) ? CORE_NO_MEMBER : core->raft.id;
-    error = core_step(core, event);
-    core->raft.id = core_raft_id(core->options.identity.id);
-    return error;
-}
-
 void core_start(struct core *core, uint64_t now_ms, const struct core_snapshot *snapshot)
 {
     struct raft_entry *entries = core_start_entries(core);
@@ -217,7 +204,7 @@ void core_start(struct core *core, uint64_t now_ms, const struct core_snapshot *
     event.start.entries = entries;
     event.start.n_entries = (unsigned)core->log.count;
     if (!core->failed) {
-        entries = core_step_unprompted(core, &event) == 0 ? entries : NULL;
+        entries = core_step(core, &event) == 0 ? entries : NULL;
         core_settle(core);
     }
     if (entries != NULL) {
@@ -541,10 +528,7 @@ bool core_receive(struct core *core, uint64_t now_ms, struct edge_message *messa
     if (message->kind == EDGE_APPEND && !core_append_is_ours(core, message)) {
         return true;
     }
-    if ((message->kind == EDGE_VOTE || message->kind == EDGE_TIMEOUT_NOW) && core_abstains(core)) {
-        core->abstained_ms = core->abstained_ms != 0 ? core->abstained_ms : core->now_ms;
-        return true;
-    }
+    core_note_refusal(core, message);
     verdict = edge_judge(&core->options.rules, &view, message);
     switch (verdict) {
     case EDGE_DROP:
@@ -596,7 +580,7 @@ void core_timeout(struct core *core, uint64_t now_ms)
             core_end_hurry(core);
         }
         core->ballot = (struct core_ballot){0}; /* a candidate asks anew */
-        core_step_unprompted(core, &event);
+        core_step(core, &event);
         core_settle(core);
     }
 }

@@ -127,7 +127,7 @@ struct core {
     struct core_goal fresh_goal; /* fresh: what the disk must have to end that */
     struct core_goal contact;    /* the first commit index since contact with the present leader began */
     struct core_ballot ballot;   /* candidate */
-    uint64_t abstained_ms;       /* when it first left a candidate without its vote since it heard a leader; 0: never */
+    uint64_t refusal_ms;         /* when a fresh voter first refused a vote since a leader was heard; 0: none did */
     uint64_t commit_index;       /* highest seen */
     uint64_t applied_index;
     bool started;
@@ -235,8 +235,8 @@ uint64_t core_match_index(const struct core *core, int32_t id);
 int32_t core_leader_id(const struct core *core);
 /* As quorum_status.caught_up. */
 bool core_caught_up(const struct core *core);
-/* True if a majority has voted for this candidate in the present round, and too many of them are fresh; or if this
- * controller abstains, and no leader has been elected without it. */
+/* True if a majority has voted for this candidate in the present round, and too many of them are fresh; or if a
+ * fresh voter has refused its vote, and no leader has been elected without it. */
 bool core_ballot_withheld(const struct core *core);
 
 /* Raft ids begin at 1, node ids at 0. */
@@ -284,6 +284,8 @@ int core_feed(struct core *core, struct raft_message *message, int32_t sender);
 void core_observer_timeout(struct core *core);
 /* Whether this controller takes no part in elections, because its directory is new and the members may have changed. */
 bool core_abstains(const struct core *core);
+/* Notes the time if `message` asks this controller for a vote while it abstains, or is a fresh voter's refusal. */
+void core_note_refusal(struct core *core, const struct edge_message *message);
 /* Candidate: notes a vote that was granted. True: the votes of this round count, those that came before too. */
 bool core_ballot_take(struct core *core, int voter, const struct edge_message *message);
 /* The leader of `term` says that everything up to `index` is committed. */

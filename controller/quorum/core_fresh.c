@@ -43,8 +43,8 @@ bool core_abstains(const struct core *core)
     if (!core->fresh || (core->options.voter_count > 0 && core->members.lineage == 0)) {
         return false;
     }
-    /* An entry that names this directory follows all that an earlier one acknowledged. A new voter depends on this: it
-     * can be needed before the end of its freshness is on disk. */
+    /* An entry that names this directory follows all that an earlier one acknowledged, because a new log always gets
+     * a new directory id. A new voter depends on this: it can be needed before it is marked as caught up. */
     return self == NULL || uuid_is_zero(self->directory_id) ||
            !uuid_equal(self->directory_id, core->options.directory_id);
 }
@@ -69,11 +69,21 @@ bool core_ballot_take(struct core *core, int voter, const struct edge_message *m
     return core_ballot_counts(core);
 }
 
+void core_note_refusal(struct core *core, const struct edge_message *message)
+{
+    const bool refuses = message->kind == EDGE_VOTE && core_abstains(core);
+    const bool refused = message->kind == EDGE_VOTE_RESULT && message->fresh && !message->vote_result.granted;
+
+    if ((refuses || refused) && core->refusal_ms == 0) {
+        core->refusal_ms = core->now_ms;
+    }
+}
+
 bool core_ballot_withheld(const struct core *core)
 {
-    if (core_abstains(core)) {
-        return core->abstained_ms != 0 &&
-               core->now_ms - core->abstained_ms >= ABSTENTION_WARN_TIMEOUTS * core->options.election_timeout_ms;
+    if (core->refusal_ms != 0 &&
+        core->now_ms - core->refusal_ms >= ABSTENTION_WARN_TIMEOUTS * core->options.election_timeout_ms) {
+        return true;
     }
     return core->raft.state == RAFT_CANDIDATE &&
            __builtin_popcount(core->ballot.granted) > members_voter_count(&core->members) / 2 &&
@@ -90,7 +100,7 @@ void core_hear_commit(struct core *core, uint64_t term, uint64_t index)
 {
     const struct core_goal goal = {term, index};
 
-    core->abstained_ms = 0;
+    core->refusal_ms = 0;
     /* A leader's first commit index stays the goal, because a disk never reaches the last one of a busy leader. The
      * next leader's replaces it, unless only the disk has yet to finish. */
     if (core->fresh && core->fresh_goal.term != term && !core_goal_met(core, core->fresh_goal, log_last(&core->log))) {

@@ -252,6 +252,9 @@ static void core_update_state(struct core *core, bool entries_are_barrier)
     core->leading = leading;
 }
 
+/* A Raft id that no controller has: node ids are 32 bits wide. */
+#define CORE_NO_MEMBER UINT64_MAX
+
 int core_step(struct core *core, struct raft_event *event)
 {
     struct raft_update update;
@@ -259,7 +262,10 @@ int core_step(struct core *core, struct raft_event *event)
 
     memset(&update, 0, sizeof(update));
     event->time = core->now_ms;
+    /* The library neither votes nor stands for election under an id that its configuration lacks. */
+    core->raft.id = core_abstains(core) ? CORE_NO_MEMBER : core->raft.id;
     error = raft_step(&core->raft, event, &update);
+    core->raft.id = core_raft_id(core->options.identity.id);
     if (error != 0) {
         if (event->type != RAFT_SUBMIT && event->type != RAFT_TRANSFER) {
             core_fail(core, "the Raft library rejected an event: its state may be inconsistent");

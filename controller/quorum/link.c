@@ -332,8 +332,8 @@ static void link_note_failure(struct link *link, enum status why)
                T_UINT("port", link->voter.port), T_UINT("seconds", (now_ns - link->failing_ns) / NS_PER_SECOND),
                T_STATUS("why", why),
                T_TEXT("to_do", connected ? "the peer accepts connections but does not respond: check its log, and that "
-                                           "it has the same cluster.id and controller.quorum.voters"
-                                         : "check that the peer is running, and check controller.quorum.voters"));
+                                           "it has the same cluster.id and, if set, controller.quorum.voters"
+                                         : "check that the peer is running at this address"));
     link->warn_ns = now_ns + LINK_WARN_AGAIN_NS;
 }
 

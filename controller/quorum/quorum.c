@@ -286,8 +286,8 @@ static void quorum_warn_of_withheld_votes(struct quorum *quorum)
     if (core_ballot_withheld(&quorum->core) && quorum->core.hurry_end_ms == 0 && now_ns >= quorum->warn_ns) {
         trace_warn("election_waits", T_TEXT("why", "a controller with a new volume has never caught up, so a majority "
                                                    "that includes it might lack committed metadata"),
-                   T_TEXT("to_do", "start the controllers that are down, with their volumes; if half of the volumes or "
-                                   "more are lost, restore the quorum from a survivor with --recover"));
+                   T_TEXT("to_do", "start the controllers that are down, with their volumes; if there are none, "
+                                   "restore the quorum from a survivor with --recover"));
         quorum->warn_ns = now_ns + QUORUM_WARN_INTERVAL_NS;
     }
 }

@@ -218,8 +218,8 @@ class Quorum(LoadedCluster):
             shutil.rmtree(self.own[number].directory)
         for number in first:
             self.own[number].start()
-        wait_until('the empty controllers to abstain', HANG_SECONDS,
-                   lambda: all(self.own[number].has_logged('election_waits') for number in emptied))
+        wait_until('all three to say why they elect no leader', HANG_SECONDS,
+                   lambda: all(self.own[number].has_logged('election_waits') for number in first))
         for number in added:
             self.own[number].start()
         self.run('status', '--wait', '--timeout', str(UP_SECONDS))
