@@ -106,6 +106,24 @@ static enum status read_file(const char *path, const uint8_t *data, size_t size,
     return status;
 }
 
+static void note_log_file(void *found, const char *name, enum disk_kind kind)
+{
+    (void)kind;
+    *(bool *)found = *(bool *)found || name[0] != '.'; /* the lock file is hidden */
+}
+
+/* The quorum trusts a log entry that names this directory id, so the id must not outlive its log. */
+static bool lacks_log(struct env *env, const char *directory)
+{
+    char path[DISK_PATH_MAX];
+    bool found = false;
+    enum status status;
+
+    snprintf(path, sizeof(path), "%s/" IDENTITY_LOG_FOLDER, directory);
+    status = disk_list(env->disk, path, note_log_file, &found);
+    return status == STATUS_NOT_FOUND || (status == STATUS_OK && !found);
+}
+
 enum status identity_settle(struct env *env, const char *directory, bool sole_voter, struct identity *identity,
                             struct config_problem *problem)
 {
@@ -119,8 +137,9 @@ enum status identity_settle(struct env *env, const char *directory, bool sole_vo
     if (status == STATUS_OK) {
         status = read_file(path, data, size, identity, problem);
         memory_free(data);
-        return status == STATUS_OK && uuid_is_zero(identity->directory_id) ? write_file(env, path, identity, problem)
-                                                                           : status;
+        return status == STATUS_OK && (uuid_is_zero(identity->directory_id) || lacks_log(env, directory))
+                   ? write_file(env, path, identity, problem)
+                   : status;
     }
     if (status != STATUS_NOT_FOUND) {
         config_problem_set(problem, "cannot read %s: %s", path, status_text(status));

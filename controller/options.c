@@ -4,6 +4,7 @@
 #include "common/base/threshold.h"
 #include "common/config/controller_config.h"
 #include "common/env/disk.h"
+#include "controller/identity.h"
 
 #include <stdio.h>
 
@@ -113,7 +114,7 @@ static enum status read_bootstrap(const struct config *config, struct arena *are
 void controller_quorum_options(const struct controller_options *options, struct uuid directory_id, char *directory,
                                struct quorum_options *quorum)
 {
-    snprintf(directory, DISK_PATH_MAX, "%.4000s/quorum", options->directory);
+    snprintf(directory, DISK_PATH_MAX, "%.4000s/" IDENTITY_LOG_FOLDER, options->directory);
     quorum_options_init(quorum);
     quorum->id = options->id;
     memcpy(quorum->voters, options->voters, sizeof(quorum->voters));

@@ -129,6 +129,28 @@ static void a_cut_meta_properties_is_refused(void **state)
     assert_int_equal(identity_settle(cluster->env, cluster->root, true, &id, &problem), STATUS_INVALID);
 }
 
+static void a_directory_id_lasts_as_long_as_the_log(void **state)
+{
+    struct cluster *cluster = *state;
+    struct disk *disk = cluster->env->disk;
+    struct identity first = {.node_id = 1};
+    struct identity later = {.node_id = 1};
+    struct config_problem problem = {""};
+    char path[128];
+
+    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &first, &problem), STATUS_OK);
+    snprintf(path, sizeof(path), "%s/quorum", cluster->root);
+    assert_int_equal(disk_make_directories(disk, path), STATUS_OK);
+    snprintf(path, sizeof(path), "%s/quorum/wal-00000000000000000001.log", cluster->root);
+    assert_int_equal(disk_replace_file(disk, path, bytes_of("x", 1)), STATUS_OK);
+    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &later, &problem), STATUS_OK);
+    assert_true(uuid_equal(first.directory_id, later.directory_id));
+    assert_int_equal(disk_remove(disk, path), STATUS_OK);
+    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &later, &problem), STATUS_OK);
+    assert_false(uuid_equal(first.directory_id, later.directory_id));
+    assert_true(uuid_equal(first.cluster_id, later.cluster_id));
+}
+
 /* The metadata log. */
 
 #define BATCH_SIZE 1000
@@ -670,6 +692,7 @@ int main(void)
         TEST(a_directory_in_use_is_refused),
         cmocka_unit_test_setup_teardown(a_port_in_use_is_told, setup_three, teardown),
         TEST(a_cut_meta_properties_is_refused),
+        TEST(a_directory_id_lasts_as_long_as_the_log),
         cmocka_unit_test(the_log_is_read_from_any_offset),
         cmocka_unit_test(a_first_batch_larger_than_asked_for_is_given_all_the_same),
         cmocka_unit_test(old_batches_go_but_not_under_a_reader),
