@@ -18,6 +18,8 @@
 #define HTTP_PORT_ABOVE (9644 - 9092)
 /* Of a topic, if there are so many nodes. */
 #define DEV_COPIES 3
+/* The voters and observers that a quorum can have. */
+#define CONTROLLERS_MAX 10
 
 const char *dev_role_name(enum dev_role role)
 {
@@ -111,6 +113,10 @@ const struct dev_member *dev_cluster_add(struct dev_cluster *cluster, enum dev_r
 
     while (at > 0 && cluster->members[at - 1].role != role) {
         at--;
+    }
+    /* Controllers come first, so `at` is their number. */
+    if (role == DEV_CONTROLLER && at >= CONTROLLERS_MAX) {
+        return NULL;
     }
     if (at == 0 || plan_member(cluster, role, cluster->members[at - 1].id + 1,
                                cluster->members[at - 1].port + (uint32_t)PORT_STEP, dev_port_busy, NULL) != STATUS_OK) {

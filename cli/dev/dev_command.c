@@ -372,6 +372,9 @@ static const struct dev_member *add_member(struct cli *cli, struct dev_cluster *
     if (!dev_files_add(cluster, member) || !dev_start(cluster, member) || !dev_wait_ready(cli, cluster, presence)) {
         return NULL;
     }
+    if (role == DEV_CONTROLLER && !dev_files_drop_voters(cluster)) {
+        return NULL;
+    }
     /* The new controller forwards the request. */
     return role == DEV_NODE || arguments_has(&cli->arguments, "observer") ||
                    voters_add(server_at_host(cli->session, STRING(DEV_HOST), member->port), member->id)

@@ -155,9 +155,10 @@ static bool write_all(const struct dev_cluster *cluster, const struct string ext
     return write_profile(cluster, text);
 }
 
-/* Appends the lines of the file, but takes those that identify a member from `own`. HTTP stays off if it is off. The
- * lines that say where the controllers are are left out. */
-static bool inherit_properties(const char *path, struct string own, struct buffer *out)
+/* Appends the lines of the file, but takes those that identify a member from `own`, unless that is empty. HTTP stays
+ * off if it is off. The lines that say where the controllers are are replaced by their present addresses. */
+static bool inherit_properties(const struct dev_cluster *cluster, const char *path, struct string own,
+                               struct buffer *out)
 {
     static const char *const keys[] = {"node.id",  "listeners",        "advertised.listeners",
                                        "log.dirs", "metadata.log.dir", "http.port"};
@@ -171,7 +172,7 @@ static bool inherit_properties(const char *path, struct string own, struct buffe
     while (fgets(line, sizeof(line), file) != NULL) {
         const char *key = NULL;
 
-        for (size_t i = 0; i < ARRAY_COUNT(keys); i++) {
+        for (size_t i = 0; i < ARRAY_COUNT(keys) && own.size > 0; i++) {
             key = properties_find(string_of(line), keys[i]).data != NULL ? keys[i] : key;
         }
         if (key != NULL && !string_is(properties_find(string_of(line), "http.port"), "0")) {
@@ -182,7 +183,27 @@ static bool inherit_properties(const char *path, struct string own, struct buffe
         }
     }
     (void)fclose(file);
+    buffer_append_format(out, "%scontroller.quorum.bootstrap.servers=",
+                         out->size > 0 && out->data[out->size - 1] != '\n' ? "\n" : "");
+    dev_cluster_addresses(cluster, DEV_CONTROLLER, out);
+    buffer_append(out, "\n", 1);
     return true;
+}
+
+bool dev_files_drop_voters(const struct dev_cluster *cluster)
+{
+    char path[FILE_PATH_MAX];
+    struct buffer text;
+    bool ok = true;
+
+    buffer_init(&text);
+    for (size_t i = 0; i < cluster->member_count && ok; i++) {
+        buffer_clear(&text);
+        dev_member_path(cluster, &cluster->members[i], ".properties", path);
+        ok = inherit_properties(cluster, path, STRING(""), &text) && dev_write_text(path, &text, cluster->secure);
+    }
+    buffer_deinit(&text);
+    return ok;
 }
 
 bool dev_files_add(const struct dev_cluster *cluster, const struct dev_member *member)
@@ -196,11 +217,8 @@ bool dev_files_add(const struct dev_cluster *cluster, const struct dev_member *m
     buffer_init(&text);
     dev_member_properties(cluster, member, STRING(""), &own);
     dev_member_path(cluster, member - 1, ".properties", path);
-    ok = inherit_properties(path, (struct string){(const char *)own.data, own.size}, &text) &&
+    ok = inherit_properties(cluster, path, (struct string){(const char *)own.data, own.size}, &text) &&
          name_free(data_path(cluster, member, path));
-    buffer_append_format(&text, "\ncontroller.quorum.bootstrap.servers=");
-    dev_cluster_addresses(cluster, DEV_CONTROLLER, &text);
-    buffer_append(&text, "\n", 1);
     dev_member_path(cluster, member, ".properties", path);
     ok = ok && name_free(path) && dev_write_text(path, &text, cluster->secure) &&
          dev_make_directory(data_path(cluster, member, path));

@@ -16,6 +16,9 @@ bool dev_files_make(const struct dev_cluster *cluster, const struct string extra
 /* Writes the files of a member from dev_cluster_add, and adds it to `cluster` and the profile. It gets the settings of
  * the member before it, except for its id, its addresses and its directory. A controller is set up to join. */
 bool dev_files_add(const struct dev_cluster *cluster, const struct dev_member *member);
+/* After a controller has joined: replaces controller.quorum.voters in every member's file by the addresses of all
+ * controllers, so that emptied controllers cannot form a second quorum. */
+bool dev_files_drop_voters(const struct dev_cluster *cluster);
 /* Writes the profile again if it is gone: commands would go to other servers without it. */
 bool dev_files_mend(const struct dev_cluster *cluster);
 /* Removes what dev_files_make and the members have made, and nothing else. After false it can be repeated. */

@@ -167,6 +167,9 @@ class Quorum(LoadedCluster):
             self.run('dev', 'add', 'controller')
         expect('the voters', [101, 102, 103, 104, 105], self.voters())
         expect_in('millrace status', 'a second quorum', self.problems())
+        first = properties(os.path.join(self.home, '.local', 'controller-101.properties'))
+        expect('the list of voters in an older file', None, first.get('controller.quorum.voters'))
+        expect('its bootstrap addresses', 5, len(first['controller.quorum.bootstrap.servers'].split(',')))
         self.run('quorum', 'transfer', '105')
         expect('the leader', 105, self.describe()['leader'])
         # Five voters outlast the loss of two, and then none of the other three can be spared.
