@@ -373,7 +373,8 @@ static enum status copy_remainder(struct log_copy *copy, const struct partition_
     struct copy_remainder remainder = {.copy = copy};
     enum status status;
 
-    for (size_t i = 0; i < copy->count; i++) {
+    /* A power cut can leave an empty log with its directory but without a segment file. */
+    for (size_t i = 0; i < copy->count && log->made.segment; i++) {
         copy->segments[i].sealed = true; /* nothing changes while the log is detached */
         if (!copy->segments[i].whole) {
             status = copy_segment(copy, &copy->segments[i], UINT64_MAX);

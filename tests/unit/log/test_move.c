@@ -104,6 +104,24 @@ static bool is_there(struct world *world, const char *path)
     return memory_disk_contents(&world->memory, path) != NULL;
 }
 
+/* A power cut can keep a new log's directory and lose its first segment. */
+static void a_directory_without_a_segment_moves(void **state)
+{
+    struct world *world = *state;
+    struct log_copy *copy = log_copy_create(&world->faults.disk, TARGET, (struct uuid){{1}});
+
+    assert_int_equal(disk_make_directories(&world->memory.disk, "/other"), STATUS_OK);
+    assert_int_equal(disk_make_directories(&world->memory.disk, WORLD_DIRECTORY), STATUS_OK);
+    world_open(world, false);
+    assert_int_equal(copy_all(world, copy), STATUS_OK);
+    partition_log_detach(world->log);
+    assert_int_equal(log_copy_finish(copy, world->log), STATUS_OK);
+    assert_int_equal(log_copy_retire(copy), STATUS_OK);
+    assert_non_null(log_copy_retired(copy));
+    log_copy_destroy(copy);
+    assert_string_equal(world->log->files.directory, TARGET);
+}
+
 static bool name_is_durable(const struct world *world, const char *path)
 {
     for (size_t i = 0; i < world->memory.durable.count; i++) {
@@ -176,6 +194,7 @@ int test_move(void)
         MOVE(a_segment_that_was_copied_before_it_was_sealed_is_synced),
         MOVE(a_segment_whose_sync_fails_is_copied_again),
         MOVE(a_trimmed_log_is_not_doubted_after_a_move),
+        MOVE(a_directory_without_a_segment_moves),
         cmocka_unit_test(a_move_survives_one_failed_call),
         cmocka_unit_test(a_move_survives_a_disk_that_keeps_failing),
     };
