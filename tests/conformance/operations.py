@@ -16,7 +16,7 @@ import operations_doctor
 import operations_server
 from cluster import MILLRACE, UP_SECONDS, Cluster, wait_until
 from guarded_cluster import ACL_CLUSTER, ACL_TOPIC, DESCRIBE, MEMBER_PASSWORD, NODE, GuardedCluster, grant
-from ports import cluster_port
+from ports import cluster_port, free_port
 from suite import BUILD, HANG_SECONDS, Failure, command, expect, expect_in
 
 READ, BROKER_LOGGER = 3, 8
@@ -72,9 +72,10 @@ class Guarded(GuardedCluster):
     def __init__(self, directory, closed_port):
         super().__init__(directory, 1, SECRET_SETTINGS)
         self.closed_port = closed_port
+        self.odd_ports = {'PORT': free_port(), 'NAME': free_port()}
 
     def address(self, listener):
-        return f'127.0.0.1:{self.port(NODE - 1, ("PORT", "NAME").index(listener))}'
+        return f'127.0.0.1:{self.odd_ports[listener]}'
 
     def words(self, server, *settings):
         if server != NODE:
