@@ -1,6 +1,7 @@
 /* Part `queues`: two share groups consume one topic (queue_clients.h), and queue_model.h checks what they get. Each
  * seed draws the groups' settings. After the storm the queue must drain. Then one record at a time must reach consumers
  * that wait in long polls: at once, when it is due, after a back-off, or after its lock has expired. */
+#include "storage-node/replica/replica_set.h"
 #include "tests/sim/mover.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/queue_clients.h"
@@ -27,6 +28,7 @@ struct queues_part {
     struct queue_admin admin;
     struct mover *mover; /* may be NULL */
     int probe;           /* the number of the record that the calm spell waits for */
+    bool probe_held;     /* an open transaction has held its partition back */
 };
 
 static int32_t draw(const struct scene *scene, int32_t least, int32_t most)
@@ -192,9 +194,18 @@ static bool queues_recover(struct scene *scene, void *state)
 
 static bool probe_is_accepted(void *context)
 {
-    const struct queues_part *part = context;
+    struct queues_part *part = context;
+    const struct queue *queue = &part->queue;
+    const int32_t partition = queue->records[part->probe].partition;
+    const struct partition *leader =
+        peek_replica(queue->scene->cluster, queue_leader(queue, partition), queue->topic_id, partition);
 
-    return part->queue.groups[0].fates[part->probe].ending == QUEUE_ACCEPT;
+    /* A request that a fault delayed can open a transaction even now, and only its timeout ends it. */
+    if (queue->groups[0].committed_only && leader != NULL &&
+        partition_log_first_unstable(leader->log, leader->high_watermark) >= 0) {
+        part->probe_held = true;
+    }
+    return queue->groups[0].fates[part->probe].ending == QUEUE_ACCEPT;
 }
 
 static void consumers_focus(struct queues_part *part, int32_t partition)
@@ -236,7 +247,7 @@ static bool idle_queue_delivers(struct scene *scene, struct queues_part *part)
         sim_reached(scene->world, record.habit != QUEUE_NO_ACK ? "queue: idle queue delivers again"
                                   : delay_ms > 0               ? "queue: idle queue delivers when due"
                                                                : "queue: idle queue delivers");
-    } else if (part->probe >= 0 && metadata >= 0 && metadata == metadata_offset(scene)) {
+    } else if (part->probe >= 0 && !part->probe_held && metadata >= 0 && metadata == metadata_offset(scene)) {
         sim_fail(scene->world, "an idle queue does not deliver a record within %d ms (delay %d ms, first answer %d)",
                  bound_ms, delay_ms, (int)record.habit);
     }
