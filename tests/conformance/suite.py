@@ -117,6 +117,8 @@ def main():
     suite.cluster = cluster.Cluster(os.environ.get('BOOTSTRAP'), os.environ.get('CONFORMANCE_DIR'))
     # Told to stop, it still stops its cluster and says how far it came.
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    # A shell's background job ignores SIGINT, and so would the clients that tests stop with it.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
         for part in parts:
             suite.run(part)
