@@ -37,6 +37,9 @@ WHOLE = ["durability=memory"]
 FSYNC = ["durability=fsync"]
 FILL = 2_000_000_000
 CONFORMANCE = os.path.join(ROOT, "tests", "conformance")
+sys.path.append(CONFORMANCE)  # last: it has files with the names of ours
+from ports import free_port  # noqa: E402
+
 # Workloads that are not held against the null broker, by the file that has them.
 OTHERS = {"lives": ("W9", "W10", "W11", "W15", "W16", "W20"), "replicas": ("W14",), "secure": ("W17", "W18"),
           "busy_disk": ("W19",), "transactions": ("W21",), "end_to_end": ("W22",)}
@@ -102,14 +105,7 @@ def say(text):
 
 def python_with_clients():
     """The one that the conformance tests have fetched librdkafka for."""
-    sys.path.append(CONFORMANCE)  # last: it has files with the names of ours
     return importlib.import_module("clients").venv_python()
-
-
-def free_port():
-    with socket.socket() as one:
-        one.bind(("127.0.0.1", 0))
-        return one.getsockname()[1]
 
 
 def spawn(arguments, log, core):
