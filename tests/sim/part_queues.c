@@ -192,20 +192,32 @@ static bool queues_recover(struct scene *scene, void *state)
            lag_ends(scene, part);
 }
 
-static bool probe_is_accepted(void *context)
+/* A request that a fault delayed can open a transaction even now, and only its timeout ends it. */
+static bool probe_is_readable(void *context)
 {
-    struct queues_part *part = context;
+    const struct queues_part *part = context;
     const struct queue *queue = &part->queue;
     const int32_t partition = queue->records[part->probe].partition;
     const struct partition *leader =
         peek_replica(queue->scene->cluster, queue_leader(queue, partition), queue->topic_id, partition);
 
-    /* A request that a fault delayed can open a transaction even now, and only its timeout ends it. */
-    if (queue->groups[0].committed_only && leader != NULL &&
-        partition_log_first_unstable(leader->log, leader->high_watermark) >= 0) {
-        part->probe_held = true;
-    }
-    return queue->groups[0].fates[part->probe].ending == QUEUE_ACCEPT;
+    return !queue->groups[0].committed_only || leader == NULL ||
+           partition_log_first_unstable(leader->log, leader->high_watermark) < 0;
+}
+
+static bool probe_is_accepted(void *context)
+{
+    struct queues_part *part = context;
+
+    part->probe_held = part->probe_held || !probe_is_readable(part);
+    return part->queue.groups[0].fates[part->probe].ending == QUEUE_ACCEPT;
+}
+
+/* If a transaction has held the probe back, its bound begins again when that transaction has ended. */
+static bool probe_follows_transaction(struct scene *scene, struct queues_part *part, int32_t bound_ms)
+{
+    return part->probe_held && sim_run_until(scene->world, probe_is_readable, part, SCENE_PATIENCE_NS) &&
+           sim_run_until(scene->world, probe_is_accepted, part, (uint64_t)bound_ms * NS_PER_MS);
 }
 
 static void consumers_focus(struct queues_part *part, int32_t partition)
@@ -247,7 +259,8 @@ static bool idle_queue_delivers(struct scene *scene, struct queues_part *part)
         sim_reached(scene->world, record.habit != QUEUE_NO_ACK ? "queue: idle queue delivers again"
                                   : delay_ms > 0               ? "queue: idle queue delivers when due"
                                                                : "queue: idle queue delivers");
-    } else if (part->probe >= 0 && !part->probe_held && metadata >= 0 && metadata == metadata_offset(scene)) {
+    } else if (part->probe >= 0 && metadata >= 0 && metadata == metadata_offset(scene) &&
+               !probe_follows_transaction(scene, part, bound_ms) && metadata == metadata_offset(scene)) {
         sim_fail(scene->world, "an idle queue does not deliver a record within %d ms (delay %d ms, first answer %d)",
                  bound_ms, delay_ms, (int)record.habit);
     }
