@@ -256,14 +256,14 @@ static void an_unregistered_controller_stays_away_after_an_election(void **state
     world_destroy(world);
 }
 
-/* Crashes the node and gives it an empty disk. `joins`: its list of voters is replaced by bootstrap addresses. */
-static void lose_disk(struct world *world, int node, bool joins)
+/* Crashes the node and gives it an empty disk, and bootstrap addresses in place of its list of voters. */
+static void lose_disk(struct world *world, int node)
 {
     if (world->nodes[node].quorum != NULL) {
         world_crash(world, node, MEMORY_CRASH_LOSES);
     }
     world_replace_disk(world, node);
-    world->nodes[node].joins = joins;
+    world->nodes[node].joins = true;
 }
 
 /* Node 0 leads `voters` of the nodes. Node `absent` crashes, and the others grow to five voters and commit. */
@@ -308,8 +308,8 @@ static void two_new_disks_do_not_elect_a_voter_that_missed_a_change(void **state
     struct world *world = grow_without(3, 2);
 
     (void)state;
-    lose_disk(world, 0, true);
-    lose_disk(world, 1, true);
+    lose_disk(world, 0);
+    lose_disk(world, 1);
     assert_minority_waits(world, 2);
 }
 
@@ -318,7 +318,7 @@ static void one_new_disk_does_not_complete_an_outdated_even_majority(void **stat
     struct world *world = grow_without(2, 1);
 
     (void)state;
-    lose_disk(world, 0, true);
+    lose_disk(world, 0);
     assert_minority_waits(world, 1);
 }
 
@@ -329,7 +329,7 @@ static void the_first_voter_does_not_lead_alone_while_it_catches_up(void **state
     for (int restarts = 0; restarts < 2; restarts++) {
         struct world *world = grow_without(1, 4);
 
-        lose_disk(world, 0, true);
+        lose_disk(world, 0);
         world->options.inflight_entries_max = 1;
         for (int id = 1; id < NODES; id++) {
             if (id != 4) {
@@ -359,7 +359,7 @@ static void lose_any_disk(struct world *world)
 {
     const int node = (int)prng_below(&world->prng, NODES);
 
-    lose_disk(world, node, true);
+    lose_disk(world, node);
     world->nodes[node].down_until_ns = world->now_ns + 3 * world->options.election_timeout_ms * NS_PER_MS;
 }
 
@@ -407,7 +407,9 @@ static bool run_seed(uint64_t seed, bool loses_disks)
     world->faults =
         (struct world_faults){.lose = true, .reorder = seed % 3 == 0, .cut = true, .crash = true, .pause = true};
     shake_with_changes(world, &request, loses_disks);
-    world_run(world, NS_PER_SECOND);
+    if (loses_disks) {
+        world_run(world, NS_PER_SECOND); /* world_heal ignores down_until_ns */
+    }
     world_heal(world);
     good = commits(world);
     for (int i = 0; i < 60 && good && !all_agree(world); i++) {
