@@ -10,6 +10,9 @@ import tempfile
 import time
 from xml.etree import ElementTree
 
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "conformance"))
+from ports import free_port  # noqa: E402
+
 
 def run(programs, port, pid, mode, *arguments):
     """A busy machine may complete no request in a short measurement: then a longer one follows."""
@@ -79,9 +82,7 @@ def main():
     programs = sys.argv[1]
     with tempfile.TemporaryDirectory() as directory:
         check_redraw(directory)
-    with socket.socket() as one:
-        one.bind(("127.0.0.1", 0))
-        port = one.getsockname()[1]
+    port = free_port()
     with tempfile.TemporaryDirectory() as directory:
         null = subprocess.Popen([os.path.join(programs, "millrace-null-broker"), directory, str(port), "2"])
         try:
