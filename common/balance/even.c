@@ -56,7 +56,7 @@ struct evening {
 static double weight_of(const struct reassignment_row *row, int32_t at, enum quantity quantity)
 {
     if (quantity == QUANTITY_LOAD) {
-        return balance_replica_load(row, at);
+        return balance_replica_load(row, at == 0);
     }
     return quantity == QUANTITY_BYTES ? (double)row->size : 1;
 }

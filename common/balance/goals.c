@@ -35,9 +35,9 @@ enum balance_reason balance_reason_parse(struct string name)
     return BALANCE_HEAL;
 }
 
-double balance_replica_load(const struct reassignment_row *row, int32_t at)
+double balance_replica_load(const struct reassignment_row *row, bool leads)
 {
-    return at > 0 ? (double)row->bytes_in : (double)row->bytes_in * row->count + (double)row->bytes_out;
+    return leads ? (double)row->bytes_in * row->count + (double)row->bytes_out : (double)row->bytes_in;
 }
 
 void planner_step(struct planner *planner, struct reassignment_row *row, int32_t at, struct reassignment_node *to,

@@ -59,8 +59,8 @@ struct balance_outcome {
 /* Changes the plan's rows, and describes the changes in *outcome. The caller releases outcome->steps. */
 void balance_plan(struct reassignment_plan *plan, const struct balance_options *options,
                   struct balance_outcome *outcome);
-/* The load of the replica at position `at`, in bytes per second. */
-double balance_replica_load(const struct reassignment_row *row, int32_t at);
+/* The load of the row's leader or of one of its followers, in bytes per second. */
+double balance_replica_load(const struct reassignment_row *row, bool leads);
 /* A static word such as "disk_full". */
 const char *balance_reason_name(enum balance_reason reason);
 /* A static clause for operators, about the node that the step moves away from. */

@@ -146,6 +146,17 @@ static void take_survey(struct balancer *balancer)
     }
 }
 
+/* The planner counts the first replica as the leader. After a restart or a healing move another replica may lead, and
+ * the nodes would not have the planned load until the next periodic election. */
+static void prefer_leaders(struct balancer *balancer)
+{
+    const struct balancer_term *term = &balancer->term;
+
+    if (term->allowed == BALANCE_ALL_GOALS && term->plan.manual == 0 && term->plan.displaced > 0) {
+        machine_prefer_leaders(balancer->machine);
+    }
+}
+
 static void survey_work(struct env_job *job)
 {
     survey_run(&CONTAINER_OF(job, struct balancer, job)->survey);
@@ -173,6 +184,7 @@ static void survey_done(struct env_job *job)
     /* At once, so that moves start even if every tick finds the next survey due. */
     if (!check_stopped(balancer) && machine_is_active(balancer->machine)) {
         balancer_assess(balancer);
+        prefer_leaders(balancer);
         start_moves(balancer);
     }
 }

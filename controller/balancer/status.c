@@ -114,6 +114,14 @@ static const char *resting_state(const struct balancer *balancer, char summary[B
         return say(summary, "waiting", "the nodes are uneven: moves start if that lasts for %" PRIu64 " s",
                    balancer->settings.window_ns / NS_PER_SECOND);
     }
+    if (term->plan.displaced > 0 &&
+        config_boolean(balancer->machine->options.config, "auto.leader.rebalance.enable")) {
+        return say(summary, "balancing", "returning %zu partitions to their preferred leaders", term->plan.displaced);
+    }
+    if (term->plan.displaced > 0) {
+        return say(summary, "idle", "%zu partitions are not led by their preferred leaders, so the load may be uneven: "
+                   "run millrace leader prefer", term->plan.displaced);
+    }
     return say(summary, "idle", uneven != 0 ? "the nodes are uneven, but no permitted move improves that"
                                             : "the nodes are even");
 }

@@ -173,15 +173,22 @@ static void judge_partition(struct survey *survey, struct topic_partition key, c
         !moving && partition->isr_count == partition->replica_count && unchanged_ns >= survey->settings.cooldown_ns;
 }
 
-/* Counts the running reassignment as complete. What has been copied already counts twice, which errs towards safety. */
-static void count_partition(const struct survey *survey, const struct reassignment_plan *plan,
+/* Counts the running reassignment as complete. What has been copied already counts twice, which errs towards safety.
+ * Operators see the nodes' load, so it follows the actual leader, whereas the planner assumes the preferred one. */
+static void count_partition(struct survey *survey, const struct reassignment_plan *plan,
                             const struct partition_image *partition, const struct reassignment_row *row)
 {
+    const int32_t preferred = row->replicas[0];
+    const int32_t leader = ids_have(row->replicas, row->count, partition->leader) ? partition->leader : preferred;
+
+    if (leader != preferred && ids_have(partition->isr, partition->isr_count, preferred)) {
+        survey->plan.displaced++;
+    }
     for (int32_t at = 0; at < row->count; at++) {
         struct reassignment_node *node = reassignment_plan_node(plan, row->replicas[at]);
 
         if (node != NULL) {
-            survey->nodes[node - plan->nodes].load += balance_replica_load(row, at);
+            survey->nodes[node - plan->nodes].load += balance_replica_load(row, node->id == leader);
             node->disk_used += ids_have(partition->adding, partition->adding_count, node->id) ? row->size : 0;
         }
     }

@@ -7,7 +7,7 @@
  * Automatic unclean elections happen only here: a partition that loses its leader first becomes leaderless, which gives
  * its replicas time to report their log end offsets (log_ends.h).
  *
- * A timer periodically returns leadership to the preferred replicas. */
+ * A timer periodically returns leadership to the preferred replicas. The balancer can bring that forward. */
 #include "controller/machine/machine.h"
 
 #include "common/metadata/restore.h"
@@ -152,6 +152,13 @@ static void balance(void *context)
     machine->balancing = true;
     continue_elections(machine);
     start_balance_timer(machine);
+}
+
+void machine_prefer_leaders(struct machine *machine)
+{
+    if (env_timer_active(&machine->balance_timer)) {
+        env_timer_start(machine->env, &machine->balance_timer, 0);
+    }
 }
 
 void elections_init(struct machine *machine)

@@ -168,6 +168,9 @@ static inline struct image *machine_newest(const struct machine *machine)
 const struct quorum_members *machine_members(const struct machine *machine);
 /* On the active controller: a node that the elections after a restore wait for; -1: none. */
 int32_t machine_restore_awaits(const struct machine *machine);
+/* Runs the periodic election of preferred leaders in the next turn. Does nothing if this controller is not active, or
+ * with auto.leader.rebalance.enable=false. */
+void machine_prefer_leaders(struct machine *machine);
 
 /* Fills *decision for a decision made now; `records` gets ready for it. Only if machine_is_active. */
 void machine_begin(struct machine *machine, struct arena *arena, struct record_list *records,

@@ -19,7 +19,8 @@ PARTITIONS = 24
 REPLICAS = 3
 VICTIM = 5
 CONTROLLER_SETTINGS = ('balance.heal.delay.ms=3s', 'balance.interval.ms=1s', 'balance.load.window.ms=2s',
-                       'balance.cooldown.ms=2s', 'balance.load.min.rate=10000', 'balance.disk.max.percent=100')
+                       'balance.cooldown.ms=2s', 'balance.load.min.rate=10000', 'balance.disk.max.percent=100',
+                       'leader.imbalance.check.interval.seconds=3600')
 NODE_SETTINGS = ('broker.heartbeat.interval.ms=500', 'replica.fetch.max.bytes=16384')
 
 
@@ -129,12 +130,28 @@ class Fleet:
                 loads[node] += REPLICAS if node == row['leader_id'] else 1
         return self.is_whole() and abs(loads[6] / (sum(loads.values()) / 6) - 1) <= 0.2
 
+    def preferred_leaders_lead(self):
+        return all(row['leader_id'] == row['replica_nodes'][0]
+                   for topic in ('busy', 'old') for row in partition_rows(self.cluster, topic))
+
     def a_new_node_gets_its_share_of_the_load(self):
         self.run('balance', 'resume')
         wait_until('an idle balancer, and the new node within 20 % of the mean', HANG_SECONDS,
                    lambda: self.balancer()['state'] == 'idle' and self.new_node_has_its_share())
         self.producer.stop()
         check_stored(self.cluster, 'busy', [self.producer], PARTITIONS)
+
+    def a_restarted_node_leads_again_before_the_periodic_election(self):
+        self.run('config', 'set', 'cluster', 'balance.excluded.topics=busy,old', 'balance.heal.delay.ms=1h')
+        wait_until('the end of all moves', HANG_SECONDS, lambda: not self.balancer()['steps'] and self.is_whole())
+        node = max(replicas[0] for replicas in self.replicas('busy'))  # the requests go to node 1
+        self.cluster.kill('node', node)
+        wait_until('other leaders', HANG_SECONDS, lambda: not self.preferred_leaders_lead())
+        self.cluster.restart('node', node)
+        wait_until('all replicas in sync', HANG_SECONDS, self.is_whole)
+        expect('whether leaders return during a rolling restart', False, self.preferred_leaders_lead())
+        self.run('config', 'unset', 'cluster', 'balance.heal.delay.ms')  # the restart no longer counts as recent
+        wait_until('the preferred leaders', HANG_SECONDS, self.preferred_leaders_lead)
 
     def it_stands_still_when_half_of_the_nodes_are_down(self):
         for node in (4, 5, 6):
@@ -152,6 +169,7 @@ def run(suite):
                          fleet.a_manual_reassignment_wins_and_is_not_throttled,
                          fleet.a_node_that_returns_keeps_its_replicas, fleet.a_dead_node_is_replaced_unattended,
                          fleet.a_plan_changes_nothing, fleet.a_new_node_gets_its_share_of_the_load,
+                         fleet.a_restarted_node_leads_again_before_the_periodic_election,
                          fleet.it_stands_still_when_half_of_the_nodes_are_down):
                 if not suite.test(test.__name__, test):
                     print(fleet.run('balance', 'status'))

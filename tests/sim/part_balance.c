@@ -6,7 +6,8 @@
  *     B2 a dead node's replicas are all replaced
  *     B3 no move starts during a rolling restart, or while half of the nodes are down
  *     B4 under steady load the moves end, after a bounded number; then an empty node is filled and the load is even
- *     B5 no mark, and so no throttle, is left behind */
+ *     B5 no mark, and so no throttle, is left behind
+ *     B6 the preferred leaders, on which the plan counts, lead without waiting for the periodic election */
 #include "common/base/ids.h"
 #include "common/metadata/move_marks.h"
 #include "common/wire/error.h"
@@ -220,6 +221,19 @@ static bool is_still(void *context)
     return sim_now_ns(part->scene->world) - part->changed_ns >= STILL_NS && is_unmarked(context);
 }
 
+static bool preferred_leaders_lead(void *context)
+{
+    const struct balance_part *part = context;
+    const struct image *image = peek_image(part->scene->cluster);
+
+    for (size_t i = 0; image != NULL && i < image_holder_count(image); i++) {
+        if (image_holder_at(image, i)->away > 0) {
+            return false;
+        }
+    }
+    return image != NULL;
+}
+
 static bool is_down(void *process)
 {
     return !sim_process_running(process);
@@ -319,7 +333,7 @@ static bool heal_dead_node(struct balance_part *part)
     return true;
 }
 
-/* --- B4 --- */
+/* --- B4 and B6 --- */
 
 /* The gap between two nodes exceeds the tolerance only if no replica is light enough to narrow it. The margin is for
  * the difference between the intended load and the measured one. */
@@ -367,7 +381,8 @@ static bool converge(struct balance_part *part)
         sim_fail(scene->world, "the balancer needs %zu rounds of moves under steady load", part->changes - before);
     }
     check_load(part);
-    return sim_failure(scene->world) == NULL;
+    return sim_failure(scene->world) == NULL &&
+           scene_wait_within(scene, STILL_NS, preferred_leaders_lead, part, "the preferred leaders lead");
 }
 
 static bool fill_empty_node(struct balance_part *part)
@@ -463,9 +478,9 @@ static void balance_shape(struct scene *scene, void *state)
 
 static bool balance_configure(struct scene *scene, void *state)
 {
-    static const char *const settings[] = {"balance.mode=full",         "balance.interval.ms=1000",
+    static const char *const settings[] = {"balance.mode=full", "balance.interval.ms=1000",
                                            "balance.load.window.ms=3000", "balance.cooldown.ms=3000",
-                                           "balance.load.min.rate=500", "leader.imbalance.check.interval.seconds=3"};
+                                           "balance.load.min.rate=500"};
     struct balance_part *part = state;
     struct prng *prng = sim_prng(scene->world);
     const unsigned delay_s = prng_below(prng, 3) == 0 ? LONG_DELAY_S : SHORT_DELAY_S;

@@ -290,6 +290,49 @@ static void operators_reassignments_and_excluded_topics_are_left_alone(void **st
     survey_forget(&history);
 }
 
+static void the_reported_load_follows_the_actual_leader(void **state)
+{
+    struct fixture *fixture = *state;
+    struct survey_node nodes[] = {{.id = 1}, {.id = 2}, {.id = 3}};
+    struct map history;
+
+    map_init(&history);
+    start_nodes(fixture, 3);
+    must_create_replicated(fixture, "a", 1, 3);
+    const struct uuid topic_id = topic_image_id(image_topic_by_name(fixture->image, STRING("a")));
+    const int32_t preferred = partition_of(fixture, "a", 0).replicas[0];
+    const int32_t leader = partition_of(fixture, "a", 0).replicas[1];
+
+    assert_int_equal(survey_with(fixture, &history, -1, MINUTE).displaced, 0);
+    struct partition_change_record *change =
+        record_list_add(decide(fixture)->records, METADATA_PARTITION_CHANGE_RECORD);
+
+    change->topic_id = topic_id;
+    change->partition_id = 0;
+    change->leader = leader;
+    commit(fixture);
+    const struct survey_sample sample = {{topic_id, 0}, .bytes_in = 100, .bytes_out = 50, .at_ns = fixture->now_ns};
+    struct survey survey = {.history = &history,
+                            .image = fixture->image,
+                            .config = fixture->config,
+                            .settings = settings_of(fixture),
+                            .now_ns = fixture->now_ns,
+                            .nodes = nodes,
+                            .node_count = ARRAY_COUNT(nodes)};
+
+    buffer_append(&survey.samples, &sample, sizeof(sample));
+    survey_run(&survey);
+    assert_int_equal((int)nodes[leader - 1].load, 350);
+    assert_int_equal((int)nodes[preferred - 1].load, 100);
+    assert_int_equal(survey.plan.displaced, 1);
+
+    /* No election helps while the preferred leader is out of sync. */
+    (void)heartbeat(fixture, preferred, true, false);
+    assert_int_equal(survey_with(fixture, &history, -1, MINUTE).displaced, 0);
+    buffer_deinit(&survey.samples);
+    survey_forget(&history);
+}
+
 static double ms_since(clock_t began)
 {
     return (double)(clock() - began) * 1000 / CLOCKS_PER_SEC;
@@ -378,6 +421,7 @@ int run_balancer_tests(void)
         TEST(a_copy_into_a_failed_directory_takes_no_slot),
         TEST(the_rate_follows_produce_latency_and_stays_above_the_inflow),
         TEST(operators_reassignments_and_excluded_topics_are_left_alone),
+        TEST(the_reported_load_follows_the_actual_leader),
         TEST(a_tick_starts_few_moves_and_no_node_gets_more_than_two),
     };
 
