@@ -2,6 +2,7 @@
 #include "cli/client/profiles.h"
 
 #include "cli/client/cli.h"
+#include "cli/client/replace_file.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -93,35 +94,17 @@ void profile_append_property(struct buffer *out, const char *key, const char *va
     buffer_append(out, "\n", 1);
 }
 
-/* mkstemp creates a file that only its owner can read, and the rename leaves no half-written one. Its name begins with
- * a dot, so it is never taken for a profile. */
 static bool write_private(const char *path, struct bytes text)
 {
     static const char *const directories[] = {"", "/millrace", "/millrace/profiles"};
-    char temporary[PROFILE_PATH_MAX];
+    char directory[PROFILE_PATH_MAX];
 
     for (size_t i = 0; i < ARRAY_COUNT(directories); i++) {
-        if (config_path(directories[i], "", temporary)) {
-            (void)mkdir(temporary, 0700); /* a failure shows when the file is created */
+        if (config_path(directories[i], "", directory)) {
+            (void)mkdir(directory, 0700); /* a failure shows when the file is created */
         }
     }
-    errno = ENAMETOOLONG;
-    const int file = config_path("/millrace/profiles/", ".new-XXXXXX", temporary) ? mkstemp(temporary) : -1;
-
-    errno = file >= 0 ? ENOSPC : errno; /* a short write sets none */
-    const bool done = file >= 0 && write(file, text.data, text.size) == (ssize_t)text.size && fsync(file) == 0 &&
-                      rename(temporary, path) == 0;
-
-    if (!done) {
-        cli_error("cannot write %s: %s", path, strerror(errno));
-    }
-    if (file >= 0) {
-        (void)close(file);
-    }
-    if (file >= 0 && !done) {
-        (void)unlink(temporary);
-    }
-    return done;
+    return cli_replace_file(path, text, 0600);
 }
 
 bool profile_write(const char *name, const struct buffer *text)

@@ -1,19 +1,16 @@
 /* millrace quorum backup: reads the metadata log as a starting node does, and saves the image that it leads to. */
 #include "cli/client/cluster.h"
+#include "cli/client/replace_file.h"
 #include "cli/cluster/cluster_commands.h"
 #include "common/batch/record_batch.h"
-#include "common/env/disk.h"
 #include "common/metadata/records.h"
 #include "common/metadata/restore.h"
 #include "common/wire/error.h"
 #include "wire/fetch.h"
 #include "wire/fetch_snapshot.h"
 
-#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <unistd.h>
 
 #define WHAT "back up the metadata"
 /* The last version that names the topic. */
@@ -154,29 +151,6 @@ static bool read_cluster(struct server *server, struct backup *backup)
     return good;
 }
 
-/* Readable by its owner only. An earlier backup of that name stays until the new one is whole. */
-static bool write_file(struct env *env, const char *path, struct bytes contents)
-{
-    char temporary[DISK_PATH_MAX + 8];
-    const int descriptor = (size_t)snprintf(temporary, sizeof(temporary), "%s.XXXXXX", path) < sizeof(temporary)
-                               ? mkstemp(temporary)
-                               : -1;
-    FILE *file = descriptor >= 0 ? fdopen(descriptor, "w") : NULL;
-    bool good = file != NULL && fwrite(contents.data, 1, contents.size, file) == contents.size && fflush(file) == 0 &&
-                fsync(descriptor) == 0;
-
-    good = (file == NULL || fclose(file) == 0) && good && rename(temporary, path) == 0 &&
-           disk_sync_parent(env->disk, path) == STATUS_OK;
-    if (!good) {
-        cli_error("cannot write %s: %s", path, strerror(errno));
-        cli_hint("check the free disk space and the directory's permissions");
-    }
-    if (!good && descriptor >= 0) {
-        (void)unlink(temporary);
-    }
-    return good;
-}
-
 static void report(struct cli *cli, const char *path, const struct image *image)
 {
     cli_note("saved %zu topics with %zu partitions, up to metadata offset %" PRId64 ", in %s", image_topic_count(image),
@@ -210,7 +184,7 @@ int quorum_backup_command(struct cli *cli)
     good = read_cluster(server, &backup);
     if (good) {
         backup_encode(&backup, &file);
-        good = write_file(server->session->env, path, buffer_bytes(&file));
+        good = cli_replace_file(path, buffer_bytes(&file), 0600);
     }
     if (good) {
         report(cli, path, backup.image);

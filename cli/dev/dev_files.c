@@ -3,6 +3,7 @@
 #include "cli/dev/dev_files.h"
 
 #include "cli/client/cli.h"
+#include "cli/client/replace_file.h"
 #include "cli/dev/dev_secure.h"
 
 #include <errno.h>
@@ -44,6 +45,12 @@ bool dev_file_has_line(const char *path, const char *line)
 
 bool dev_write_text(const char *path, const struct buffer *text, bool secret)
 {
+    struct stat existing;
+
+    /* An existing file may have the user's edits. A new one is not worth a sync, which would slow down `dev up`. */
+    if (lstat(path, &existing) == 0 && S_ISREG(existing.st_mode)) {
+        return cli_replace_file(path, buffer_bytes(text), existing.st_mode & 0777);
+    }
     const int descriptor = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, secret ? 0600 : 0666);
     FILE *file = descriptor >= 0 ? fdopen(descriptor, "w") : NULL;
 

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -120,6 +121,34 @@ static void names_that_are_taken_are_refused(void **state)
     }
 }
 
+static void a_failed_rewrite_keeps_the_users_file(void **state)
+{
+    static const char name[] = "controller-101.properties";
+    struct fixture *fixture = *state;
+    struct stat info;
+    int ended;
+
+    assert_true(dev_files_make(&fixture->cluster, no_extra));
+    write_file(fixture, name);
+    assert_int_equal(chmod(path_of(fixture, name), 0640), 0);
+    const pid_t pid = fork();
+
+    if (pid == 0) {
+        (void)signal(SIGXFSZ, SIG_IGN);
+        _exit(setrlimit(RLIMIT_FSIZE, &(struct rlimit){4, 4}) != 0 || dev_files_drop_voters(&fixture->cluster));
+    }
+    assert_int_equal(waitpid(pid, &ended, 0), pid);
+    assert_int_equal(ended, 0);
+    assert_int_equal(stat(path_of(fixture, name), &info), 0);
+    assert_int_equal(info.st_size, strlen("precious"));
+
+    assert_true(dev_files_drop_voters(&fixture->cluster));
+    assert_int_equal(stat(path_of(fixture, name), &info), 0);
+    assert_true((size_t)info.st_size > strlen("precious"));
+    assert_int_equal(info.st_mode & 0777, 0640);
+    assert_true(dev_files_remove(&fixture->cluster));
+}
+
 static volatile sig_atomic_t signals;
 
 static void count_signal(int number)
@@ -202,6 +231,7 @@ int test_dev_files(void)
         cmocka_unit_test_setup_teardown(keys_are_for_the_owner_alone, setup, teardown),
         cmocka_unit_test_setup_teardown(foreign_files_beside_the_clusters_stay, setup, teardown),
         cmocka_unit_test_setup_teardown(names_that_are_taken_are_refused, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_failed_rewrite_keeps_the_users_file, setup, teardown),
         cmocka_unit_test_setup_teardown(down_asks_a_member_once, setup, teardown),
     };
 
