@@ -149,11 +149,12 @@ class Fleet:
         wait_until('other leaders', HANG_SECONDS, lambda: not self.preferred_leaders_lead())
         self.cluster.restart('node', node)
         wait_until('all replicas in sync', HANG_SECONDS, self.is_whole)
-        expect('whether leaders return during a rolling restart', False, self.preferred_leaders_lead())
-        self.run('config', 'unset', 'cluster', 'balance.heal.delay.ms')  # the restart no longer counts as recent
+        expect('whether the node leads before the balancer may act', False, self.preferred_leaders_lead())
+        self.run('config', 'unset', 'cluster', 'balance.heal.delay.ms')  # the cluster counts as calm again
         wait_until('the preferred leaders', HANG_SECONDS, self.preferred_leaders_lead)
 
     def it_stands_still_when_half_of_the_nodes_are_down(self):
+        self.run('config', 'set', 'cluster', 'balance.heal.delay.ms=1h')  # no node is replaced between the kills
         for node in (4, 5, 6):
             self.cluster.kill('node', node)
         wait_until('the reason', HANG_SECONDS, lambda: '3 of 6 nodes are down' in self.balancer()['summary'])
