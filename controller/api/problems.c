@@ -38,7 +38,8 @@ static void check_listed_voters(const struct machine *machine, struct problems *
     if (!same) {
         problems_add(problems, PROBLEM_NOTICE, "voters_outdated",
                      "the voters have changed, and with an empty disk the controller could form a second quorum: "
-                     "replace controller.quorum.voters by controller.quorum.bootstrap.servers in its file");
+                     "replace controller.quorum.voters by controller.quorum.bootstrap.servers in its file (this notice "
+                     "stays until its next start)");
     }
 }
 
