@@ -164,7 +164,7 @@ static void give_credentials(const struct controller *controller, struct quorum_
     }
 }
 
-static void fill_machine_options(struct controller *controller, struct uuid directory_id,
+static void fill_machine_options(struct controller *controller, struct identity *identity,
                                  struct machine_options *machine)
 {
     const struct controller_options *options = &controller->options;
@@ -180,7 +180,7 @@ static void fill_machine_options(struct controller *controller, struct uuid dire
     uuid_format(options->cluster_id, machine->cluster_id);
     memcpy(machine->listener_name, options->listener_name, sizeof(machine->listener_name));
     memcpy(machine->secret, options->secret, sizeof(machine->secret));
-    controller_quorum_options(options, directory_id, controller->quorum_directory, quorum);
+    controller_quorum_options(options, identity, controller->quorum_directory, quorum);
     give_credentials(controller, quorum->voters, quorum->voter_count);
     give_credentials(controller, quorum->bootstrap, quorum->bootstrap_count);
     give_credentials(controller, &quorum->self, 1);
@@ -311,7 +311,7 @@ enum status controller_create(struct env *env, const struct controller_options *
     }
     if (status == STATUS_OK) {
         controller->options.cluster_id = identity.cluster_id;
-        fill_machine_options(controller, identity.directory_id, &machine);
+        fill_machine_options(controller, &identity, &machine);
         status = machine_create(env, &machine, &MACHINE_HANDLER, controller, &controller->machine);
     }
     if (status != STATUS_OK) {

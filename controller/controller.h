@@ -16,6 +16,7 @@
 #include "common/env/download.h"
 #include "common/metadata/image.h"
 #include "common/sasl/scram.h"
+#include "controller/identity.h"
 #include "controller/quorum/quorum.h"
 
 struct controller;
@@ -74,8 +75,9 @@ struct controller_options {
 MUST_USE enum status controller_options_read(const struct config *config, struct arena *arena,
                                              struct controller_options *options, struct config_problem *problem);
 
-/* The quorum's options, without credentials. `directory`, of DISK_PATH_MAX bytes, gets its path, and is borrowed. */
-void controller_quorum_options(const struct controller_options *options, struct uuid directory_id, char *directory,
+/* The quorum's options, without credentials. `directory`, of DISK_PATH_MAX bytes, gets its path, and is borrowed.
+ * `identity` is settled, and borrowed until the quorum has opened its directory. */
+void controller_quorum_options(const struct controller_options *options, struct identity *identity, char *directory,
                                struct quorum_options *quorum);
 
 /* Unless OK, `problem` has a sentence with the remedy and *out is NULL. */

@@ -66,15 +66,17 @@ static uint64_t next_random(void *env)
     return env_random(env);
 }
 
-static enum status write_file(struct env *env, const char *path, struct identity *identity,
-                              struct config_problem *problem)
+static enum status write_file(struct identity *identity, struct config_problem *problem)
 {
+    struct env *env = identity->env;
+    const char *path = identity->path;
     char cluster_text[UUID_TEXT_SIZE + 1];
     char directory_text[UUID_TEXT_SIZE + 1];
     struct buffer text;
     enum status status;
 
     identity->directory_id = uuid_random(next_random, env);
+    identity->is_new = true;
     buffer_init(&text);
     buffer_append_format(&text, "version=1\ncluster.id=%s\nnode.id=%d\ndirectory.id=%s\n",
                          uuid_format(identity->cluster_id, cluster_text), (int)identity->node_id,
@@ -106,40 +108,22 @@ static enum status read_file(const char *path, const uint8_t *data, size_t size,
     return status;
 }
 
-static void note_log_file(void *found, const char *name, enum disk_kind kind)
-{
-    (void)kind;
-    *(bool *)found = *(bool *)found || name[0] != '.'; /* the lock file is hidden */
-}
-
-/* The quorum trusts a log entry that names this directory id, so the id must not outlive its log. */
-static bool lacks_log(struct env *env, const char *directory)
-{
-    char path[DISK_PATH_MAX];
-    bool found = false;
-    enum status status;
-
-    snprintf(path, sizeof(path), "%s/" IDENTITY_LOG_FOLDER, directory);
-    status = disk_list(env->disk, path, note_log_file, &found);
-    return status == STATUS_NOT_FOUND || (status == STATUS_OK && !found);
-}
-
 enum status identity_settle(struct env *env, const char *directory, bool sole_voter, struct identity *identity,
                             struct config_problem *problem)
 {
-    char path[DISK_PATH_MAX];
+    const char *path = identity->path;
     uint8_t *data;
     size_t size;
     enum status status;
 
-    snprintf(path, sizeof(path), "%s/meta.properties", directory);
+    identity->env = env;
+    identity->is_new = false;
+    snprintf(identity->path, sizeof(identity->path), "%s/meta.properties", directory);
     status = disk_read_file(env->disk, path, IDENTITY_FILE_MAX, &data, &size);
     if (status == STATUS_OK) {
         status = read_file(path, data, size, identity, problem);
         memory_free(data);
-        return status == STATUS_OK && (uuid_is_zero(identity->directory_id) || lacks_log(env, directory))
-                   ? write_file(env, path, identity, problem)
-                   : status;
+        return status == STATUS_OK && uuid_is_zero(identity->directory_id) ? write_file(identity, problem) : status;
     }
     if (status != STATUS_NOT_FOUND) {
         config_problem_set(problem, "cannot read %s: %s", path, status_text(status));
@@ -158,10 +142,20 @@ enum status identity_settle(struct env *env, const char *directory, bool sole_vo
         }
         identity->cluster_id = made_up;
     }
-    status = write_file(env, path, identity, problem);
+    status = write_file(identity, problem);
     if (status == STATUS_OK) {
         trace_info("directory_formatted", T_TEXT("file", path), T_UUID("cluster", identity->cluster_id),
                    T_INT("node", identity->node_id));
     }
+    return status;
+}
+
+enum status identity_renew(void *context, struct uuid *directory_id)
+{
+    struct identity *identity = context;
+    struct config_problem problem; /* the quorum reports the failure */
+    const enum status status = identity->is_new ? STATUS_OK : write_file(identity, &problem);
+
+    *directory_id = identity->directory_id;
     return status;
 }

@@ -4,7 +4,6 @@
 #include "common/base/threshold.h"
 #include "common/config/controller_config.h"
 #include "common/env/disk.h"
-#include "controller/identity.h"
 
 #include <stdio.h>
 
@@ -111,10 +110,10 @@ static enum status read_bootstrap(const struct config *config, struct arena *are
     return STATUS_OK;
 }
 
-void controller_quorum_options(const struct controller_options *options, struct uuid directory_id, char *directory,
+void controller_quorum_options(const struct controller_options *options, struct identity *identity, char *directory,
                                struct quorum_options *quorum)
 {
-    snprintf(directory, DISK_PATH_MAX, "%.4000s/" IDENTITY_LOG_FOLDER, options->directory);
+    snprintf(directory, DISK_PATH_MAX, "%.4000s/quorum", options->directory);
     quorum_options_init(quorum);
     quorum->id = options->id;
     memcpy(quorum->voters, options->voters, sizeof(quorum->voters));
@@ -122,7 +121,9 @@ void controller_quorum_options(const struct controller_options *options, struct 
     memcpy(quorum->bootstrap, options->bootstrap, sizeof(quorum->bootstrap));
     quorum->bootstrap_count = options->bootstrap_count;
     quorum->self = options->self;
-    quorum->directory_id = directory_id;
+    quorum->directory_id = identity->directory_id;
+    quorum->renew_directory_id = identity_renew;
+    quorum->renew_context = identity;
     quorum->cluster_id = options->cluster_id;
     quorum->directory = directory;
     quorum->election_timeout_ms = options->election_timeout_ms;

@@ -174,7 +174,7 @@ static enum status rebuild(struct restoration *restoration, const struct control
     if (status != STATUS_OK) {
         return status;
     }
-    controller_quorum_options(options, identity.directory_id, directory, &quorum);
+    controller_quorum_options(options, &identity, directory, &quorum);
     quorum.cluster_id = restoration->state.cluster_id = identity.cluster_id;
     status = quorum_rebuild(restoration->env, &quorum, &rebuilder, restoration, error);
     if (status != STATUS_OK && status != STATUS_REFUSED) {

@@ -431,6 +431,21 @@ void quorum_resign(struct quorum *quorum)
 
 /* Life. */
 
+/* An entry that names this directory id ends the abstention (core_abstains), so the id must not outlive its log. It is
+ * replaced before the first term is stored: after a crash in between, the next start replaces it again. */
+static enum status quorum_renew_directory_id(struct quorum *quorum)
+{
+    struct quorum_options *options = &quorum->options;
+    const enum status status = options->renew_directory_id(options->renew_context, &options->directory_id);
+
+    if (status != STATUS_OK) {
+        snprintf(quorum->error, sizeof(quorum->error), "cannot store a new directory id for %.400s: %s",
+                 options->directory, status_text(status));
+    }
+    quorum->core.options.directory_id = options->directory_id;
+    return status;
+}
+
 static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
 {
     const struct quorum_options *options = &quorum->options;
@@ -456,6 +471,9 @@ static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
         snprintf(quorum->error, sizeof(quorum->error), "cannot read the snapshots: %s", status_text(status));
     } else {
         status = quorum_check(quorum, load, damaged, &discard);
+    }
+    if (status == STATUS_OK && load->term == 0 && options->renew_directory_id != NULL) {
+        status = quorum_renew_directory_id(quorum);
     }
     if (status != STATUS_OK) {
         log_deinit(&load->log);

@@ -95,6 +95,10 @@ struct quorum_options {
      * does not list. The id is not used. */
     struct quorum_voter self;
     struct uuid directory_id;
+    /* Called while the directory is opened, if it holds no log: stores a new directory id durably and sets *id. A
+     * failure fails the opening. NULL: `directory_id` is known to be new whenever the log is. */
+    enum status (*renew_directory_id)(void *context, struct uuid *id);
+    void *renew_context;
     struct uuid cluster_id;
     const char *directory;       /* borrowed for the quorum's life; created if missing */
     uint32_t election_timeout_ms;

@@ -129,26 +129,46 @@ static void a_cut_meta_properties_is_refused(void **state)
     assert_int_equal(identity_settle(cluster->env, cluster->root, true, &id, &problem), STATUS_INVALID);
 }
 
+/* Starts and stops the controller, and returns the directory id that it has stored. */
+static struct uuid directory_id_after_a_run(struct cluster *cluster)
+{
+    struct identity stored = {.node_id = cluster->options[0].id, .cluster_id = cluster->options[0].cluster_id};
+    struct config_problem problem = {""};
+
+    cluster_start(cluster, 0);
+    cluster_stop(cluster, 0);
+    assert_int_equal(identity_settle(cluster->env, cluster->options[0].directory, true, &stored, &problem), STATUS_OK);
+    assert_false(stored.is_new);
+    return stored.directory_id;
+}
+
 static void a_directory_id_lasts_as_long_as_the_log(void **state)
 {
+    static const uint8_t zeros[8192];
+    static const struct {
+        const char *name;
+        size_t size;
+    } leftovers[] = {{".lock", 0},
+                     {"wal-00000000000000000001.log.bak", 100},
+                     {"wal-00000000000000000001.log", 0},
+                     {"wal-00000000000000000001.log", sizeof(zeros)}};
     struct cluster *cluster = *state;
     struct disk *disk = cluster->env->disk;
-    struct identity first = {.node_id = 1};
-    struct identity later = {.node_id = 1};
-    struct config_problem problem = {""};
-    char path[128];
+    char path[DISK_PATH_MAX];
+    char lost[DISK_PATH_MAX];
 
-    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &first, &problem), STATUS_OK);
-    snprintf(path, sizeof(path), "%s/quorum", cluster->root);
-    assert_int_equal(disk_make_directories(disk, path), STATUS_OK);
-    snprintf(path, sizeof(path), "%s/quorum/wal-00000000000000000001.log", cluster->root);
-    assert_int_equal(disk_replace_file(disk, path, bytes_of("x", 1)), STATUS_OK);
-    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &later, &problem), STATUS_OK);
-    assert_true(uuid_equal(first.directory_id, later.directory_id));
-    assert_int_equal(disk_remove(disk, path), STATUS_OK);
-    assert_int_equal(identity_settle(cluster->env, cluster->root, true, &later, &problem), STATUS_OK);
-    assert_false(uuid_equal(first.directory_id, later.directory_id));
-    assert_true(uuid_equal(first.cluster_id, later.cluster_id));
+    for (size_t i = 0; i < ARRAY_COUNT(leftovers); i++) {
+        const struct uuid before = directory_id_after_a_run(cluster);
+
+        assert_true(uuid_equal(before, directory_id_after_a_run(cluster)));
+        snprintf(path, sizeof(path), "%.3000s/quorum", cluster->options[0].directory);
+        snprintf(lost, sizeof(lost), "%s/lost-%zu", cluster->root, i);
+        assert_int_equal(disk_rename(disk, path, lost), STATUS_OK);
+        assert_int_equal(disk_make_directories(disk, path), STATUS_OK);
+        snprintf(path, sizeof(path), "%.3000s/quorum/%s", cluster->options[0].directory, leftovers[i].name);
+        assert_int_equal(disk_replace_file(disk, path, bytes_of(zeros, leftovers[i].size)), STATUS_OK);
+        assert_false(uuid_equal(before, directory_id_after_a_run(cluster)));
+    }
 }
 
 /* The metadata log. */
