@@ -40,12 +40,18 @@ static const char *say(char summary[BALANCER_SUMMARY_SIZE], const char *state, c
 
 /* --- the state --- */
 
+static uint64_t seconds_until(const struct balancer *balancer, uint64_t due_ns)
+{
+    const uint64_t now_ns = env_now_ns(balancer->machine->env);
+
+    return due_ns > now_ns ? (due_ns - now_ns) / NS_PER_SECOND + 1 : 0;
+}
+
 /* The state if the verdict holds up what the mode would do; else NULL. */
 static const char *held_state(const struct balancer *balancer, char summary[BALANCER_SUMMARY_SIZE])
 {
     const struct roster_verdict *verdict = &balancer->term.verdict;
     const char *upgrade = verdict->dead > 0 ? "blocked" : "waiting";
-    const uint64_t now_ns = env_now_ns(balancer->machine->env);
 
     if (verdict->hold == HOLD_MANY_DOWN) {
         return say(summary, "blocked", "%d of %d nodes are down, more than a third: bring them back, or replace their "
@@ -64,7 +70,7 @@ static const char *held_state(const struct balancer *balancer, char summary[BALA
     }
     if (verdict->dead == 0 && verdict->next >= 0) {
         return say(summary, "waiting", "node %d is down: healing starts in %" PRIu64 " s unless it returns",
-                   verdict->next, verdict->next_ns > now_ns ? (verdict->next_ns - now_ns) / NS_PER_SECOND + 1 : 0);
+                   verdict->next, seconds_until(balancer, verdict->next_ns));
     }
     if (verdict->hold == HOLD_RESTART && (verdict->dead > 0 || balancer->settings.mode == BALANCER_FULL)) {
         return say(summary, "waiting", "node %d has stopped or restarted recently: nothing is moved during a rolling "
@@ -93,6 +99,17 @@ static const char *unhealed_state(const struct balancer *balancer, char summary[
     return say(summary, "healing", "replacing the replicas of dead nodes");
 }
 
+/* The most urgent of these BALANCE_GOAL bits, of which at least one is set. */
+static enum balance_reason first_goal(unsigned goals)
+{
+    return (enum balance_reason)__builtin_ctz(goals);
+}
+
+static const char *quantity_of(enum balance_reason goal)
+{
+    return goal == BALANCE_COUNT ? "replica counts" : goal == BALANCE_DISK ? "stored bytes" : "load";
+}
+
 static const char *resting_state(const struct balancer *balancer, char summary[BALANCER_SUMMARY_SIZE])
 {
     const struct balancer_term *term = &balancer->term;
@@ -104,26 +121,34 @@ static const char *resting_state(const struct balancer *balancer, char summary[B
     if (balancer->settings.mode != BALANCER_FULL) {
         return say(summary, "idle", "no replica is on a dead node");
     }
-    if (term->verdict.hold == HOLD_STARTING || term->surveyed_ns == 0) {
+    /* A plan that had steps describes the nodes as they were before those steps. */
+    if (term->verdict.hold == HOLD_STARTING || term->surveyed_ns == 0 || term->plan.outcome.planned != 0) {
         return say(summary, "waiting", "collecting the nodes' load");
     }
     if (term->plan.manual > 0) {
         return say(summary, "waiting", "%zu other reassignments are in progress", term->plan.manual);
     }
     if ((uneven & ~term->evening) != 0) {
-        return say(summary, "waiting", "the nodes are uneven: moves start if that lasts for %" PRIu64 " s",
-                   balancer->settings.window_ns / NS_PER_SECOND);
+        const enum balance_reason goal = first_goal(uneven & ~term->evening);
+        const uint64_t due_ns = term->uneven_ns[goal] + balancer->settings.window_ns;
+
+        return say(summary, "waiting", "the nodes are uneven: moves start if that lasts for %" PRIu64 " s (%s)",
+                   seconds_until(balancer, due_ns), quantity_of(goal));
     }
     if (term->plan.displaced > 0 &&
         config_boolean(balancer->machine->options.config, "auto.leader.rebalance.enable")) {
-        return say(summary, "balancing", "returning %zu partitions to their preferred leaders", term->plan.displaced);
+        return say(summary, "balancing", "electing the preferred leaders");
     }
     if (term->plan.displaced > 0) {
-        return say(summary, "idle", "%zu partitions are not led by their preferred leaders, so the load may be uneven: "
-                   "run millrace leader prefer", term->plan.displaced);
+        return say(summary, "idle", "not all preferred leaders lead, so the load may be uneven: run millrace leader "
+                   "prefer");
     }
-    return say(summary, "idle", uneven != 0 ? "the nodes are uneven, but no permitted move improves that"
-                                            : "the nodes are even");
+    if (uneven != 0) {
+        return say(summary, "idle", "the nodes are uneven, but no permitted move improves that (%s)%s",
+                   quantity_of(first_goal(uneven)),
+                   term->plan.cooling > 0 ? "; recently moved partitions wait for balance.cooldown.ms" : "");
+    }
+    return say(summary, "idle", "the nodes are even");
 }
 
 /* The BALANCE_GOAL bits of the running moves. */
@@ -297,7 +322,7 @@ static void list_nodes(const struct roster *roster, const struct image *image, s
         row->node_id = node->id;
         row->state = string_of(states[node->state]);
         row->replicas = (int32_t)image_holdings(image, node->id)->replicas;
-        row->load = node->load;
+        row->load = node->active ? node->load : 0;
         row->disk_percent = node->active && node->disk_total > 0 && node->disk_used <= node->disk_total
                                 ? (int32_t)(node->disk_used * 100 / node->disk_total)
                                 : -1;

@@ -168,6 +168,7 @@ static void judge_partition(struct survey *survey, struct topic_partition key, c
 
     const uint64_t unchanged_ns = history->changed_ns > 0 ? survey->now_ns - history->changed_ns : UINT64_MAX;
 
+    survey->plan.cooling += unchanged_ns < survey->settings.cooldown_ns ? 1 : 0;
     row->may_heal = partition->leader >= 0 && !(history->manual && unchanged_ns < survey->settings.heal_delay_ns);
     row->may_balance =
         !moving && partition->isr_count == partition->replica_count && unchanged_ns >= survey->settings.cooldown_ns;

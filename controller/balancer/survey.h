@@ -47,6 +47,7 @@ struct survey_plan {
     size_t count;
     bool truncated;                 /* planning stopped at the limit */
     size_t manual;                  /* reassignments in progress that are not the balancer's */
+    size_t cooling;                 /* partitions that were reassigned within balance.cooldown.ms */
     size_t displaced;               /* partitions whose preferred leader is in sync but does not lead */
     struct balance_outcome outcome; /* without its steps */
 };

@@ -159,6 +159,8 @@ class Fleet:
             self.cluster.kill('node', node)
         wait_until('the reason', HANG_SECONDS, lambda: '3 of 6 nodes are down' in self.balancer()['summary'])
         expect('state', 'blocked', self.balancer()['state'])
+        expect('the load of the stopped nodes', [0, 0, 0],
+               [node['load_bytes_per_second'] for node in self.balancer()['nodes'] if node['id'] > 3])
 
 
 def run(suite):
