@@ -78,6 +78,12 @@ static const struct config_definition *find_node_definition(struct alteration *a
              arena_format(arena, "%.*s cannot be changed while nodes are running", STRING_ARGS(key)));
         return NULL;
     }
+    if (foreign == NULL && config_definition_find(controller_keys.rows, controller_keys.count, key) != NULL) {
+        fail(alteration, ERROR_INVALID_CONFIG,
+             arena_format(arena, "%.*s cannot be changed at run time: set it in each controller's file, and restart "
+                          "the controllers", STRING_ARGS(key)));
+        return NULL;
+    }
     if (foreign == NULL || foreign->why != NULL) {
         fail(alteration, ERROR_INVALID_CONFIG,
              arena_format(arena, "%.*s: %s", STRING_ARGS(key),
