@@ -79,22 +79,32 @@ static const char *held_state(const struct balancer *balancer, char summary[BALA
     return NULL;
 }
 
+static const char *partitions_have(size_t count)
+{
+    return count == 1 ? "partition has" : "partitions have";
+}
+
 static const char *unhealed_state(const struct balancer *balancer, char summary[BALANCER_SUMMARY_SIZE])
 {
     const struct balance_outcome *outcome = &balancer->term.plan.outcome;
 
     if (outcome->without_node > 0) {
-        return say(summary, "blocked", "%zu partitions have a dead replica, and every available node has them already: "
-                   "add a node", outcome->without_node);
+        return say(summary, "blocked", "%zu %s a dead replica, and every available node has %s already: add a node",
+                   outcome->without_node, partitions_have(outcome->without_node),
+                   outcome->without_node == 1 ? "it" : "them");
     }
     if (outcome->without_space > 0) {
-        return say(summary, "blocked", "%zu partitions have a dead replica, and the other nodes' disks would be more "
-                   "than %d %% full: add a node, or raise balance.disk.max.percent", outcome->without_space,
-                   balancer->settings.disk_percent);
+        return say(summary, "blocked", "%zu %s a dead replica, and the other nodes' disks would be more than %d %% "
+                   "full: add a node, or raise balance.disk.max.percent", outcome->without_space,
+                   partitions_have(outcome->without_space), balancer->settings.disk_percent);
     }
     if (outcome->untouchable > 0) {
-        return say(summary, "blocked", "%zu partitions have a dead replica, but have no leader to copy from or were "
-                   "recently reassigned by an operator", outcome->untouchable);
+        const bool one = outcome->untouchable == 1;
+
+        return say(summary, "blocked", "%zu %s a dead replica, but %s no leader to copy from or %s recently "
+                   "reassigned by an operator: see millrace topic ls --internal --under-replicated",
+                   outcome->untouchable, partitions_have(outcome->untouchable), one ? "has" : "have",
+                   one ? "was" : "were");
     }
     return say(summary, "healing", "replacing the replicas of dead nodes");
 }
