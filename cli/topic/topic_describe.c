@@ -208,7 +208,19 @@ static void partition_row(struct cli *cli, struct table *table,
     }
 }
 
-/* Who writes with acks=all is refused there. */
+static void tell_leaderless(const struct metadata_response_topics *topic)
+{
+    int32_t count = 0;
+
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        count += topic->partitions[i].leader_id < 0;
+    }
+    if (count > 0) {
+        cli_note("%d partition%s of %.*s ha%s no leader and cannot be read or written: see millrace node ls", count,
+                 count == 1 ? "" : "s", STRING_ARGS(topic->name), count == 1 ? "s" : "ve");
+    }
+}
+
 static void tell_under_minimum(struct cli *cli, const struct metadata_response_topics *topic, int32_t minimum)
 {
     const int32_t under = topic_health_count_under(cli, topic, minimum);
@@ -255,6 +267,7 @@ static void describe_topic(struct cli *cli, const struct metadata_response_topic
         table_deinit(&table);
     } else {
         cli_table_end(cli, &table);
+        tell_leaderless(topic);
         tell_under_minimum(cli, topic, health.minimum);
     }
     topic_health_deinit(&health);

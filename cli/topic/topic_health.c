@@ -118,7 +118,7 @@ static int32_t count_under(const struct metadata_response_topics *topic, int32_t
         const uint32_t index = (uint32_t)partition->partition_index;
         const int32_t settled = partition->replica_nodes_count - (index < count ? adding[index] : 0);
 
-        under += partition->isr_nodes_count < (minimum < settled ? minimum : settled);
+        under += partition->leader_id >= 0 && partition->isr_nodes_count < (minimum < settled ? minimum : settled);
     }
     memory_free(adding);
     return under;

@@ -25,7 +25,8 @@ void topic_health_fetch(struct cli *cli, const struct metadata_response_topics *
 void topic_health_deinit(struct topic_health *health);
 /* Never NULL. */
 const struct eligible_ids *topic_health_eligible(const struct topic_health *health, int32_t partition);
-/* How many partitions reject a write with acks=all for want of replicas. May ask a node for the reassignments. */
+/* How many partitions have a leader, but too few in-sync replicas for a write with acks=all. May ask a node for the
+ * reassignments. */
 int32_t topic_health_count_under(struct cli *cli, const struct metadata_response_topics *topic, int32_t minimum);
 
 #endif

@@ -59,6 +59,7 @@ class Commands:
         self.refused('No such file', 'move', 'apply', os.path.join(self.cluster.directory, 'missing'))
         self.refused('that --from excludes', 'move', 'plan', '--from', '2', '--replicas', '2')
         self.refused('config get --help', 'config', 'set', 'group', 'billing', 'consumer.session.timeout.ms=1')
+        self.refused("each controller's file", 'config', 'set', 'cluster', 'auto.leader.rebalance.enable=false')
         self.refused('collides with another topic', 'topic', 'create', 'a.b', 'a_b')
         self.refused('there is no such user', 'user', 'delete', 'al', '--yes')
         self.result('topic', 'delete', 'a.b', '--yes')
@@ -182,6 +183,23 @@ class Commands:
             finally:
                 producer.kill()
 
+    def describe_tells_no_leader_from_too_few_replicas(self):
+        def notes(topic):
+            return subprocess.run([MILLRACE, '-b', self.cluster.bootstrap, 'topic', 'describe', topic],
+                                  capture_output=True, text=True, timeout=SECONDS, check=False).stderr
+
+        self.result('topic', 'create', 'single', '--partitions', '2', '--replicas', '1')
+        self.result('topic', 'create', 'pair', '--partitions', '1', '--replicas', '2', '-c', 'min.insync.replicas=2')
+        self.cluster.kill('node', 2)
+        try:
+            wait_until('too few replicas', SECONDS, lambda: 'min.insync.replicas (2)' in notes('pair'))
+            said = wait_until('a note', SECONDS, lambda: notes('single'))
+            expect_in('the note', '1 partition of single has no leader', said)
+            expect('whether the note blames the minimum', False, 'min.insync.replicas' in said)
+        finally:
+            self.cluster.restart('node', 2)
+            self.result('topic', 'delete', 'single', 'pair', '--yes')
+
     def consume_awaits_a_known_end(self):
         """A new leader cannot tell whether the records above its high watermark were acknowledged."""
         def consume(*words):
@@ -242,6 +260,7 @@ def run(suite):
                          commands.advice_fits_the_command, commands.added_replicas_do_not_raise_the_minimum,
                          commands.drained_node_gets_no_replicas, commands.errors_name_their_cause,
                          commands.aborted_transaction, commands.consume_awaits_a_known_end,
+                         commands.describe_tells_no_leader_from_too_few_replicas,
                          commands.members_exit_late, commands.node_commands):
                 suite.test(test.__name__, test)
         finally:
