@@ -6,6 +6,7 @@
 #include "cli/group/group_list.h"
 #include "common/wire/error.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 
 #define POLL_MS 100
@@ -15,20 +16,20 @@ bool groups_all_coordinated(struct server *node)
     static const char *const topic = "__consumer_offsets";
     struct reply reply;
     const struct metadata_response *body = cluster_topics(node, &topic, 1, &reply);
-    const int32_t count = body != NULL && body->topics_count == 1 ? body->topics[0].partitions_count : 0;
-    int32_t leaderless = 0;
+    struct partition_totals totals = {0};
 
-    for (int32_t i = 0; i < count; i++) {
-        leaderless += body->topics[0].partitions[i].leader_id < 0 ? 1 : 0;
+    if (body != NULL && body->topics_count == 1) {
+        partition_totals_add(&totals, &body->topics[0]);
     }
     if (body == NULL) {
         server_complain(node, "list groups", reply.call.status);
-    } else if (leaderless > 0) {
-        cli_error("cannot list all groups: no coordinator for %d of the %d partitions of %s", leaderless, count, topic);
+    } else if (totals.leaderless > 0) {
+        cli_error("cannot list all groups: no coordinator for %" PRId64 " of the %" PRId64 " partitions of %s",
+                  totals.leaderless, totals.partitions, topic);
         cli_hint("check the cluster: millrace status");
     }
     reply_deinit(&reply);
-    return body != NULL && leaderless == 0;
+    return body != NULL && totals.leaderless == 0;
 }
 
 /* Asks again while the node loads groups, until the command's timeout. False after an error line; the reply is for

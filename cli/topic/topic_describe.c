@@ -210,14 +210,14 @@ static void partition_row(struct cli *cli, struct table *table,
 
 static void tell_leaderless(const struct metadata_response_topics *topic)
 {
-    int32_t count = 0;
+    struct partition_totals totals = {0};
 
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        count += topic->partitions[i].leader_id < 0;
-    }
-    if (count > 0) {
-        cli_note("%d partition%s of %.*s ha%s no leader and cannot be read or written: see millrace node ls", count,
-                 count == 1 ? "" : "s", STRING_ARGS(topic->name), count == 1 ? "s" : "ve");
+    partition_totals_add(&totals, topic);
+    if (totals.leaderless > 0) {
+        const bool one = totals.leaderless == 1;
+
+        cli_note("%" PRId64 " partition%s of %.*s %s no leader and cannot be read or written: see millrace node ls",
+                 totals.leaderless, one ? "" : "s", STRING_ARGS(topic->name), one ? "has" : "have");
     }
 }
 
