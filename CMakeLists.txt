@@ -23,6 +23,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 option(MILLRACE_SANITIZE "AddressSanitizer and UndefinedBehaviorSanitizer" OFF)
 option(MILLRACE_FUZZ "Build the libFuzzer targets (clang)" OFF)
 option(MILLRACE_TESTS "Build the tests" OFF)
+option(MILLRACE_QUICK_BUILD "Build faster from scratch: see deploy/quick_build.cmake" OFF)
 # Off unless tests are built: the new warnings of a newer compiler must not stop a user's build.
 option(MILLRACE_WERROR "Treat compiler warnings as errors" ${MILLRACE_TESTS})
 if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
@@ -63,7 +64,7 @@ add_compile_definitions(_GNU_SOURCE)
 include_directories(${CMAKE_SOURCE_DIR})
 
 # Full debug information takes a quarter of gcc's time, so CFLAGS may ask for less.
-if(NOT CMAKE_C_FLAGS MATCHES "(^| )-g")
+if(NOT CMAKE_C_FLAGS MATCHES "(^| )-g" AND NOT MILLRACE_QUICK_BUILD)
     set(DEBUG_INFORMATION -g)
 endif()
 # mold links the many test programs several times faster. Released programs are linked by the system's linker.
@@ -102,11 +103,16 @@ if(MILLRACE_FUZZ)
     add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+# The libraries are never installed, so their archives only refer to the objects.
+set(CMAKE_C_ARCHIVE_CREATE "<CMAKE_AR> qcsT <TARGET> <OBJECTS>")
+set(CMAKE_C_ARCHIVE_FINISH "")
+
 # millrace_library(NAME SOURCES a.c b.c LINK other libraries)
 function(millrace_library name)
     cmake_parse_arguments(ARG "" "" "SOURCES;LINK" ${ARGN})
     add_library(${name} STATIC ${ARG_SOURCES})
     target_link_libraries(${name} PUBLIC ${ARG_LINK})
+    set_property(GLOBAL APPEND PROPERTY MILLRACE_LIBRARIES ${name})
 endfunction()
 
 # millrace_program(NAME SOURCES main.c LINK libraries)
@@ -126,6 +132,8 @@ function(millrace_test name)
     add_executable(${name} ${ARG_SOURCES})
     target_link_libraries(${name} PRIVATE ${ARG_LINK} cmocka)
     target_link_options(${name} PRIVATE ${TEST_LINKER})
+    # A test's own code runs once, so compiling it takes longer than running it.
+    target_compile_options(${name} PRIVATE -Og)
     if(NOT ARG_LABEL)
         set(ARG_LABEL unit)
     endif()
@@ -135,6 +143,14 @@ function(millrace_test name)
     if(ARG_COST)
         set_tests_properties(${name} PROPERTIES COST ${ARG_COST})
     endif()
+endfunction()
+
+# millrace_searches(TEST...): these programs try many seeds or fault points. ./check runs a sample of them with
+# sanitizers, and all of them in the optimised build.
+add_custom_target(searches)
+function(millrace_searches)
+    set_property(TEST ${ARGN} APPEND PROPERTY LABELS search)
+    add_dependencies(searches ${ARGN})
 endfunction()
 
 enable_testing()
@@ -176,4 +192,7 @@ if(MILLRACE_FUZZ)
         add_subdirectory(tests/sim)
     endif()
     add_subdirectory(tests/fuzz)
+endif()
+if(MILLRACE_QUICK_BUILD)
+    include(deploy/quick_build.cmake)
 endif()

@@ -1,16 +1,16 @@
 # Unit tests, in a folder for each folder of the product; fixtures/ has what the tests of a storage node share.
 
-# The loops and streams of tests/unit/rpc on a disk in memory.
-set(world
-    ${CMAKE_SOURCE_DIR}/tests/unit/fixtures/batches.c
-    ${CMAKE_SOURCE_DIR}/tests/unit/rpc/world.c
-    ${CMAKE_SOURCE_DIR}/tests/support/memory_disk.c)
+# Disks in memory, with faults.
+millrace_library(test_disks
+    SOURCES ../support/fault_disk.c ../support/memory_disk.c ../support/memory_points.c
+    LINK env base)
+# Scripted loops, streams and peers; builders of batches and images.
+millrace_library(test_fixtures
+    SOURCES fixtures/batches.c fixtures/images.c fixtures/peer.c rpc/frames.c rpc/world.c
+    LINK test_disks rpc metadata batch cmocka)
+millrace_library(test_replicas SOURCES fixtures/replicas.c LINK test_fixtures replica)
 # A node's loops without controllers.
-set(box
-    ${world}
-    ${CMAKE_SOURCE_DIR}/tests/unit/rpc/frames.c
-    ${CMAKE_SOURCE_DIR}/tests/unit/fixtures/images.c
-    ${CMAKE_SOURCE_DIR}/tests/unit/server/box.c)
+millrace_library(test_box SOURCES server/box.c server/talk.c LINK test_replicas server)
 
 foreach(folder
         audit hot_keys

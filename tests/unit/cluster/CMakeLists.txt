@@ -1,7 +1,3 @@
-millrace_test(test_reconcile SOURCES ../fixtures/images.c ../../support/memory_disk.c test_reconcile.c LINK cluster)
-millrace_test(test_isr_reports
-    SOURCES ${world} ../rpc/frames.c ../fixtures/peer.c test_alter_partition_sender.c
-    LINK cluster)
-millrace_test(test_directory_assignments
-    SOURCES ${world} ../rpc/frames.c ../fixtures/peer.c test_directory_assignments.c
-    LINK cluster)
+millrace_test(test_reconcile SOURCES test_reconcile.c LINK test_fixtures cluster)
+millrace_test(test_isr_reports SOURCES test_alter_partition_sender.c LINK test_fixtures cluster)
+millrace_test(test_directory_assignments SOURCES test_directory_assignments.c LINK test_fixtures cluster)

@@ -1,3 +1,3 @@
-millrace_test(test_directories SOURCES ../../support/memory_disk.c fixture.c test_directories.c LINK cluster)
-millrace_test(test_two_copies SOURCES ../../support/memory_disk.c test_two_copies.c LINK cluster)
-millrace_test(test_incarnation SOURCES ../../support/memory_disk.c test_incarnation.c LINK cluster)
+millrace_test(test_directories SOURCES fixture.c test_directories.c LINK test_disks cluster)
+millrace_test(test_two_copies SOURCES test_two_copies.c LINK test_disks cluster)
+millrace_test(test_incarnation SOURCES test_incarnation.c LINK test_disks cluster)

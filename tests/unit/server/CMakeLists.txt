@@ -1,1 +1,1 @@
-millrace_test(test_route_classes SOURCES ${box} test_route_classes.c LINK server controller_api)
+millrace_test(test_route_classes SOURCES test_route_classes.c LINK test_box controller_api)

@@ -1,5 +1,5 @@
-millrace_test(test_tls SOURCES test_tls.c ../../support/memory_disk.c LINK tls env base)
-millrace_test(test_tls_stores SOURCES test_stores.c ../../support/memory_disk.c LINK tls env base)
+millrace_test(test_tls SOURCES test_tls.c LINK test_disks tls env base)
+millrace_test(test_tls_stores SOURCES test_stores.c LINK test_disks tls env base)
 target_compile_definitions(test_tls_stores PRIVATE MILLRACE_SOURCE="${CMAKE_SOURCE_DIR}")
 millrace_test(test_tls_sessions SOURCES test_sessions.c LINK tls env base)
 target_link_options(test_tls_sessions PRIVATE LINKER:--wrap=BIO_ctrl)

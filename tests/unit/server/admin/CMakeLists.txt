@@ -1,2 +1,2 @@
-millrace_test(test_server_admin SOURCES ${box} test_admin.c LINK server)
-millrace_test(test_server_forward SOURCES ${box} test_forward.c LINK server)
+millrace_test(test_server_admin SOURCES test_admin.c LINK test_box)
+millrace_test(test_server_forward SOURCES test_forward.c LINK test_box)
