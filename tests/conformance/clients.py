@@ -1,5 +1,6 @@
 """The foreign clients: how each is fetched and started. `find` returns a command's first words, or raises Skip with
 the name of what is missing. All are pinned: requirements here, java/*/pom.xml, go.mod with go.sum."""
+import fcntl
 import glob
 import os
 import re
@@ -31,13 +32,13 @@ def needs(program, package):
 def fetched(stamp, text, fetch):
     """Runs `fetch` unless the stamp file says that exactly this was fetched."""
     path = os.path.join(BUILD, stamp + '.stamp')
-    if os.path.exists(path):
-        with open(path, encoding='utf-8') as file:
-            if file.read() == text:
-                return
-    fetch()
-    with open(path, 'w', encoding='utf-8') as file:
-        file.write(text)
+    with open(path, 'a+', encoding='utf-8') as file:
+        fcntl.flock(file, fcntl.LOCK_EX)  # another lane may be fetching the same
+        file.seek(0)
+        if file.read() != text:
+            file.truncate(0)
+            fetch()
+            file.write(text)
 
 
 def contents(*paths):

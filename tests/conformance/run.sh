@@ -7,6 +7,7 @@
 #                                         apps mirrors logins queues oauth secure acl_commands principals access tokens
 #                                         quotas audit https http_api http_api_access http_api_schema upgrade
 #                                         quorum restores power_failure operations balance dump; all if none is given
+#   tests/conformance/run.sh --except PART...    all other parts
 #
 # Without more, a local cluster of three controllers and three nodes is started from build/release and stopped at the
 # end. The environment may say otherwise:
@@ -14,6 +15,7 @@
 #   CONFORMANCE_SCALE     small (default) or full: the record counts and rounds of the long run, and what differs from
 #                         another test in a setting or a client only
 #   CONFORMANCE_CLIENTS   only these clients, e.g. "kcat go"
+#   CONFORMANCE_LANES     how many parts run at once, each lane with a local cluster of its own (default 1)
 #   CONFORMANCE_SEED      of the data set (default 1)
 #   CONFORMANCE_ROUNDS    how often the drills kill (default 3, full 30)
 #   BOOTSTRAP, CONTROLLERS   host:port,... of a cluster that runs; dump needs its directories too:

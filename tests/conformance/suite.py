@@ -3,6 +3,7 @@
 `suite.test` with a name and a function, which raises Failure to fail."""
 import importlib
 import os
+import random
 import signal
 import subprocess
 import sys
@@ -64,7 +65,7 @@ class Suite:
         self.failures = []  # what was printed for each failed test
         self.part = ''
         self.cluster = None
-        self.tag = f'{int(time.time()) % 1000000:06d}'  # makes names of topics new in a cluster that is kept
+        self.tag = f'{random.SystemRandom().randrange(1000000):06d}'  # keeps names apart from those of other runs
 
     def test(self, name, function, *arguments):
         """True if it passed."""
@@ -108,11 +109,15 @@ def main():
     # The parts import this module by its name: they and this program have to mean the same classes.
     sys.modules['suite'] = sys.modules['__main__']
     import cluster  # pylint: disable=import-outside-toplevel
-    parts = sys.argv[1:] or PARTS
-    for part in parts:
+    import lanes  # pylint: disable=import-outside-toplevel
+    excluded = sys.argv[2:] if sys.argv[1:2] == ['--except'] else None
+    for part in sys.argv[1:] if excluded is None else excluded:
         if part not in PARTS:
             sys.exit(f'run.sh: there is no part {part}; there are: {" ".join(PARTS)}')
+    parts = (sys.argv[1:] or PARTS) if excluded is None else [part for part in PARTS if part not in excluded]
     os.makedirs(BUILD, exist_ok=True)
+    if lanes.wanted():
+        sys.exit(lanes.run_all())
     suite = Suite(os.environ.get('CONFORMANCE_SCALE', 'small') == 'full')
     suite.cluster = cluster.Cluster(os.environ.get('BOOTSTRAP'), os.environ.get('CONFORMANCE_DIR'))
     # Told to stop, it still stops its cluster and says how far it came.
@@ -120,7 +125,7 @@ def main():
     # A shell's background job ignores SIGINT, and so would the clients that tests stop with it.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        for part in parts:
+        for part in lanes.claim(parts, suite.cluster):
             suite.run(part)
     except (SystemExit, KeyboardInterrupt):
         print(f'{suite.part}: stopped from outside')

@@ -37,6 +37,11 @@ class Checkers(unittest.TestCase):
         self.assertTrue(tools.is_shell("check"))
         self.assertFalse(tools.is_shell("LICENSE"))
 
+    def test_a_changed_header_affects_its_includers(self):
+        files = ["common/base/arena.c", "common/base/heap.c", "check", "start"]
+        self.assertEqual(tools.affected(files, {"common/base/heap.h", "start"}), ["common/base/heap.c", "start"])
+        self.assertEqual(tools.affected(files, set()), [])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -2,6 +2,7 @@
 """Other people's checkers over the code that is new: clang-tidy, ruff and mypy, shellcheck, TypeScript's checker.
 
     tests/lint/tools.py BUILD [FILE...]     all new files, or only these (then old ones too)
+    tests/lint/tools.py BUILD --since BASE  the new files that differ from a commit, or include a header that does
 
 BUILD is a build folder: its compile_commands.json says how C is compiled, and the generated headers must be there. The
 files that tools-before.txt names are older than these checks. Types are checked outside tests/. Ends with
@@ -14,6 +15,8 @@ import re
 import shutil
 import subprocess
 import sys
+
+from ci_plan import changed_files
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(HERE))
@@ -51,6 +54,19 @@ def new_files():
     return [path for path in all_files() if path not in before]
 
 
+def affected(files, changed):
+    """Those of `files` that are among `changed`, or include one of these directly."""
+    includes = tuple(f'#include "{path}"' for path in changed if path.endswith((".h", ".hh", ".inc")))
+
+    def includes_changed(path):
+        if not path.endswith((".c", ".cc")):
+            return False
+        with open(os.path.join(ROOT, path), encoding="utf-8") as file:
+            return any(line.startswith(includes) for line in file)
+
+    return [path for path in files if path in changed or includes_changed(path)]
+
+
 def is_shell(path):
     if path.endswith(".sh"):
         return True
@@ -61,7 +77,7 @@ def is_shell(path):
 
 
 def checkers(build, files):
-    """What runs over which of the files."""
+    """What runs over which of the files. A header is checked through the C files that include it."""
     outside = [path for path in files if not path.startswith("tests/")]
     headers = "|".join(re.escape(path) for path in files if path.endswith((".h", ".hh"))) or "-"
     tidy = ["clang-tidy", "--quiet", "--config-file=.clang-tidy", "-p", build, f"--header-filter=/({headers})$"]
@@ -105,7 +121,10 @@ def main(arguments):
         print(__doc__.strip(), file=sys.stderr)
         return 2
     build = os.path.abspath(arguments[0])
-    files = [os.path.relpath(path, ROOT) for path in arguments[1:]] or new_files()
+    if arguments[1:2] == ["--since"] and len(arguments) == 3:
+        files = affected(new_files(), set(changed_files(arguments[2])))
+    else:
+        files = [os.path.relpath(path, ROOT) for path in arguments[1:]] or new_files()
     runs = [one for checker in checkers(build, files) for one in checker.runs()]
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:

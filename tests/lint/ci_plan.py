@@ -1,0 +1,75 @@
+#!/usr/bin/env python3
+"""Chooses which occasional parts of ./check a run of continuous integration includes.
+
+    tests/lint/ci_plan.py          prints the base commit (`-` if there is none), then the chosen parts, on one line
+    tests/lint/ci_plan.py --all    prints all occasional parts
+
+A part runs if one of its inputs differs from the base. If that selects none, the hash of HEAD selects one. Without a
+base, as in a shallow clone, all run. The base is CHECK_BASE; or the commit where HEAD left its upstream branch; or, on
+a branch that has no commits of its own, the last commit before the newest SERIES_HOURS of its history.
+"""
+import fnmatch
+import os
+import subprocess
+import sys
+
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+SERIES_HOURS = 4
+BUILD = ("CMakeLists.txt", "deploy/packages.sh")
+# Patterns of paths from the root; `*` also matches a slash.
+INPUTS = {
+    "tools": (".clang-tidy", "ruff.toml", "tests/lint/requirements.txt", "tests/lint/tools*"),
+    "clang": ("CMakePresets.json",),
+    "release": ("CMakePresets.json", "deploy/quick_build.cmake", "deploy/unity.py"),
+    "sweeps": ("tests/support/*_disk.c",),
+    "install": (*BUILD, "deploy/CMakeLists.txt", "deploy/deb*", "deploy/manual/*", "deploy/python/*",
+                "deploy/systemd/*", "deploy/config/*", "deploy/units.cmake", "tests/install/*"),
+    "debian13": (*BUILD, "README.md", "tests/install/fresh.sh"),
+    "arm64": (*BUILD, "tests/install/arm64.sh"),
+    "container": ("deploy/container/*", "deploy/compose/*", "cli/server/*", "tests/container/*"),
+    "upgrade": ("common/wire/schema/*_records.kmsg", "controller/state/feature_table.*", "controller/quorum/edge*",
+                "storage-node/log/wal/wal_format.*", "docs/on-disk-format.md", "tests/conformance/upgrade.py"),
+}
+
+
+def git(*words):
+    """The output, or an empty text if git fails."""
+    done = subprocess.run(["git", "-C", ROOT, *words], capture_output=True, text=True, check=False)
+    return done.stdout.strip() if done.returncode == 0 else ""
+
+
+def find_base():
+    if os.environ.get("CHECK_BASE"):
+        return git("rev-parse", "--verify", os.environ["CHECK_BASE"] + "^{commit}")
+    fork = git("merge-base", "HEAD", "@{upstream}")
+    if fork and fork != git("rev-parse", "HEAD"):
+        return fork
+    newest = git("log", "-1", "--format=%ct")
+    return newest and git("rev-list", "-1", f"--before={int(newest) - SERIES_HOURS * 3600}", "HEAD")
+
+
+def changed_files(base):
+    """Paths that differ between `base` and the work tree, including files that git does not track yet."""
+    names = git("diff", "--name-only", "--no-renames", "-z", base) + git("ls-files", "-z", "-o", "--exclude-standard")
+    return [name for name in names.split("\0") if name]
+
+
+def choose(changed, commit):
+    """The parts for these changed paths at the commit with this hash."""
+    parts = [part for part, patterns in INPUTS.items() if any(fnmatch.filter(changed, one) for one in patterns)]
+    return parts or [list(INPUTS)[int(commit, 16) % len(INPUTS)]]
+
+
+def main(arguments):
+    if arguments == ["--all"]:
+        print(*INPUTS)
+    elif arguments:
+        sys.exit(__doc__)
+    elif base := find_base():
+        print(base, *choose(changed_files(base), git("rev-parse", "HEAD")))
+    else:
+        print("-", *INPUTS)
+
+
+if __name__ == "__main__":
+    main(sys.argv[1:])
