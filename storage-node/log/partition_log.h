@@ -27,6 +27,7 @@
 #include "storage-node/log/producers/producer_view.h"
 #include "storage-node/log/segment/log_slice.h"
 
+struct batch_header;
 struct buffer;
 struct env;
 struct disk;
@@ -128,9 +129,9 @@ void partition_log_write_aside(struct partition_log *log, struct disk_pace *pace
 /* The log takes no appends any more, and has to be closed and opened anew: a disk that was full while workers wrote. */
 bool partition_log_stale(const struct partition_log *log);
 
-/* A batch that was validated is refused by the log's owner, and comes again: a new producer has to begin with it, for
- * some seconds. Else one that was on its way behind it would be taken for his first. */
-void partition_log_refuse(struct partition_log *log, struct bytes batch);
+/* The base sequence that would continue the producer of `header` without a gap; the header's own if its epoch is
+ * fenced. SEQUENCE_NONE: the log does not know the producer, and accepts any. */
+int32_t partition_log_next_sequence(const struct partition_log *log, const struct batch_header *header);
 /* Whether the producer has records of an open transaction in the log, of this epoch. */
 bool partition_log_in_transaction(const struct partition_log *log, int64_t producer_id, int16_t producer_epoch);
 /* For followers: appends one batch as the leader has it, with offsets and epoch. Producers are noted, never judged

@@ -12,6 +12,7 @@
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/produce/conversion.h"
 #include "storage-node/server/produce/produce_relay.h"
+#include "storage-node/server/produce/refused_batches.h"
 #include "storage-node/server/share/share_service.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
 
@@ -221,6 +222,8 @@ static void produce_create(struct shard *shard)
     if (!config_boolean(shard->service->config, "hot.keys.enable")) {
         key_sampler_stop(shard->keys);
     }
+    shard->refused = memory_alloc(sizeof(*shard->refused));
+    refused_batches_init(shard->refused);
     shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
     conversions_init(shard->conversions, shard->env);
     shard->relay = memory_alloc_zero(1, sizeof(*shard->relay));
@@ -239,6 +242,8 @@ static void produce_destroy(struct shard *shard)
     memory_free(shard->relay);
     conversions_deinit(shard->conversions);
     memory_free(shard->conversions);
+    refused_batches_deinit(shard->refused);
+    memory_free(shard->refused);
     key_sampler_destroy(shard->keys);
     traffic_deinit(&shard->traffic);
 }

@@ -15,7 +15,7 @@
 
 #include <inttypes.h>
 
-SITUATIONS("sequence wrapped");
+SITUATIONS("sequence wrapped", "batch refused behind a refused one");
 
 #define PRODUCE_VERSION_MAX 13
 #define INIT_VERSION_MAX 4
@@ -36,6 +36,7 @@ struct flight {
     uint64_t number; /* of the first record */
     int32_t count;
     bool sent;
+    bool refused; /* its last try was */
     unsigned tries;
     bool acknowledged;
     struct space batch; /* owned */
@@ -182,7 +183,7 @@ static void lane_break(struct lane *lane)
     agent_refresh(&lane->run->agent);
 }
 
-/* The error codes that an idempotent producer must never see for the oldest batch that it has not had acknowledged. */
+/* The error codes that an idempotent producer must never see, not even for a batch behind a refused one. */
 static bool error_breaks_promise(int16_t code)
 {
     return code == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER || code == ERROR_DUPLICATE_SEQUENCE_NUMBER ||
@@ -195,14 +196,18 @@ static void flight_refused(struct flight *flight, int16_t code)
     struct producer *producer = lane->run->producer;
 
     producer->refused++;
+    if (lane->flights[0] != flight && lane->flights[0]->refused) {
+        sim_reached(lane->run->agent.world, "batch refused behind a refused one");
+    }
+    flight->refused = true;
     ledger_error(producer->options.ledger, code);
     sim_say(lane->run->agent.world, "produce to %s-%d, records %" PRIu64 " and on: error %d", lane->topic->name,
             lane->partition, flight->number, code);
-    if (producer->options.idempotent && error_breaks_promise(code) && lane->flights[0] == flight &&
+    if (producer->options.idempotent && error_breaks_promise(code) &&
         !(flight->overtakes && code == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER) && !lane->topic->trims &&
         !producer->options.ledger->rot) {
         sim_fail(lane->run->agent.world,
-                 "%s-%d: an idempotent producer's next batch (records %" PRIu64 " and on) is refused with error %d",
+                 "%s-%d: an idempotent producer's batch (records %" PRIu64 " and on) is refused with error %d",
                  lane->topic->name, lane->partition, flight->number, code);
     }
     lane_break(lane);
@@ -300,6 +305,7 @@ static bool flight_send(struct flight *flight, struct rpc_client *rpc)
         flight->overtakes |= !lane->flights[i]->acknowledged && lane->flights[i]->leader != flight->leader;
     }
     flight->sent = true;
+    flight->refused = false;
     flight->tries++;
     lane->pending++;
     return true;
@@ -345,11 +351,11 @@ static struct lane *producer_lane(struct producer_run *run, struct ledger_topic 
     return lane;
 }
 
-/* How many may be under way. Before the first acknowledgement a log does not know the producer and would take any
- * sequence for its first; so would one that was trimmed. */
+/* How many batches may be in flight. A log that was trimmed may have forgotten the producer at any time, and would take
+ * any sequence for its first. */
 static unsigned lane_window(const struct lane *lane)
 {
-    return lane->begun && !lane->topic->trims ? lane->run->producer->options.window : 1;
+    return lane->topic->trims ? 1 : lane->run->producer->options.window;
 }
 
 static void lane_add(struct lane *lane)
@@ -400,6 +406,11 @@ static void lane_pump(struct lane *lane)
         lane_mend(lane);
     }
     if (lane->flight_count == 0) {
+        return;
+    }
+    /* A leader that does not know the producer cannot tell that its first batch has gone to another node. */
+    if (!lane->begun && lane->pending > 0 &&
+        lane->flights[0]->leader != lane->topic->partitions[lane->partition].leader) {
         return;
     }
     rpc = agent_reach_leader(&lane->run->agent, lane->topic, lane->partition);

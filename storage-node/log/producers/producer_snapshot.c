@@ -42,7 +42,7 @@ void producer_snapshot_encode(const struct producer_state *state, struct buffer 
             snapshot_entry(producer, &producer->batches[i], i + 1 == producer->batch_count, out);
             count++;
         }
-        if (producer->batch_count == 0 && !producer->awaited) {
+        if (producer->batch_count == 0) {
             snapshot_entry(producer, &none, true, out);
             count++;
         }

@@ -6,22 +6,12 @@
  *   - a batch equal in epoch and sequences to one of the last five is the same batch sent again
  *   - a smaller epoch is a zombie's
  *
- * And two of ours. Where no more producers can be remembered a new one is refused, since a batch of his that came twice
- * would be stored twice. And a second batch that was on its way when the first one was refused must not be taken for
- * the first, which would be out of order for ever:
- *
- *   - who was refused his first batch is awaited: he begins with that one. Clients send the oldest again first, so
- *     whatever comes in front of it is right, too. Who does not come within seconds has given it up
- *   - in a log without any record a first batch that does not begin at 0 may have such a one in front of it, which was
- *     refused while the topic was too new (KAFKA-14359), or its topic was deleted and made again. It is refused once:
- *     if it is the first that comes again, there was none */
+ * One rule is ours: a new producer is refused when no more can be remembered, because a retry of its batch would be
+ * stored twice. */
 #include "storage-node/log/producers/producer_state.h"
 
 #include "common/base/assert.h"
 #include "common/base/memory.h"
-
-/* Clients have batches on their way behind one that is refused. Once they know of it they send that one first. */
-#define REFUSED_MS 10000
 
 /* How a producer was before the turn touched it first. */
 struct producer_undo {
@@ -144,69 +134,32 @@ static void producer_remove(struct producer_state *state, struct producer *produ
     memory_free(producer);
 }
 
-static int32_t producer_last_sequence(const struct producer *producer)
+static int32_t producer_next_sequence(const struct producer *producer)
 {
-    return producer->batch_count > 0 ? producer->batches[producer->batch_count - 1].last_sequence : SEQUENCE_NONE;
+    return producer->batch_count > 0 ? sequence_add(producer->batches[producer->batch_count - 1].last_sequence, 1) : 0;
 }
 
-void producer_room_refuse(struct producer_room *room, int64_t clock_ms)
+int32_t producer_state_next_sequence(const struct producer_state *state, const struct batch_header *header)
 {
-    room->refused_ms = clock_ms + REFUSED_MS;
-}
+    const struct producer *producer = producer_find(state, header->producer_id);
 
-/* Those who are sent away because of it cannot be remembered: for a while whoever is new may be one of them. */
-static bool producer_room_full(struct producer_room *room, int64_t clock_ms)
-{
-    if (room == NULL || room->count < room->max) {
-        return false;
+    if (producer == NULL || producer->epoch == PRODUCER_EPOCH_NONE) {
+        return SEQUENCE_NONE;
     }
-    producer_room_refuse(room, clock_ms);
-    return true;
-}
-
-/* Whether `sequence` is `other` or comes before it: the nearer way round. */
-static bool sequence_until(int32_t sequence, int32_t other)
-{
-    return (((uint32_t)other - (uint32_t)sequence) & INT32_MAX) <= INT32_MAX / 2;
-}
-
-/* The same for a producer of whom nothing is known. */
-static enum append_verdict producer_check_new(const struct producer_state *state, const struct batch_header *header,
-                                              bool untouched, int64_t clock_ms)
-{
-    if (header->control) {
-        return APPEND_OK;
+    if (header->producer_epoch != producer->epoch) {
+        return header->producer_epoch > producer->epoch ? 0 : header->base_sequence;
     }
-    if (producer_room_full(state->room, clock_ms)) {
-        return APPEND_FAILED;
-    }
-    if (header->base_sequence == 0) {
-        return APPEND_OK;
-    }
-    if (state->room != NULL && clock_ms < state->room->refused_ms) {
-        return APPEND_FAILED;
-    }
-    return untouched ? APPEND_EARLY : APPEND_OK;
-}
-
-/* The same for one that was refused his first batch. */
-static enum append_verdict producer_check_awaited(const struct producer *producer, const struct batch_header *header,
-                                                  int64_t clock_ms)
-{
-    return sequence_until(header->base_sequence, producer->first_sequence) ||
-                   clock_ms - producer->seen_ms >= REFUSED_MS
-               ? APPEND_OK
-               : APPEND_EARLY;
+    return producer_next_sequence(producer);
 }
 
 enum append_verdict producer_state_check(const struct producer_state *state, const struct batch_header *header,
-                                         bool untouched, int64_t clock_ms, struct producer_batch *duplicate)
+                                         struct producer_batch *duplicate)
 {
     const struct producer *producer = producer_find(state, header->producer_id);
-    int32_t last;
 
     if (producer == NULL) {
-        return producer_check_new(state, header, untouched, clock_ms);
+        return !header->control && state->room != NULL && state->room->count >= state->room->max ? APPEND_FAILED
+                                                                                                 : APPEND_OK;
     }
     if (producer->epoch == PRODUCER_EPOCH_NONE) {
         return APPEND_OK;
@@ -223,9 +176,6 @@ enum append_verdict producer_state_check(const struct producer_state *state, con
         }
         return header->base_sequence == 0 ? APPEND_OK : APPEND_OUT_OF_ORDER;
     }
-    if (producer->awaited) {
-        return producer_check_awaited(producer, header, clock_ms);
-    }
     for (uint8_t i = 0; i < producer->batch_count; i++) {
         const struct producer_batch *batch = &producer->batches[i];
 
@@ -234,8 +184,7 @@ enum append_verdict producer_state_check(const struct producer_state *state, con
             return APPEND_DUPLICATE;
         }
     }
-    last = producer_last_sequence(producer);
-    if (header->base_sequence != (last == SEQUENCE_NONE ? 0 : sequence_add(last, 1))) {
+    if (header->base_sequence != producer_next_sequence(producer)) {
         return APPEND_OUT_OF_ORDER;
     }
     return producer->txn_first_offset != OFFSET_NONE && !header->transactional ? APPEND_IN_TRANSACTION : APPEND_OK;
@@ -246,27 +195,6 @@ enum append_verdict producer_state_check_epoch(const struct producer_state *stat
     const struct producer *producer = producer_find(state, header->producer_id);
 
     return producer != NULL && header->producer_epoch < producer->epoch ? APPEND_STALE_EPOCH : APPEND_OK;
-}
-
-void producer_state_refuse(struct producer_state *state, const struct batch_header *header, int64_t clock_ms)
-{
-    struct producer *producer;
-
-    if (!batch_has_producer(header) || header->control) {
-        return;
-    }
-    producer = producer_find(state, header->producer_id);
-    if (producer == NULL && !producer_room_full(state->room, clock_ms)) {
-        producer = producer_add(state, header->producer_id);
-        producer->awaited = true;
-    } else if (producer == NULL || !producer->awaited || header->producer_epoch < producer->epoch ||
-               (header->producer_epoch == producer->epoch &&
-                !sequence_until(header->base_sequence, producer->first_sequence))) {
-        return;
-    }
-    producer->epoch = header->producer_epoch;
-    producer->first_sequence = header->base_sequence;
-    producer->seen_ms = clock_ms;
 }
 
 /* The producer, made if unknown; how it was before goes aside if this is the turn's first change. */
@@ -316,10 +244,6 @@ void producer_state_note(struct producer_state *state, const struct batch_header
 
     ASSERT(!header->control);
     producer_set_epoch(producer, header->producer_epoch);
-    if (producer->batch_count == 0) {
-        producer->first_sequence = header->base_sequence;
-    }
-    producer->awaited = false;
     producer_push(producer, (struct producer_batch){.last_offset = base_offset + header->last_offset_delta,
                                                     .timestamp = header->max_timestamp,
                                                     .last_sequence = batch_last_sequence(header),
@@ -345,7 +269,6 @@ bool producer_state_note_marker(struct producer_state *state, const struct batch
                                                     .aborted = kind == MARKER_ABORT};
     }
     producer_set_epoch(producer, header->producer_epoch);
-    producer->awaited = false;
     producer_end(state, producer);
     if (producer->coordinator_epoch != coordinator_epoch) {
         producer->decision_offset = OFFSET_NONE; /* an unclean election may have reused the offsets */
@@ -417,17 +340,6 @@ void producer_state_commit(struct producer_state *state)
     state->turn++;
 }
 
-/* A producer whose first batch was not written is awaited. False: there was none. */
-static bool producer_begin_again(struct producer *producer)
-{
-    producer->awaited = producer->batch_count > 0;
-    producer->batch_count = 0;
-    producer->last_timestamp = TIMESTAMP_NONE;
-    producer->last_marker = OFFSET_NONE;
-    producer->coordinator_epoch = -1;
-    return producer->awaited;
-}
-
 void producer_state_rollback(struct producer_state *state)
 {
     for (uint32_t i = 0; i < state->undo_count; i++) {
@@ -442,7 +354,7 @@ void producer_state_rollback(struct producer_state *state)
             if (undo->before.txn_first_offset != OFFSET_NONE) {
                 producer_open(state, producer, undo->before.txn_first_offset);
             }
-        } else if (!producer_begin_again(producer)) {
+        } else {
             producer_remove(state, producer);
         }
     }

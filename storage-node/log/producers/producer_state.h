@@ -18,6 +18,12 @@
 /* Of a producer that appended nothing since the log was opened: expiry counts from its first look at him. */
 #define PRODUCER_UNSEEN INT64_MAX
 
+/* Whether `sequence` comes before `other`. Sequences wrap, so the shorter distance decides. */
+static inline bool sequence_precedes(int32_t sequence, int32_t other)
+{
+    return sequence != other && (((uint32_t)other - (uint32_t)sequence) & INT32_MAX) <= INT32_MAX / 2;
+}
+
 struct producer_batch {
     int64_t last_offset;
     int64_t timestamp; /* the batch's largest */
@@ -36,10 +42,8 @@ struct producer {
     struct producer *opened_after;
     uint64_t touched_turn;    /* the last turn that changed it, for undo */
     int32_t coordinator_epoch;
-    int32_t first_sequence; /* of the first batch in this epoch that was appended or refused here */
     int16_t epoch;
     uint8_t batch_count; /* used entries of `batches` */
-    bool awaited;        /* that first batch was refused and comes again; nothing of the producer is stored */
     struct producer_batch batches[PRODUCER_WINDOW]; /* oldest first */
 };
 
@@ -56,7 +60,6 @@ struct completed_transaction {
 struct producer_room {
     size_t count;
     size_t max;
-    int64_t refused_ms; /* monotonic: until then a new producer has to begin at sequence 0 */
 };
 
 struct producer_undo;
@@ -81,20 +84,14 @@ void producer_state_clear(struct producer_state *state);
 void producer_state_use_room(struct producer_state *state, struct producer_room *room);
 
 /* Judges a batch whose header was validated and whose producer id is not PRODUCER_ID_NONE. With APPEND_DUPLICATE
- * *duplicate is what the window knows of it. APPEND_FAILED: the producer is new, and the room is full, or was a moment
- * ago. APPEND_EARLY: another batch may have to come first; producer_state_refuse takes note of that. `untouched`: the
- * log never held a record. `clock_ms` is monotonic. */
+ * *duplicate is what the window knows of it. APPEND_FAILED: the producer is new, and the room is full. */
 MUST_USE enum append_verdict producer_state_check(const struct producer_state *state, const struct batch_header *header,
-                                                  bool untouched, int64_t clock_ms, struct producer_batch *duplicate);
+                                                  struct producer_batch *duplicate);
 /* Judges its epoch only. */
 MUST_USE enum append_verdict producer_state_check_epoch(const struct producer_state *state,
                                                         const struct batch_header *header);
-/* A batch was refused that comes again, and nothing was noted of it. If a new producer was to begin with it, he still
- * has to, for some seconds. */
-void producer_state_refuse(struct producer_state *state, const struct batch_header *header, int64_t clock_ms);
-/* A first batch was refused that cannot be remembered by its producer id. For some seconds every new producer in the
- * logs that share `room` has to begin at sequence 0. */
-void producer_room_refuse(struct producer_room *room, int64_t clock_ms);
+/* See partition_log_next_sequence. */
+int32_t producer_state_next_sequence(const struct producer_state *state, const struct batch_header *header);
 /* Takes note of a batch at its final offset, whatever the check says: replicas follow their leader (KAFKA-6003). */
 void producer_state_note(struct producer_state *state, const struct batch_header *header, int64_t base_offset,
                          int64_t clock_ms);
@@ -112,7 +109,7 @@ void producer_state_marker_committed(struct producer_state *state, const struct 
                                      struct marker_origin origin);
 int64_t producer_state_last_marker(const struct producer_state *state, int64_t producer_id);
 
-/* Changes since the last commit stay, or never were: but who began then still has to begin with the same batch. */
+/* Changes since the last commit stay, or are undone. */
 void producer_state_commit(struct producer_state *state);
 void producer_state_rollback(struct producer_state *state);
 

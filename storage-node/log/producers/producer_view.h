@@ -15,8 +15,6 @@ enum append_verdict {
      * offsets. */
     APPEND_DUPLICATE,
     APPEND_OUT_OF_ORDER,     /* OUT_OF_ORDER_SEQUENCE_NUMBER */
-    /* From a new producer whose preceding batch may have been rejected: LEADER_NOT_AVAILABLE, which clients retry. */
-    APPEND_EARLY,
     APPEND_STALE_EPOCH,      /* INVALID_PRODUCER_EPOCH */
     APPEND_IN_TRANSACTION,   /* INVALID_TXN_STATE: a non-transactional batch while the producer's transaction is open */
     APPEND_UNKNOWN_PRODUCER, /* UNKNOWN_PRODUCER_ID: not used while KIP-360 semantics accept any first sequence */

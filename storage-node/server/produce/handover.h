@@ -12,7 +12,7 @@ void handover_part_leave(struct scatter_part *base);
 bool handover_park(struct produce_item *item);
 /* Refuses a parked item, all that were parked after it for its partition, and those of its part not yet started. */
 void handover_unpark(struct produce_item *item);
-/* Call when the log has refused the item as out of order. True: the append will be repeated. */
+/* Call when the item would leave a gap in its producer's sequence. True: the append will be repeated. */
 bool handover_await_gap(struct produce_item *item, const struct partition *partition);
 /* Call when an item has failed, to name the new leader in its result. `partition` may be NULL. `absent`: no replica can
  * have the batch, so that it may be relayed. */

@@ -17,6 +17,7 @@
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/hot_keys/key_sampler.h"
+#include "storage-node/server/produce/batch_order.h"
 #include "storage-node/server/produce/convert.h"
 #include "storage-node/server/produce/handover.h"
 #include "storage-node/server/produce/produce_handlers.h"
@@ -114,33 +115,10 @@ static void produce_item_drop_copy(struct produce_item *item)
     }
 }
 
-/* The batch was not stored. If its producer will send it again and is new to the partition, the log must not take the
- * producer's next batch, which may be in flight, for the first: this one would be out of order for ever. */
-static void produce_item_expect_retry(const struct produce_item *item)
-{
-    struct shard *shard = item->part->shard;
-    const struct bytes batch = bytes_of(item->batch.data, item->batch.size);
-    struct partition *partition = replica_set_find(&shard->replicas, item->topic_id, item->answer->index);
-    struct batch_header header;
-
-    if (!kafka_error_retriable(item->answer->error_code) || partition == NULL || shard->replicas.stopping ||
-        batch_header_read(batch, &header) != STATUS_OK || !batch_has_producer(&header) || header.producer_epoch < 0 ||
-        header.base_sequence < 0 || item->answer->error_code == ERROR_CORRUPT_MESSAGE) {
-        return;
-    }
-    if (partition->state == PARTITION_ONLINE && !partition_log_stale(partition->log)) {
-        partition_log_refuse(partition->log, batch); /* also on a follower: it may be the leader in a moment */
-    } else if ((partition->state == PARTITION_ONLINE || partition->state == PARTITION_LOADING) &&
-               header.base_sequence == 0) {
-        /* The log is being opened, or is about to be, and cannot remember the producer. */
-        producer_room_refuse(&shard->replicas.producers, (int64_t)(env_now_ns(shard->env) / NS_PER_MS));
-    }
-}
-
 void produce_item_refuse(struct produce_item *item, int16_t error)
 {
     item->answer->error_code = error;
-    produce_item_expect_retry(item);
+    batch_order_note_failure(item);
 }
 
 static void produce_item_done(struct append_wait *wait, enum status status)
@@ -155,9 +133,7 @@ static void produce_item_done(struct append_wait *wait, enum status status)
                           item->answer->base_offset >= item->partition->lent_end;
 
         item->answer->error_code = shard_error_of(status);
-        if (item->answer->error_code == ERROR_KAFKA_STORAGE_ERROR) {
-            produce_item_expect_retry(item);
-        }
+        batch_order_note_failure(item);
         item->answer->base_offset = -1;
         handover_name_leader(item, item->partition, gone);
     }
@@ -229,8 +205,6 @@ static int16_t produce_verdict_error(enum append_verdict verdict)
         return ERROR_NONE;
     case APPEND_OUT_OF_ORDER:
         return ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER;
-    case APPEND_EARLY:
-        return ERROR_LEADER_NOT_AVAILABLE;
     case APPEND_STALE_EPOCH:
         return ERROR_INVALID_PRODUCER_EPOCH;
     case APPEND_IN_TRANSACTION:
@@ -305,6 +279,9 @@ void produce_item_append(struct produce_item *item, struct partition *partition)
         answer->error_message = STRING("the partition has fewer in-sync replicas than min.insync.replicas");
         return;
     }
+    if (batch_order_holds_back(item, partition)) {
+        return;
+    }
     list_init(&item->wait.link);
     item->wait.committed = part->produce->acks == -1;
     item->wait.lasting = true;
@@ -322,9 +299,6 @@ void produce_item_append(struct produce_item *item, struct partition *partition)
                           bytes_of(item->batch.data, item->batch.size), request->principal,
                           rpc_request_sender_client_id(request));
     }
-    if (verdict == APPEND_OUT_OF_ORDER && handover_await_gap(item, partition)) {
-        return;
-    }
     answer->error_code = produce_verdict_error(verdict);
     answer->log_start_offset = partition_log_start_offset(partition->log);
     if (answer->error_code == ERROR_NONE) {
@@ -334,7 +308,7 @@ void produce_item_append(struct produce_item *item, struct partition *partition)
         item->waiting = true;
         part->base.pending++;
     } else {
-        produce_item_expect_retry(item);
+        batch_order_note_failure(item);
     }
 }
 
@@ -363,7 +337,7 @@ static void produce_item_converted(struct conversion *conversion)
         }
         produce_item_append(item, partition);
     } else {
-        produce_item_expect_retry(item);
+        batch_order_note_failure(item);
     }
     if (!item->waiting) {
         produce_item_drop_copy(item);
@@ -460,7 +434,7 @@ void produce_item_start(struct produce_item *item)
     }
     if (answer->error_code != ERROR_NONE) {
         answer->error_message = string_of(text);
-        produce_item_expect_retry(item);
+        batch_order_note_failure(item);
         handover_name_leader(item, partition, true);
         return;
     }
@@ -569,6 +543,7 @@ static void produce_add(struct produce *produce, const struct image *image,
         answer->error_code = ERROR_INVALID_TOPIC_EXCEPTION;
     }
     if (answer->error_code != ERROR_NONE) {
+        batch_order_note_unrouted(produce, bytes_of(data->records.data, data->records.size), answer->error_code);
         return;
     }
     if (data->records.data == NULL || data->records.size == 0) {
@@ -595,6 +570,7 @@ static void produce_dispatch(struct rpc_request *request)
 {
     struct produce *produce = request->handler_state;
 
+    batch_order_begin(produce);
     if (produce->later) {
         /* Else a batch that its producer sends next could be stored before one of these. */
         rpc_request_hold_back(request);
@@ -608,7 +584,7 @@ static void produce_plan(struct rpc_request *request, const struct image *image)
     struct produce_response *response = request->response;
     struct produce *produce = arena_need(&request->arena, 1, sizeof(*produce));
 
-    *produce = (struct produce){.acks = body->acks, .timeout_ms = body->timeout_ms};
+    *produce = (struct produce){.acks = body->acks, .timeout_ms = body->timeout_ms, .unrouted_id = PRODUCER_ID_NONE};
     if (produce->timeout_ms < 0) {
         produce->timeout_ms = 0;
     }

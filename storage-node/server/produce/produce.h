@@ -56,6 +56,9 @@ struct produce {
     int32_t timeout_ms;
     size_t checked_size; /* of batches whose checksum was computed for other shards */
     bool later;          /* not all items start at once */
+    /* Only batch_order.c changes these. */
+    bool follows_unrouted; /* a recent request of the same producer had such a batch */
+    int64_t unrouted_id;   /* the producer of a batch that the home shard has refused; PRODUCER_ID_NONE: none */
 };
 
 /* Validates the batch, then appends it or waits for what has to come first. An error is left in item->answer. */

@@ -22,6 +22,7 @@ struct key_sampler;
 struct replica_fetchers;
 struct marker_sender;
 struct produce_relay;
+struct refused_batches;
 struct service;
 struct share_service;
 struct broadcast_call;
@@ -39,6 +40,7 @@ struct shard {
     struct rpc_server *server;
     struct fetch_session_cache *sessions;
     struct conversions *conversions;
+    struct refused_batches *refused;
     struct wakes *wakes;
     struct traffic traffic;
     struct key_sampler *keys; /* of produced batches */

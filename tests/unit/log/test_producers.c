@@ -79,51 +79,6 @@ static void an_unknown_producer_begins_anywhere(void **state)
     expect(world, 5, 3, 1236, APPEND_OK);
 }
 
-/* Its topic was deleted and made again: all that it has on its way comes once more, in order. */
-static void a_producer_goes_on_in_a_new_log(void **state)
-{
-    struct world *world = *state;
-
-    world_open(world, false);
-    expect(world, 5, 3, 1234, APPEND_EARLY);
-    expect(world, 5, 3, 1236, APPEND_EARLY);
-    expect(world, 5, 3, 1234, APPEND_OK);
-    expect(world, 5, 3, 1236, APPEND_OK);
-    expect(world, 5, 3, 1240, APPEND_OUT_OF_ORDER);
-}
-
-/* A topic was too new for the batches in front of the one that the log sees first. */
-static void a_batch_that_overtakes_the_first_is_not_taken_for_it(void **state)
-{
-    struct world *world = *state;
-
-    world_open(world, false);
-    expect(world, 5, 0, 4, APPEND_EARLY);
-    expect(world, 5, 0, 6, APPEND_EARLY);
-    expect(world, 5, 0, 0, APPEND_OK);
-    expect(world, 5, 0, 2, APPEND_OK);
-    expect(world, 5, 0, 4, APPEND_OK);
-}
-
-/* Also across the largest sequence; and who has given up a batch goes on behind it. */
-static void the_first_batch_is_awaited_for_seconds_only(void **state)
-{
-    struct world *world = *state;
-
-    world_open(world, false);
-    expect(world, 5, 0, 2, APPEND_EARLY);
-    expect(world, 6, 0, 70, APPEND_EARLY);
-    expect(world, 7, 0, 70, APPEND_EARLY);
-    expect(world, 5, 0, INT32_MAX - 1, APPEND_OK);
-    expect(world, 6, 0, 72, APPEND_EARLY);
-    world->now_ns += 10 * NS_PER_SECOND;
-    expect(world, 6, 0, 72, APPEND_OK);
-    /* Nor does a start know of whom it was refused to. */
-    world_stop(world);
-    world_open(world, true);
-    expect(world, 7, 0, 90, APPEND_OK);
-}
-
 static void a_larger_epoch_begins_at_zero_and_fences_the_old_one(void **state)
 {
     struct world *world = *state;
@@ -389,37 +344,10 @@ static void a_failed_write_takes_the_window_back(void **state)
     assert_int_equal(partition_log_end_offset(world->log), 2);
     assert_int_equal(partition_log_failure(world->log), STATUS_OK);
     expect(world, 1, 0, 2, APPEND_OK);
-    /* Those behind the one that failed may have been on their way already: it comes again, and has to be the first. */
-    expect(world, 9, 0, 2, APPEND_EARLY);
     expect(world, 9, 0, 0, APPEND_OK);
     expect(world, 9, 0, 2, APPEND_OK);
     world_check_contents(world);
     assert_int_equal(world->failed_count, 0);
-}
-
-/* The roll in front of the first of them fails, and the turn with it. */
-static void who_was_refused_his_first_batch_still_begins_with_it(void **state)
-{
-    struct world *world = *state;
-    const struct batch_recipe first[] = {recipe_of_producer(8, 0, 0, 2), recipe_of_producer(9, 0, 0, 2)};
-    struct append_result result;
-
-    world->config = world_config(300);
-    world_open(world, false);
-    world_fill(world, 3, 10);
-    assert_int_equal(partition_log_segment_count(world->log), 1);
-    world->faults.fail_at = world->faults.calls + 1;
-    world->faults.fail_with = STATUS_NO_SPACE;
-    for (size_t i = 0; i < ARRAY_COUNT(first); i++) {
-        assert_int_equal(world_append(world, &first[i], &result), APPEND_FAILED);
-    }
-    assert_int_equal(partition_log_flush(world->log), STATUS_NO_SPACE);
-    for (int64_t id = 8; id <= 9; id++) {
-        expect(world, id, 0, 2, APPEND_EARLY);
-        expect(world, id, 0, 0, APPEND_OK);
-        expect(world, id, 0, 2, APPEND_OK);
-    }
-    world_check_contents(world);
 }
 
 static void followers_do_not_judge_what_the_leader_accepted(void **state)
@@ -542,14 +470,8 @@ static void a_new_producer_is_refused_where_there_is_no_room_for_it(void **state
     expect(world, 1, 0, 4, APPEND_OK);
     partition_log_forget_producers(world->log, 1000);
     assert_int_equal(room.count, 1);
-    /* It was on its way behind the one that was refused. */
-    expect(world, 3, 0, 2, APPEND_FAILED);
     expect(world, 3, 0, 0, APPEND_OK);
     expect(world, 3, 0, 2, APPEND_OK);
-    /* Who comes later was only forgotten. */
-    room.max = 3;
-    world->now_ns += 10 * NS_PER_SECOND;
-    expect(world, 4, 0, 70, APPEND_OK);
     world_close(world);
     assert_int_equal(room.count, 0);
 }
@@ -851,9 +773,6 @@ int test_producers(void)
         LOG_TEST(a_duplicate_is_found_before_its_turn_is_written),
         LOG_TEST(a_gap_is_out_of_order),
         LOG_TEST(an_unknown_producer_begins_anywhere),
-        LOG_TEST(a_producer_goes_on_in_a_new_log),
-        LOG_TEST(a_batch_that_overtakes_the_first_is_not_taken_for_it),
-        LOG_TEST(the_first_batch_is_awaited_for_seconds_only),
         LOG_TEST(a_larger_epoch_begins_at_zero_and_fences_the_old_one),
         LOG_TEST(a_late_marker_is_recognized_after_a_restart),
         LOG_TEST(a_producer_in_a_transaction_writes_nothing_beside_it),
@@ -866,7 +785,6 @@ int test_producers(void)
         cmocka_unit_test(every_damaged_byte_of_a_snapshot_is_noticed),
         LOG_TEST(truncation_takes_the_window_back),
         LOG_TEST(a_failed_write_takes_the_window_back),
-        LOG_TEST(who_was_refused_his_first_batch_still_begins_with_it),
         LOG_TEST(followers_do_not_judge_what_the_leader_accepted),
         LOG_TEST(idle_producers_are_forgotten_by_the_time_of_their_last_append),
         LOG_TEST(many_idle_producers_are_forgotten_by_and_by),

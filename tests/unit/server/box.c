@@ -17,6 +17,7 @@
 #include "storage-node/server/fetch/wakeups.h"
 #include "storage-node/server/produce/conversion.h"
 #include "storage-node/server/produce/produce_relay.h"
+#include "storage-node/server/produce/refused_batches.h"
 #include "storage-node/server/request_order.h"
 #include "storage-node/server/routes.h"
 #include "storage-node/server/shard/auto_topic_creation.h"
@@ -122,6 +123,8 @@ static void box_init_shard(struct box *box, uint32_t index)
                             .node_id = BOX_NODE,
                             .image = image_ref(box->maker.image)};
     list_init(&shard->producer_ids.waiting);
+    shard->refused = memory_alloc(sizeof(*shard->refused));
+    refused_batches_init(shard->refused);
     shard->conversions = memory_alloc_zero(1, sizeof(*shard->conversions));
     conversions_init(shard->conversions, env);
     shard->keys = key_sampler_create(env, index);
@@ -231,6 +234,8 @@ void box_deinit(struct box *box)
         memory_free(shard->wakes);
         conversions_deinit(shard->conversions);
         memory_free(shard->conversions);
+        refused_batches_deinit(shard->refused);
+        memory_free(shard->refused);
         key_sampler_destroy(shard->keys);
         group_service_deinit(&shard->groups);
         coordinators_deinit(&shard->share_coordinators.set);

@@ -1,0 +1,104 @@
+/* See batch_order.h. */
+#include "storage-node/server/produce/batch_order.h"
+
+#include "common/batch/record_batch.h"
+#include "common/wire/error.h"
+#include "storage-node/server/produce/handover.h"
+#include "storage-node/server/produce/refused_batches.h"
+
+/* False unless the batch, which may not have been validated, is an idempotent producer's. */
+static bool read_producer(struct bytes batch, struct batch_header *header)
+{
+    return batch_header_read(batch, header) == STATUS_OK && batch_has_producer(header) &&
+           header->producer_epoch >= 0 && header->base_sequence >= 0;
+}
+
+static struct bytes batch_of(const struct produce_item *item)
+{
+    return bytes_of(item->batch.data, item->batch.size);
+}
+
+static struct producer_batch_id batch_id(const struct produce_item *item, const struct batch_header *header)
+{
+    return (struct producer_batch_id){.partition = {item->topic_id, item->answer->index},
+                                      .producer_id = header->producer_id,
+                                      .producer_epoch = header->producer_epoch,
+                                      .base_sequence = header->base_sequence};
+}
+
+/* All idempotent batches of a client's request have the same producer id, so one of them stands for all. */
+void batch_order_note_unrouted(struct produce *produce, struct bytes batch, int16_t error)
+{
+    struct batch_header header;
+
+    if (produce->unrouted_id == PRODUCER_ID_NONE && kafka_error_retriable(error) && read_producer(batch, &header)) {
+        produce->unrouted_id = header.producer_id;
+    }
+}
+
+/* The batches behind an unrouted one arrive on the same connection, and so pass the same home shard. */
+void batch_order_begin(struct produce *produce)
+{
+    const struct shard *home = produce->scatter.home;
+    const struct produce_part *parts = produce->scatter.parts;
+    const uint64_t now_ns = env_now_ns(home->env);
+    struct batch_header header;
+
+    for (uint32_t i = 0; i < home->count && !refused_batches_empty(home->refused, now_ns); i++) {
+        if (parts[i].base.first != NULL && read_producer(batch_of(parts[i].base.first), &header)) {
+            produce->follows_unrouted = refused_batches_have_producer(home->refused, header.producer_id, now_ns);
+            break;
+        }
+    }
+    if (produce->unrouted_id != PRODUCER_ID_NONE) {
+        refused_batches_note_producer(home->refused, produce->unrouted_id, now_ns);
+    }
+}
+
+void batch_order_note_failure(const struct produce_item *item)
+{
+    const struct shard *shard = item->part->shard;
+    const int16_t error = item->answer->error_code;
+    struct batch_header header;
+
+    /* The header of a corrupt batch may name any producer. */
+    if (kafka_error_retriable(error) && error != ERROR_CORRUPT_MESSAGE && read_producer(batch_of(item), &header)) {
+        const struct producer_batch_id batch = batch_id(item, &header);
+
+        refused_batches_note(shard->refused, &batch, error, env_now_ns(shard->env));
+    }
+}
+
+/* Whether the item's predecessor may have been refused where this shard does not see it: by a home shard, by the former
+ * leader, or by any node while the topic was being created (KAFKA-14359). */
+static bool may_follow_unseen_refusal(const struct produce_item *item, const struct partition *partition)
+{
+    return item->part->produce->follows_unrouted || partition_leads_newly(partition) ||
+           partition_log_end_offset(partition->log) == 0;
+}
+
+bool batch_order_holds_back(struct produce_item *item, const struct partition *partition)
+{
+    const struct shard *shard = item->part->shard;
+    const uint64_t now_ns = env_now_ns(shard->env);
+    const bool unsure = may_follow_unseen_refusal(item, partition);
+    struct producer_batch_id batch;
+    struct batch_header header;
+    int32_t next_sequence;
+
+    if ((!unsure && refused_batches_empty(shard->refused, now_ns)) || !read_producer(batch_of(item), &header)) {
+        return false;
+    }
+    next_sequence = partition_log_next_sequence(partition->log, &header);
+    if (next_sequence != SEQUENCE_NONE && sequence_precedes(next_sequence, header.base_sequence) &&
+        handover_await_gap(item, partition)) {
+        return true;
+    }
+    batch = batch_id(item, &header);
+    item->answer->error_code = refused_batches_check(shard->refused, &batch, next_sequence, unsure, now_ns);
+    if (item->answer->error_code == ERROR_NONE) {
+        return false;
+    }
+    item->answer->error_message = STRING("an earlier batch of this producer has to be sent again first");
+    return true;
+}
