@@ -2,6 +2,7 @@
 #include "controller/state/partition_table.h"
 
 #include "common/base/ids.h"
+#include "common/metadata/log_starts.h"
 #include "controller/state/broker_table.h"
 #include "controller/state/election.h"
 #include "controller/state/repeats.h"
@@ -173,6 +174,31 @@ static void alter_topic(const struct alteration *alteration, const struct alter_
     }
 }
 
+/* Returns the error for the client of DeleteRecords. The leader epoch must be the current one: a later leader has read
+ * the log start offset when it was elected, and does not read it again. */
+static int16_t alter_log_start(const struct alteration *alteration,
+                               const struct alter_partition_request_log_starts *wanted)
+{
+    const struct decision *decision = alteration->decision;
+    const struct topic_partition partition = {wanted->topic_id, wanted->partition_index};
+    const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
+    const struct log_start present = image_log_start(decision->image, partition);
+    struct partition_image row;
+
+    if (topic == NULL || !topic_image_partition(topic, wanted->partition_index, &row)) {
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (row.leader != alteration->broker_id || row.leader_epoch != wanted->leader_epoch) {
+        return ERROR_NOT_LEADER_OR_FOLLOWER;
+    }
+    /* A new epoch may lower the offset: its leader has applied the old one as far as its log reached. */
+    if (wanted->offset > (present.leader_epoch == wanted->leader_epoch ? present.offset : 0)) {
+        record_list_add_log_start(decision->records, decision->arena, partition,
+                                  (struct log_start){.offset = wanted->offset, .leader_epoch = wanted->leader_epoch});
+    }
+    return ERROR_NONE;
+}
+
 void partition_table_alter(const struct decision *decision, const struct alter_partition_request *request,
                            struct alter_partition_response *response)
 {
@@ -191,5 +217,11 @@ void partition_table_alter(const struct decision *decision, const struct alter_p
     for (int32_t i = 0; i < request->topics_count; i++) {
         alter_topic(&alteration, &request->topics[i], repeats, &response->topics[i]);
         repeats += request->topics[i].partitions_count;
+    }
+    response->log_start_errors_count = request->log_starts_count;
+    response->log_start_errors =
+        arena_need(decision->arena, (size_t)request->log_starts_count, sizeof(*response->log_start_errors));
+    for (int32_t i = 0; i < request->log_starts_count; i++) {
+        response->log_start_errors[i] = alter_log_start(&alteration, &request->log_starts[i]);
     }
 }

@@ -231,6 +231,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         .replica_count = row.replica_count,
         .isr_count = row.isr_count,
         .adding_count = row.adding_count,
+        .log_start = image_log_start(reconciler->options.after, (struct topic_partition){topic_id, partition}),
         .replicas = row.replicas,
         .isr = row.isr,
     };

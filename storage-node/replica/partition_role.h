@@ -2,6 +2,8 @@
 #ifndef REPLICA_PARTITION_ROLE_H
 #define REPLICA_PARTITION_ROLE_H
 
+#include "common/metadata/log_starts.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -19,6 +21,7 @@ struct partition_role {
     int16_t replica_count;
     int16_t isr_count;
     int16_t adding_count; /* how many of the replicas a reassignment is adding, whether in sync or not */
+    struct log_start log_start; /* as DeleteRecords has set it */
     const int32_t *replicas;
     const int32_t *isr;
 };

@@ -12,6 +12,7 @@
 #define SETTLE_NS (3 * NS_PER_SECOND)
 #define NODES 4
 #define TOPIC "orders"
+#define DELETED_END 5 /* of ERRAND_DELETE_RECORDS */
 #define FIRST_SEGMENT "/data/" TOPIC "-0/00000000000000000000.log"
 
 /* Nodes are named by their index. The partition begins on nodes 0 and 1, and node 0 leads it. */
@@ -63,6 +64,7 @@ static void run_errand(struct rig *rig, enum errand_kind kind, const char *const
                                   .settings = settings,
                                   .value = STRING("record"),
                                   .count = 3,
+                                  .offset = DELETED_END,
                                   .acks = -1,
                                   .producer_id = -1};
     script_client_start(&rig->client, rig->client_process, &rig->errand);
@@ -264,6 +266,72 @@ static void a_removed_replica_waits_for_a_leader_and_is_not_unknown(void **state
     rig_destroy(rig);
 }
 
+static int64_t log_start_on(const struct rig *rig, unsigned node)
+{
+    const struct partition *replica = peek_replica(rig->scene.cluster, id_of(node), rig->topic_id, 0);
+
+    return replica != NULL ? partition_log_start_offset(replica->log) : -1;
+}
+
+static void deleted_records_stay_deleted_after_a_power_cut_on_full_disks(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){"min.insync.replicas=2", NULL});
+
+    (void)state;
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    for (unsigned node = 0; node < 2; node++) {
+        sim_disk_faults_set(cluster_node(rig->scene.cluster, node), &(struct sim_disk_faults){.capacity = 1});
+    }
+    run_errand(rig, ERRAND_DELETE_RECORDS, NULL);
+    for (unsigned node = 0; node < 2; node++) {
+        sim_process_crash(cluster_node(rig->scene.cluster, node), SIM_POWER_CUT);
+        sim_disk_faults_set(cluster_node(rig->scene.cluster, node), &(struct sim_disk_faults){0});
+    }
+    start_node(rig, 0);
+    start_node(rig, 1);
+    sim_run_for(rig->scene.world, PATIENCE_NS); /* the controller waits for the old sessions to expire */
+    assert_int_equal(log_start_on(rig, 0), DELETED_END);
+    assert_int_equal(log_start_on(rig, 1), DELETED_END);
+    rig_destroy(rig);
+}
+
+static void an_eligible_replica_that_was_down_does_not_bring_deleted_records_back(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){"min.insync.replicas=2", NULL});
+
+    (void)state;
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    kill_node(rig, 1);
+    run_errand(rig, ERRAND_DELETE_RECORDS, NULL);
+    kill_node(rig, 0);
+    start_node(rig, 1);
+    assert_int_equal(the_row(rig).leader, id_of(1));
+    assert_int_equal(log_start_on(rig, 1), DELETED_END);
+    rig_destroy(rig);
+}
+
+/* Node 1 has three records when it is elected, so its next ones get offsets that were deleted on node 0. */
+static void records_that_reuse_deleted_offsets_are_kept(void **state)
+{
+    struct rig *rig = rig_create((const char *const[]){"unclean.leader.election.enable=true", NULL});
+
+    (void)state;
+    kill_node(rig, 1);
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    run_errand(rig, ERRAND_DELETE_RECORDS, NULL);
+    kill_node(rig, 0);
+    start_node(rig, 1);
+    run_errand(rig, ERRAND_PRODUCE, NULL);
+    assert_int_equal(rig->errand.first_offset, 3);
+    kill_node(rig, 1);
+    start_node(rig, 1);
+    assert_int_equal(log_start_on(rig, 1), 3);
+    start_node(rig, 0);
+    assert_int_equal(the_row(rig).isr_count, 2);
+    assert_int_equal(log_start_on(rig, 0), 3);
+    rig_destroy(rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -271,6 +339,9 @@ int main(void)
         cmocka_unit_test(allowing_unclean_elections_gives_a_waiting_partition_a_leader),
         cmocka_unit_test(a_cancellation_does_not_delete_copies_that_the_minimum_needs),
         cmocka_unit_test(a_removed_replica_waits_for_a_leader_and_is_not_unknown),
+        cmocka_unit_test(deleted_records_stay_deleted_after_a_power_cut_on_full_disks),
+        cmocka_unit_test(an_eligible_replica_that_was_down_does_not_bring_deleted_records_back),
+        cmocka_unit_test(records_that_reuse_deleted_offsets_are_kept),
     };
 
     return cmocka_run_group_tests_name("sim leaderless", tests, NULL, NULL);

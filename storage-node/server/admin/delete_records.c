@@ -1,71 +1,175 @@
-/* DeleteRecords (KIP-107): moves the beginning of partitions forward. */
+/* DeleteRecords (KIP-107): advances the log start offset of partitions. For each one the leader
+ *
+ *     waits for the high watermark to reach the offset, since it trails a write with acks=1 by a sync
+ *     deletes the records, which needs neither free disk space nor a controller
+ *     waits until the live followers have deleted them too, as Kafka does
+ *
+ * Before the response the controllers commit the new offsets, so that no crash or election brings the records back. */
 #include "common/metadata/topic_name.h"
 #include "common/rpc/server/image_request.h"
 #include "common/wire/error.h"
 #include "storage-node/replica/replica_set.h"
 #include "storage-node/server/admin/admin_handlers.h"
+#include "storage-node/server/admin/log_start_sender.h"
 #include "storage-node/server/shard/scatter.h"
 #include "wire/delete_records.h"
 
-/* So often it is looked whether all replicas have deleted the records. */
-#define DELETE_LOOK_NS (2 * NS_PER_MS)
+/* The interval at which the high watermark and the followers are polled. */
+#define POLL_NS (2 * NS_PER_MS)
+/* A request waits for high watermarks this long at most, and for half of its timeout at most. One may be stuck behind
+ * the very disk that the request is to free. */
+#define COMMIT_WAIT_NS (3 * NS_PER_SECOND)
+/* The offset that stands for the high watermark. */
+#define OFFSET_LATEST (-1)
 
-/* As in Kafka, the response waits until all live replicas have deleted the records, so that they stay deleted after a
- * failover. False: the request has timed out. */
-static bool delete_records_wait(struct shard *shard, const struct rpc_request *request, struct scatter_item *item)
+/* One partition of the request, in its arena. */
+struct deletion {
+    struct log_start_change change;
+    struct delete_records_response_topics_partitions *answer;
+    int64_t offset; /* the first record to keep */
+    bool latest;    /* the request has OFFSET_LATEST */
+    bool begun;     /* `offset` and the leader epoch in `change` are set */
+};
+
+static uint64_t timeout_ns_of(const struct rpc_request *request)
 {
     const struct delete_records_request *body = request->body;
-    const uint64_t timeout_ns = body->timeout_ms > 0 ? (uint64_t)body->timeout_ms * NS_PER_MS : 0;
 
-    item->retry_ns = env_now_ns(shard->env) < request->received_ns + timeout_ns ? DELETE_LOOK_NS : 0;
+    return body->timeout_ms > 0 ? (uint64_t)body->timeout_ms * NS_PER_MS : 0;
+}
+
+/* Has the item visited again, unless `limit_ns` has passed since the request arrived. */
+static bool deletion_wait(const struct shard *shard, const struct rpc_request *request, struct scatter_item *item,
+                          uint64_t limit_ns)
+{
+    item->retry_ns = env_now_ns(shard->env) < request->received_ns + limit_ns ? POLL_NS : 0;
     return item->retry_ns > 0;
+}
+
+/* Returns the error for the response. OFFSET_LATEST includes the records that were appended before the request: Kafka's
+ * high watermark does not wait for a sync, so its users expect them to be deleted. */
+static int16_t deletion_begin(struct deletion *deletion, const struct partition *partition, int64_t offset)
+{
+    const struct log_config *config = partition_log_config(partition->log);
+    const int64_t end = partition_log_end_offset(partition->log);
+
+    if (config->compact && !config->delete_old) {
+        return ERROR_POLICY_VIOLATION; /* each key's newest record is to stay */
+    }
+    deletion->begun = true;
+    deletion->latest = offset == OFFSET_LATEST;
+    deletion->offset = deletion->latest ? end : offset;
+    deletion->change.start.leader_epoch = partition->role.leader_epoch;
+    return deletion->offset < 0 || deletion->offset > end ? ERROR_OFFSET_OUT_OF_RANGE : ERROR_NONE;
+}
+
+/* Returns the error for the response; 0 with item->retry_ns set: the high watermark is still awaited. */
+static int16_t deletion_await_commit(const struct shard *shard, const struct rpc_request *request,
+                                     struct scatter_item *item, const struct partition *partition)
+{
+    struct deletion *deletion = item->answer;
+    const uint64_t half_ns = timeout_ns_of(request) / 2;
+    const bool stuck = partition_lacks_replicas(partition);
+
+    if (deletion->offset <= partition->high_watermark ||
+        (!stuck && deletion_wait(shard, request, item, half_ns < COMMIT_WAIT_NS ? half_ns : COMMIT_WAIT_NS))) {
+        return ERROR_NONE;
+    }
+    if (deletion->latest) {
+        deletion->offset = partition->high_watermark;
+        return ERROR_NONE;
+    }
+    return stuck ? ERROR_OFFSET_OUT_OF_RANGE : ERROR_REQUEST_TIMED_OUT;
+}
+
+static int16_t deletion_apply(struct partition *partition, int64_t offset)
+{
+    enum status status;
+
+    if (offset <= partition_log_start_offset(partition->log)) {
+        return ERROR_NONE;
+    }
+    status = partition_log_delete_before(partition->log, offset, partition->high_watermark);
+    if (status == STATUS_OK) {
+        partition_advance(partition);
+        replica_set_activate(partition->set, partition); /* maintenance removes the files */
+    }
+    return shard_error_of(status);
+}
+
+/* Adds the leader's log start offset to the changes that the controllers have to commit, unless they have it. */
+static void deletion_finish(const struct shard *shard, struct scatter *scatter, struct deletion *deletion,
+                            const struct partition *partition)
+{
+    struct log_start_change *change = &deletion->change;
+    struct log_start committed;
+
+    change->partition = (struct topic_partition){partition->topic->id, partition->index};
+    change->start.offset = partition_log_start_offset(partition->log);
+    committed = image_log_start(shard->image, change->partition);
+    if (change->start.offset > (committed.leader_epoch == change->start.leader_epoch ? committed.offset : 0)) {
+        change->next = scatter->context;
+        scatter->context = change;
+    }
+}
+
+/* Returns the error for the response; 0 with item->retry_ns set: to be called again. */
+static int16_t deletion_continue(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
+{
+    const struct delete_records_request_topics_partitions *wanted = item->wanted;
+    struct deletion *deletion = item->answer;
+    struct partition *partition;
+    int16_t error = shard_partition(shard, item->topic_id, wanted->partition_index, &partition);
+
+    if (error == ERROR_NONE && !deletion->begun) {
+        error = deletion_begin(deletion, partition, wanted->offset);
+    } else if (error == ERROR_NONE && partition->role.leader_epoch != deletion->change.start.leader_epoch) {
+        error = ERROR_NOT_LEADER_OR_FOLLOWER; /* the log may have been truncated and refilled meanwhile */
+    }
+    if (error == ERROR_NONE) {
+        error = deletion_await_commit(shard, scatter->request, item, partition);
+    }
+    if (error != ERROR_NONE || item->retry_ns > 0) {
+        return error;
+    }
+    error = deletion_apply(partition, deletion->offset);
+    if (error != ERROR_NONE) {
+        return error;
+    }
+    if (partition_low_watermark(partition) < deletion->offset) {
+        return deletion_wait(shard, scatter->request, item, timeout_ns_of(scatter->request)) ? ERROR_NONE
+                                                                                             : ERROR_REQUEST_TIMED_OUT;
+    }
+    deletion->answer->low_watermark = partition_low_watermark(partition);
+    deletion_finish(shard, scatter, deletion, partition);
+    return ERROR_NONE;
 }
 
 static void delete_records_visit(struct shard *shard, struct scatter *scatter, struct scatter_item *item)
 {
-    const struct delete_records_request_topics_partitions *wanted = item->wanted;
-    struct delete_records_response_topics_partitions *answer = item->answer;
-    const struct log_config *config;
-    struct partition *partition;
-    int64_t offset = wanted->offset;
-    enum status status;
+    const struct deletion *deletion = item->answer;
 
-    answer->error_code = shard_partition(shard, item->topic_id, wanted->partition_index, &partition);
-    if (answer->error_code != ERROR_NONE) {
-        return;
-    }
-    config = partition_log_config(partition->log);
-    if (config->compact && !config->delete_old) {
-        answer->error_code = ERROR_POLICY_VIOLATION; /* each key's newest record is to stay */
-        return;
-    }
-    if (answer->low_watermark >= 0) {
-        offset = answer->low_watermark; /* this is the later look */
-    } else if (offset == -1) {
-        offset = partition->high_watermark;
-    }
-    if (offset < 0 || offset > partition->high_watermark) {
-        answer->error_code = ERROR_OFFSET_OUT_OF_RANGE;
-        return;
-    }
-    if (offset > partition_log_start_offset(partition->log)) {
-        status = partition_log_delete_before(partition->log, offset, partition->high_watermark);
-        if (status != STATUS_OK) {
-            answer->error_code = shard_error_of(status);
-            return;
+    deletion->answer->error_code = deletion_continue(shard, scatter, item);
+}
+
+static void delete_records_respond(struct rpc_request *request, struct log_start_change *changes)
+{
+    for (struct log_start_change *change = changes; change != NULL; change = change->next) {
+        const struct deletion *deletion = CONTAINER_OF(change, struct deletion, change);
+
+        if (change->error != ERROR_NONE) {
+            deletion->answer->error_code = change->error;
+            deletion->answer->low_watermark = -1;
         }
-        partition_advance(partition);
-        replica_set_activate(partition->set, partition); /* the files go after a while */
     }
-    answer->low_watermark = partition_low_watermark(partition);
-    if (answer->low_watermark >= offset) {
-        return;
-    }
-    answer->low_watermark = offset; /* for the later look */
-    if (!delete_records_wait(shard, scatter->request, item)) {
-        answer->error_code = ERROR_REQUEST_TIMED_OUT;
-        answer->low_watermark = -1;
-    }
+    rpc_request_complete(request);
+}
+
+static void delete_records_commit(struct scatter *scatter)
+{
+    struct rpc_request *request = scatter->request;
+
+    log_starts_send(request, scatter->context, request->received_ns + timeout_ns_of(request), delete_records_respond);
 }
 
 static void delete_records_plan(struct rpc_request *request, const struct image *image)
@@ -74,6 +178,7 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
     struct delete_records_response *response = request->response;
     struct scatter *scatter = scatter_create_serial(request, delete_records_visit);
 
+    scatter->finish = delete_records_commit;
     response->topics_count = body->topics_count;
     response->topics = arena_need(&request->arena, (size_t)body->topics_count, sizeof(*response->topics));
     for (int32_t i = 0; i < body->topics_count; i++) {
@@ -88,14 +193,15 @@ static void delete_records_plan(struct rpc_request *request, const struct image 
         answer->partitions = arena_need(&request->arena, (size_t)topic->partitions_count, sizeof(*answer->partitions));
         for (int32_t j = 0; j < topic->partitions_count; j++) {
             const struct delete_records_request_topics_partitions *wanted = &topic->partitions[j];
+            struct deletion *deletion = arena_need(&request->arena, 1, sizeof(*deletion));
 
-            delete_records_response_topics_partitions_init(&answer->partitions[j]);
-            answer->partitions[j].partition_index = wanted->partition_index;
-            answer->partitions[j].low_watermark = -1;
-            answer->partitions[j].error_code =
-                internal ? ERROR_INVALID_TOPIC_EXCEPTION
-                         : scatter_add_leader(scatter, ACL_DELETE, image, topic->name, wanted->partition_index, wanted,
-                                              &answer->partitions[j]);
+            *deletion = (struct deletion){.answer = &answer->partitions[j]};
+            delete_records_response_topics_partitions_init(deletion->answer);
+            deletion->answer->partition_index = wanted->partition_index;
+            deletion->answer->low_watermark = -1;
+            deletion->answer->error_code = internal ? ERROR_INVALID_TOPIC_EXCEPTION
+                                                    : scatter_add_leader(scatter, ACL_DELETE, image, topic->name,
+                                                                         wanted->partition_index, wanted, deletion);
         }
     }
     shard_scatter(request, scatter);

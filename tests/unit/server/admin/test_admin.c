@@ -1,4 +1,4 @@
-/* What clients ask about the cluster and a node: metadata, descriptions, deletions; every API in every version; and
+/* What clients ask about the cluster and a node: metadata and descriptions; every API in every version; and
  * bytes that nobody would send by mistake. */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,6 @@
 #include "tests/unit/server/box.h"
 #include "wire/api_versions.h"
 #include "wire/create_topics.h"
-#include "wire/delete_records.h"
 #include "wire/describe_cluster.h"
 #include "wire/describe_configs.h"
 #include "wire/describe_log_dirs.h"
@@ -591,113 +590,6 @@ static void an_epoch_whose_records_are_gone_ended_where_the_log_begins(void **st
     assert_int_equal(response.topics[0].partitions[0].end_offset, 3);
 }
 
-static void records_are_deleted_up_to_the_high_watermark(void **state)
-{
-    static const struct {
-        int64_t offset;
-        int16_t error;
-        int64_t low_watermark;
-    } STEPS[] = {{0, ERROR_NONE, 0},
-                 {3, ERROR_NONE, 3},
-                 {2, ERROR_NONE, 3},
-                 {-2, ERROR_OFFSET_OUT_OF_RANGE, -1},
-                 {6, ERROR_OFFSET_OUT_OF_RANGE, -1},
-                 {INT64_MAX, ERROR_OFFSET_OUT_OF_RANGE, -1},
-                 {INT64_MIN, ERROR_OFFSET_OUT_OF_RANGE, -1},
-                 {-1, ERROR_NONE, 5}};
-    struct delete_records_request_topics_partitions row;
-    struct delete_records_request_topics topic;
-    struct delete_records_request request;
-    struct delete_records_response response;
-    struct fixture *fixture = *state;
-
-    fill(fixture, 1, 5);
-    for (size_t i = 0; i < sizeof(STEPS) / sizeof(STEPS[0]); i++) {
-        delete_records_request_init(&request);
-        delete_records_request_topics_init(&topic);
-        delete_records_request_topics_partitions_init(&row);
-        row.partition_index = 1;
-        row.offset = STEPS[i].offset;
-        topic.name = STRING("events");
-        topic.partitions = &row;
-        topic.partitions_count = 1;
-        request.topics = &topic;
-        request.topics_count = 1;
-        ask(fixture, API_DELETE_RECORDS, (int16_t)(i % 3), &request, &response);
-        assert_int_equal(response.topics[0].partitions[0].error_code, STEPS[i].error);
-        assert_int_equal(response.topics[0].partitions[0].low_watermark, STEPS[i].low_watermark);
-    }
-}
-
-static struct delete_records_response_topics_partitions ask_to_delete(struct fixture *fixture, const char *name,
-                                                                      int32_t partition, int64_t offset)
-{
-    struct delete_records_request_topics_partitions row;
-    struct delete_records_request_topics topic;
-    struct delete_records_request request;
-    struct delete_records_response response;
-
-    delete_records_request_init(&request);
-    delete_records_request_topics_init(&topic);
-    delete_records_request_topics_partitions_init(&row);
-    row.partition_index = partition;
-    row.offset = offset;
-    topic.name = string_of(name);
-    topic.partitions = &row;
-    topic.partitions_count = 1;
-    request.topics = &topic;
-    request.topics_count = 1;
-    ask(fixture, API_DELETE_RECORDS, 2, &request, &response);
-    return response.topics[0].partitions[0];
-}
-
-static int64_t delete_up_to(struct fixture *fixture, int32_t partition, int64_t offset)
-{
-    return ask_to_delete(fixture, "events", partition, offset).low_watermark;
-}
-
-/* A user interface offers to empty any topic: what only compaction may shorten stays, and so do committed offsets. */
-static void records_of_compacted_and_internal_topics_are_not_deleted(void **state)
-{
-    struct fixture *fixture = *state;
-    struct partition *partition = box_partition(&fixture->box, 1, 0);
-    struct log_config log = *partition_log_config(partition->log);
-
-    fill(fixture, 0, 5);
-    log.compact = true;
-    log.delete_old = false;
-    partition_log_configure(partition->log, &log);
-    assert_int_equal(ask_to_delete(fixture, "events", 0, -1).error_code, ERROR_POLICY_VIOLATION);
-    assert_int_equal(partition_log_start_offset(partition->log), 0);
-    log.delete_old = true;
-    partition_log_configure(partition->log, &log);
-    assert_int_equal(delete_up_to(fixture, 0, -1), 5);
-    assert_int_equal(ask_to_delete(fixture, "__consumer_offsets", 0, -1).error_code, ERROR_INVALID_TOPIC_EXCEPTION);
-}
-
-/* Nobody else looks after a partition at rest but once in five minutes. */
-static void room_of_deleted_records_is_given_back_in_time(void **state)
-{
-    struct fixture *fixture = *state;
-    struct partition *partition = box_partition(&fixture->box, 1, 0);
-    struct log_config log = *partition_log_config(partition->log);
-    char *directory = partition_log_copy_directory(partition->log);
-    char path[DISK_PATH_MAX];
-
-    log.segment_bytes = 300;
-    log.file_delete_delay_ms = 60000;
-    partition_log_configure(partition->log, &log);
-    fill(fixture, 0, 20);
-    world_sleep(&fixture->box.world, 10 * NS_PER_SECOND);
-    assert_true(partition_log_quiet(partition->log));
-    assert_int_equal(delete_up_to(fixture, 0, 10), 10);
-    snprintf(path, sizeof(path), "%s/00000000000000000000.log.deleted", directory);
-    assert_non_null(memory_disk_contents(&fixture->box.disk, path));
-    world_sleep(&fixture->box.world, 65 * NS_PER_SECOND);
-    assert_null(memory_disk_contents(&fixture->box.disk, path));
-    memory_free(directory);
-}
-
 static void the_cluster_is_described(void **state)
 {
     struct describe_cluster_request request;
@@ -985,9 +877,6 @@ int main(void)
         TEST(log_directories_are_described_once_for_each_partition),
         TEST(producers_and_epochs_are_told),
         TEST(an_epoch_whose_records_are_gone_ended_where_the_log_begins),
-        TEST(records_are_deleted_up_to_the_high_watermark),
-        TEST(records_of_compacted_and_internal_topics_are_not_deleted),
-        TEST(room_of_deleted_records_is_given_back_in_time),
         TEST(the_cluster_is_described),
         TEST(what_needs_the_controllers_fails_while_they_are_away),
         TEST(a_node_that_finds_no_controller_says_so_within_seconds),

@@ -1,0 +1,72 @@
+/* See log_starts.h. */
+#include "common/metadata/log_starts.h"
+
+#include "common/metadata/parts.h"
+#include "common/metadata/records.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define RESOURCE_PREFIX "start/"
+#define RESOURCE_SIZE (sizeof(RESOURCE_PREFIX) + UUID_TEXT_SIZE + 13)
+/* The size of the part that all partitions of a topic share, with its last slash. */
+#define TOPIC_PREFIX_SIZE (sizeof(RESOURCE_PREFIX) + UUID_TEXT_SIZE)
+#define KEY STRING("offset")
+#define VALUE_SIZE 40
+
+/* The result points into `text`. */
+static struct string resource_of(struct topic_partition partition, char text[RESOURCE_SIZE])
+{
+    char id[UUID_TEXT_SIZE + 1];
+
+    (void)snprintf(text, RESOURCE_SIZE, RESOURCE_PREFIX "%s/%" PRId32, uuid_format(partition.topic_id, id),
+                   partition.index);
+    return string_of(text);
+}
+
+struct log_start image_log_start(const struct image *image, struct topic_partition partition)
+{
+    char resource[RESOURCE_SIZE];
+    const struct string value = image_config(image, CONFIG_BROKER, resource_of(partition, resource), KEY);
+    char digits[VALUE_SIZE];
+    struct log_start start;
+    char *rest;
+
+    if (value.data == NULL) {
+        return (struct log_start){0};
+    }
+    (void)snprintf(digits, sizeof(digits), "%.*s", STRING_ARGS(value));
+    start.leader_epoch = (int32_t)strtol(digits, &rest, 10);
+    start.offset = strtoll(rest, NULL, 10);
+    return start;
+}
+
+void record_list_add_log_start(struct record_list *records, struct arena *arena, struct topic_partition partition,
+                               struct log_start start)
+{
+    struct config_record *record = record_list_add(records, METADATA_CONFIG_RECORD);
+    char resource[RESOURCE_SIZE];
+
+    record->resource_type = CONFIG_BROKER;
+    record->resource_name = arena_copy_string(arena, resource_of(partition, resource));
+    record->name = KEY;
+    record->value = arena_format(arena, "%" PRId32 " %" PRId64, start.leader_epoch, start.offset);
+}
+
+void image_remove_log_starts(struct image *image, struct uuid topic_id)
+{
+    char resource[RESOURCE_SIZE];
+    const struct string prefix = {resource_of((struct topic_partition){topic_id, 0}, resource).data, TOPIC_PREFIX_SIZE};
+    const size_t first = ordered_lower_bound(&image->configs, &(struct config_key){CONFIG_BROKER, prefix});
+
+    while (first < image->configs.count) {
+        const struct config_key key = ((const struct config_item *)ordered_at(&image->configs, first))->key;
+
+        if (key.type != CONFIG_BROKER || key.resource.size < prefix.size ||
+            memcmp(key.resource.data, prefix.data, prefix.size) != 0) {
+            return;
+        }
+        image_remove_configs(image, CONFIG_BROKER, key.resource);
+    }
+}
