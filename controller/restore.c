@@ -122,7 +122,8 @@ static bool finish(void *context, const struct quorum_members *before, struct bu
         return false;
     }
     describe(restoration, before);
-    restoration->status = restore_begin(&restoration->state.image, restoration->state.taken_ms, now_ms);
+    restoration->status =
+        restore_begin(&restoration->state.image, restoration->state.taken_ms, now_ms, env_random(restoration->env));
     if (restoration->status != STATUS_OK) {
         config_problem_set(restoration->problem, "the metadata cannot be restored: %s; check this machine's clock",
                            status_text(restoration->status));

@@ -3,6 +3,8 @@
 #ifndef METADATA_FEATURES_H
 #define METADATA_FEATURES_H
 
+#include <stdint.h>
+
 #define FEATURE_METADATA_VERSION "metadata.version"
 /* Level 1: the voters of the controllers' quorum may change (KIP-853). */
 #define FEATURE_DYNAMIC_QUORUM "kraft.version"
@@ -12,7 +14,11 @@
 #define METADATA_VERSION_WITH_USERS 31
 #define METADATA_VERSION_WITH_ACCESS_CONTROL 32 /* ACLs, client quotas and delegation tokens */
 #define METADATA_VERSION_WITH_WAL 33            /* write-ahead logs in the nodes' log directories */
-#define METADATA_VERSION_MAX 33
+#define METADATA_VERSION_WITH_OWN_PRODUCER_IDS 34 /* in a range that no other cluster is likely to use */
+#define METADATA_VERSION_MAX 34
+
+/* The counter of producer ids jumps by multiples of this. A node discards a block that is so far below the counter. */
+#define PRODUCER_ID_JUMP_UNIT (INT64_C(1) << 32)
 
 /* Level 1: share groups (KIP-932). Level 2: their dead-letter queues (KIP-1191). */
 #define FEATURE_SHARE_GROUPS "share.version"

@@ -6,6 +6,7 @@
 #include "common/metadata/quotas.h"
 #include "common/metadata/tokens.h"
 #include "controller/state/eligible_leaders.h"
+#include "controller/state/producer_ids.h"
 
 #include "wire/update_features.h"
 
@@ -48,6 +49,7 @@ void feature_table_bootstrap(const struct decision *decision)
         finalize(decision, supported[i].name, supported[i].level_max);
     }
     eligible_leaders_begin(decision);
+    producer_ids_jump(decision, image_next_producer_id(decision->image));
 }
 
 /* One feature of the request. */
@@ -196,6 +198,10 @@ static void apply_update(const struct update *update)
     finalize(update->decision, update->support->name, update->level);
     if (string_is(update->name, FEATURE_ELIGIBLE_LEADERS) && present == 0) {
         eligible_leaders_begin(update->decision);
+    }
+    if (string_is(update->name, FEATURE_METADATA_VERSION) && present < METADATA_VERSION_WITH_OWN_PRODUCER_IDS &&
+        update->level >= METADATA_VERSION_WITH_OWN_PRODUCER_IDS) {
+        producer_ids_jump(update->decision, image_next_producer_id(update->decision->image));
     }
 }
 

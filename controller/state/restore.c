@@ -7,6 +7,7 @@
 #include "controller/state/election.h"
 #include "controller/state/feature_table.h"
 #include "controller/state/log_ends.h"
+#include "controller/state/producer_ids.h"
 #include "wire/broker_heartbeat.h"
 
 #include <inttypes.h>
@@ -64,13 +65,11 @@ static enum status forget_leaders(const struct decision *decision, const struct 
 
 static void begin_cluster(const struct decision *decision, int64_t offset)
 {
-    struct producer_ids_record *ids = record_list_add(decision->records, METADATA_PRODUCER_IDS_RECORD);
     struct feature_level_record *feature = record_list_add(decision->records, METADATA_FEATURE_LEVEL_RECORD);
 
-    ids->broker_id = -1;
-    ids->next_producer_id = jump(image_next_producer_id(decision->image), decision->now_ms);
     feature->name = STRING(FEATURE_DYNAMIC_QUORUM);
     feature->feature_level = 1;
+    producer_ids_jump(decision, jump(image_next_producer_id(decision->image), decision->now_ms));
     for (size_t i = 0; i < image_broker_count(decision->image); i++) {
         struct broker_registration_change_record *change =
             record_list_add(decision->records, METADATA_BROKER_REGISTRATION_CHANGE_RECORD);
@@ -86,14 +85,15 @@ static void begin_cluster(const struct decision *decision, int64_t offset)
     decision_set_config(decision, CONFIG_BROKER, STRING(""), STRING(RESTORE_PAUSE_KEY), STRING("true"));
 }
 
-enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms)
+enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms, uint64_t seed)
 {
     const int64_t epochs = EPOCH_JUMP_MIN + (now_ms > taken_ms ? (now_ms - taken_ms) / 1000 : 0);
     const int64_t offset = jump(image_offset(*image), now_ms);
     struct image *before = image_ref(*image);
     struct record_list records;
     struct arena arena;
-    const struct decision decision = {.image = before, .arena = &arena, .records = &records, .now_ms = now_ms};
+    const struct decision decision = {
+        .image = before, .arena = &arena, .records = &records, .now_ms = now_ms, .seed = seed};
     enum status status = image_next_producer_id(before) < INT64_MAX / 2 ? STATUS_OK : STATUS_OUT_OF_RANGE;
 
     arena_init(&arena, SIZE_MAX / 2);

@@ -12,8 +12,8 @@
 struct broker_heartbeat_request;
 
 /* Turns the image, which was current at `taken_ms`, into the beginning of a new history. Takes the reference `*image`
- * and replaces it. STATUS_OUT_OF_RANGE: an epoch would overflow. */
-MUST_USE enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms);
+ * and replaces it. `seed` is random, for the producer ids. STATUS_OUT_OF_RANGE: an epoch would overflow. */
+MUST_USE enum status restore_begin(struct image **image, int64_t taken_ms, int64_t now_ms, uint64_t seed);
 /* Adds records for some of the heartbeat's strays; none if all are replicas, or have a leader already. */
 void restore_adopt(const struct decision *decision, const struct broker_heartbeat_request *request);
 /* Adds records for up to elections_max partitions whose replicas have all reported to decision->log_ends, and ends the

@@ -70,7 +70,7 @@ static void check_backup(struct bytes file)
     const int64_t offset = image_offset(backup.image);
     const size_t partitions = image_partition_count(backup.image);
 
-    if (restore_begin(&backup.image, backup.taken_ms, NOW_MS) == STATUS_OK) {
+    if (restore_begin(&backup.image, backup.taken_ms, NOW_MS, 1) == STATUS_OK) {
         ASSERT(image_restored_offset(backup.image) > offset && image_partition_count(backup.image) == partitions);
         for (size_t i = 0; i < image_topic_count(backup.image); i++) {
             for (int32_t j = 0; topic_image_partition(image_topic_at(backup.image, i), j, &row); j++) {

@@ -2,6 +2,7 @@
 #include "storage-node/server/shard/producer_ids.h"
 
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 #include "common/rpc/client/client.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_link.h"
@@ -69,10 +70,17 @@ static void producer_ids_ask(struct shard *shard)
     rpc_client_call(client, call, API_ALLOCATE_PRODUCER_IDS, 0, &ask, PRODUCER_IDS_TIMEOUT_MS);
 }
 
+/* A block from before a jump of the controllers' counter is discarded: another cluster may have the same ids. */
+static bool producer_ids_available(const struct shard *shard)
+{
+    return shard->producer_ids.next < shard->producer_ids.end &&
+           image_next_producer_id(shard->image) - shard->producer_ids.next < PRODUCER_ID_JUMP_UNIT;
+}
+
 static void producer_ids_serve(struct shard *shard)
 {
     while (!list_empty(&shard->producer_ids.waiting)) {
-        if (shard->producer_ids.next >= shard->producer_ids.end) {
+        if (!producer_ids_available(shard)) {
             producer_ids_ask(shard);
             return;
         }

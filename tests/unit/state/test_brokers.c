@@ -439,15 +439,17 @@ static void producer_ids_come_in_blocks_that_never_overlap(void **state)
     struct fixture *fixture = *state;
     struct allocate_producer_ids_request request;
     struct allocate_producer_ids_response response;
+    int64_t first;
 
     start_nodes(fixture, 1);
+    first = image_next_producer_id(fixture->image);
     for (int64_t i = 0; i < 3; i++) {
         request = (struct allocate_producer_ids_request){.broker_id = 1,
                                                          .broker_epoch = image_broker(fixture->image, 1)->epoch};
         producer_ids_allocate(decide(fixture), &request, &response);
         commit(fixture);
         assert_int_equal(response.error_code, ERROR_NONE);
-        assert_int_equal(response.producer_id_start, i * 1000);
+        assert_int_equal(response.producer_id_start, first + (i * 1000));
         assert_int_equal(response.producer_id_len, 1000);
     }
     request.broker_epoch--;

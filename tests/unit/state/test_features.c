@@ -2,6 +2,7 @@
 #include "tests/unit/state/fixture.h"
 
 #include "controller/state/eligible_leaders.h"
+#include "controller/state/restore.h"
 
 #include "wire/update_features.h"
 
@@ -116,10 +117,47 @@ static void who_was_eligible_under_a_higher_minimum_ceases_to_be(void **state)
     assert_int_equal(set_minimum(fixture, "2", "1"), ERROR_INVALID_CONFIG);
 }
 
+/* Asserts that the counter of producer ids has jumped from `before`, and returns it. */
+static int64_t assert_jumped(const struct image *image, int64_t before)
+{
+    const int64_t next = image_next_producer_id(image);
+
+    assert_true(next - before >= PRODUCER_ID_JUMP_UNIT);
+    assert_true(next - before < INT64_C(1) << 52);
+    assert_true(next < INT64_C(1) << 53);
+    assert_int_equal(next % PRODUCER_ID_JUMP_UNIT, 0);
+    return next;
+}
+
+static void each_cluster_has_producer_ids_of_its_own(void **state)
+{
+    struct fixture *fixture = *state;
+    struct image *restored[2];
+    int64_t next;
+
+    start_nodes(fixture, 1);
+    next = assert_jumped(fixture->image, 0);
+    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_WITH_WAL, 2), ERROR_NONE);
+    commit(fixture);
+    assert_int_equal(image_next_producer_id(fixture->image), next);
+    assert_int_equal(update(fixture, FEATURE_METADATA_VERSION, METADATA_VERSION_MAX, 1), ERROR_NONE);
+    commit(fixture);
+    next = assert_jumped(fixture->image, next);
+    /* Two clusters from one backup, at the same time. */
+    for (uint64_t i = 0; i < 2; i++) {
+        restored[i] = image_ref(fixture->image);
+        assert_int_equal(restore_begin(&restored[i], 1000, 1000, i), STATUS_OK);
+    }
+    assert_int_not_equal(assert_jumped(restored[0], next), assert_jumped(restored[1], next));
+    image_unref(restored[0]);
+    image_unref(restored[1]);
+}
+
 int run_feature_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(levels_go_up_when_every_node_can_follow, fixture_setup, fixture_teardown),
+        cmocka_unit_test_setup_teardown(each_cluster_has_producer_ids_of_its_own, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(unknown_features_and_levels_are_refused, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(eligible_leaders_are_not_forgotten, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_minimum_of_the_file_becomes_the_clusters, fixture_setup, fixture_teardown),

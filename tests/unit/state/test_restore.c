@@ -19,7 +19,7 @@ static void restore(struct fixture *fixture, int32_t nodes, bool new_disk)
 {
     start_nodes(fixture, nodes);
     must_create_replicated(fixture, "a", 1, (int16_t)nodes);
-    assert_int_equal(restore_begin(&fixture->image, 1000, 1000), STATUS_OK);
+    assert_int_equal(restore_begin(&fixture->image, 1000, 1000, fixture->seed), STATUS_OK);
     fixture->now_ns += 2 * SESSION_NS;
     for (int32_t id = 1; id <= nodes; id++) {
         const struct decision *decision = decide(fixture);

@@ -7,13 +7,16 @@
 #include <cmocka.h>
 
 #include "common/base/memory.h"
+#include "common/metadata/features.h"
 #include "common/config/node_config.h"
 #include "common/rpc/server/access.h"
 #include "common/rpc/server/api_versions.h"
 #include "common/wire/error.h"
 #include "tests/unit/server/box.h"
 #include "wire/api_versions.h"
+#include "wire/allocate_producer_ids.h"
 #include "wire/create_topics.h"
+#include "wire/init_producer_id.h"
 #include "wire/metadata.h"
 
 #define CLIENTS 10
@@ -50,6 +53,17 @@ static void hold_fetch(struct rpc_request *request)
     fixture->fetches[fixture->fetch_count++] = request;
 }
 
+/* Hands out the ids that follow those in the metadata. */
+static void allocate_producer_ids(struct rpc_request *request)
+{
+    const struct fixture *fixture = request->service;
+    struct allocate_producer_ids_response *response = request->response;
+
+    response->producer_id_start = image_next_producer_id(fixture->box.maker.image);
+    response->producer_id_len = 1000;
+    rpc_request_complete(request);
+}
+
 static void tell_versions(struct rpc_request *request);
 
 static const struct rpc_route CONTROLLER_ROUTES[] = {
@@ -58,6 +72,7 @@ static const struct rpc_route CONTROLLER_ROUTES[] = {
     {API_CREATE_TOPICS, 2, 7, hold_creation, rpc_for_clients, NULL},
     {API_BROKER_REGISTRATION, 0, 4, rpc_request_complete, rpc_for_clients, NULL},
     {API_BROKER_HEARTBEAT, 0, 1, rpc_request_complete, rpc_for_clients, NULL},
+    {API_ALLOCATE_PRODUCER_IDS, 0, 0, allocate_producer_ids, rpc_for_clients, NULL},
 };
 
 static void tell_versions(struct rpc_request *request)
@@ -343,6 +358,31 @@ static void a_client_may_close_while_its_response_waits(void **state)
     arena_deinit(&arena);
 }
 
+/* Sets the controllers' counter, and asks the node for an id. */
+static int64_t next_producer_id(struct fixture *fixture, int64_t counter)
+{
+    struct producer_ids_record *record = record_list_add(&fixture->box.maker.records, METADATA_PRODUCER_IDS_RECORD);
+    struct init_producer_id_response response;
+    struct init_producer_id_request request;
+    struct arena arena;
+
+    record->next_producer_id = counter;
+    box_tell(&fixture->box);
+    arena_init(&arena, SIZE_MAX / 2);
+    init_producer_id_request_init(&request);
+    request.transactional_id = STRING_NULL;
+    box_ask(&fixture->box, box_connect(&fixture->box, 0), API_INIT_PRODUCER_ID, 4, &request, &arena, &response);
+    arena_deinit(&arena);
+    return response.producer_id;
+}
+
+static void a_block_of_producer_ids_is_dropped_when_the_counter_jumps(void **state)
+{
+    assert_int_equal(next_producer_id(*state, 5000), 5000);
+    assert_int_equal(next_producer_id(*state, 9000), 5001);
+    assert_int_equal(next_producer_id(*state, 2 * PRODUCER_ID_JUMP_UNIT), 2 * PRODUCER_ID_JUMP_UNIT);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -356,6 +396,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(a_response_that_has_waited_in_vain_is_up_to_date, setup, teardown),
         cmocka_unit_test_setup_teardown(a_client_may_close_while_its_response_waits, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_block_of_producer_ids_is_dropped_when_the_counter_jumps, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
