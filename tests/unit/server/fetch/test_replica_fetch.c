@@ -601,7 +601,7 @@ static void who_was_refused_for_want_of_replicas_begins_with_that_batch(void **s
     recipe.sequence = 4;
     produce_batch(fixture, 0, 1, &recipe);
     assert_true(produced(fixture, &error));
-    assert_int_equal(error, ERROR_LEADER_NOT_AVAILABLE);
+    assert_int_equal(error, ERROR_NOT_ENOUGH_REPLICAS);
     recipe.sequence = 3;
     produce_batch(fixture, 0, 1, &recipe);
     assert_true(produced(fixture, &error));
