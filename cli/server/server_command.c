@@ -1,6 +1,7 @@
 /* millrace server: collects the settings, divides them between the roles and runs the programs. */
 #include "cli/server/server_commands.h"
 #include "cli/server/server_processes.h"
+#include "cli/server/server_volume.h"
 
 #include <unistd.h>
 
@@ -23,14 +24,13 @@ static bool add_file(struct server_settings *settings, const char *path)
     return ok;
 }
 
-static bool add_environment(struct server_settings *settings)
+static bool add_environment(struct server_settings *settings, const struct server_environment *environment)
 {
-    const struct server_environment environment = {environ, property_file_read};
     struct config_problem problem;
     struct buffer unknown;
 
     buffer_init(&unknown);
-    const bool ok = server_settings_add_environment(settings, &environment, &unknown, &problem) == STATUS_OK;
+    const bool ok = server_settings_add_environment(settings, environment, &unknown, &problem) == STATUS_OK;
 
     if (unknown.size > 0) {
         cli_line("millrace: ignored variables that match no setting: ",
@@ -71,6 +71,16 @@ static bool is_kafkas_directory(const char *directory, struct arena *arena)
     return true;
 }
 
+static void print_notes(const char *notes)
+{
+    while (notes != NULL && notes[0] != '\0') {
+        const size_t size = strcspn(notes, "\n");
+
+        cli_line("millrace: ", (struct string){notes, size});
+        notes += size + 1;
+    }
+}
+
 /* False after an error line. */
 static bool actions_fit(const struct arguments *arguments)
 {
@@ -100,6 +110,7 @@ static int run(const struct cli *cli, struct arena *arena)
 {
     const bool container = arguments_has(&cli->arguments, "container");
     const char *path = arguments_value(&cli->arguments, "config");
+    const struct server_environment environment = {environ, property_file_read};
     struct server_settings settings = {.arena = arena};
     struct config_problem problem;
     struct server_roles roles;
@@ -107,14 +118,18 @@ static int run(const struct cli *cli, struct arena *arena)
     if (path == NULL && container && access(CONTAINER_CONFIG, F_OK) == 0) {
         path = CONTAINER_CONFIG;
     }
-    if (!actions_fit(&cli->arguments) || (path != NULL && !add_file(&settings, path)) || !add_environment(&settings) ||
-        !add_flags(&settings, &cli->arguments)) {
+    if (!actions_fit(&cli->arguments) || (path != NULL && !add_file(&settings, path)) ||
+        !add_environment(&settings, &environment) || !add_flags(&settings, &cli->arguments)) {
         return EXIT_USAGE;
+    }
+    if (container) {
+        server_volume_choose(&settings, &environment);
     }
     if (server_roles_divide(&settings, container, &roles, &problem) != STATUS_OK) {
         cli_error("%s", problem.text);
         return EXIT_USAGE;
     }
+    print_notes(settings.notes);
     if (roles.unused[0] != '\0') {
         cli_line("millrace: ignored settings of a role that does not run here: ", string_of(roles.unused));
     }

@@ -1,14 +1,16 @@
 /* See server_roles.h. */
 #include "cli/server/server_roles.h"
 
+#include "cli/server/server_volume.h"
 #include "common/base/assert.h"
-#include "common/base/uuid.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 
+#include <strings.h>
+
 #define VOTERS "controller.quorum.voters"
 #define CONTROLLER_PORT 9093
-#define CONTAINER_DATA "/var/lib/kafka/data"
+#define PROTOCOL_MAP "listener.security.protocol.map"
 /* The default of the image apache/kafka. Several controllers cannot agree on a random id, and compose files omit it. */
 #define CONTAINER_CLUSTER_ID "5L6g3nShT-eMCtK--X86sw"
 /* config_read puts this before a problem with one of the settings that it is given. */
@@ -31,9 +33,7 @@ static const struct config_schema *schema_of(enum server_role role)
 
 static bool is_given(const struct division *division, const char *key)
 {
-    const char *value = server_settings_get(division->all, key);
-
-    return value != NULL && value[0] != '\0';
+    return server_settings_has(division->all, key);
 }
 
 static void set(struct server_settings *settings, const char *key, const char *value)
@@ -79,6 +79,34 @@ static const char *with_item(const struct division *division, const char *list, 
     return arena_format(division->arena, "%s%s%s", list, list[0] != '\0' ? "," : "", item).data;
 }
 
+/* A file for ZooKeeper breaks several rules, so its real problem is reported first. With process.roles, Kafka ignores
+ * what is left of ZooKeeper's settings, except the one that asks for a migration. */
+static void check_zookeeper(struct division *division)
+{
+    struct server_settings *all = division->all;
+    const char *ignored = "";
+
+    if (is_given(division, "zookeeper.connect") && !is_given(division, "process.roles")) {
+        config_problem_set(division->problem,
+                           "zookeeper.connect: ZooKeeper is not supported: for a single broker, remove this setting; "
+                           "for several, replace it by process.roles and " VOTERS);
+        division->failed = true;
+        return;
+    }
+    for (size_t i = all->count; i-- > 0;) {
+        const char *key = all->items[i].key;
+
+        if (strncmp(key, "zookeeper.", strlen("zookeeper.")) == 0 &&
+            strcmp(key, "zookeeper.metadata.migration.enable") != 0) {
+            ignored = with_item(division, ignored, key);
+            server_settings_unset(all, key);
+        }
+    }
+    if (ignored[0] != '\0') {
+        server_settings_note(all, arena_format(division->arena, "ignored settings for ZooKeeper: %s", ignored));
+    }
+}
+
 static void choose_roles(struct division *division)
 {
     division->alone = !is_given(division, VOTERS) && !is_given(division, "controller.quorum.bootstrap.servers");
@@ -95,23 +123,21 @@ static void choose_roles(struct division *division)
     }
 }
 
-/* Kafka accepts a cluster id with base64 padding or stray bits in its last character. Nodes compare the text. */
 static void complete_identity(struct division *division)
 {
     const struct config_value voters = value_of(division, VOTERS);
     const char *given = server_settings_get(division->all, "cluster.id");
-    char text[UUID_TEXT_SIZE + 1];
-    struct uuid id;
+    char id[UUID_TEXT_SIZE + 1];
 
     if (!is_given(division, "node.id") && is_given(division, "broker.id")) {
         set(division->all, "node.id", server_settings_get(division->all, "broker.id"));
     } else if (division->alone) {
         set_default(division, "node.id", "1");
     }
-    if (given != NULL && strlen(given) >= UUID_TEXT_SIZE &&
-        (given[UUID_TEXT_SIZE] == '\0' || strcmp(given + UUID_TEXT_SIZE, "==") == 0) &&
-        uuid_parse((struct string){given, UUID_TEXT_SIZE}, &id) == STATUS_OK) {
-        set(division->all, "cluster.id", uuid_format(id, text));
+    if (is_given(division, "cluster.id") && strcmp(given, server_cluster_id_of(given, id)) != 0) {
+        server_settings_note(division->all,
+                             arena_format(division->arena, "clients see the cluster id \"%s\" as %s", given, id));
+        set(division->all, "cluster.id", id);
     }
     if (division->container && division->roles->runs[SERVER_CONTROLLER] && voters.item_count > 1) {
         set_default(division, "cluster.id", CONTAINER_CLUSTER_ID);
@@ -174,6 +200,27 @@ static const char *address_text(const struct division *division, struct config_a
     return arena_format(division->arena, v6 ? "[%s]:%u" : "%s:%u", address.host.data, address.port).data;
 }
 
+/* The map of a file for one broker does not know the listener that the launcher adds. If the map secures any listener,
+ * the user must choose this one's protocol too. */
+static void map_added_listener(struct division *division, struct string name)
+{
+    const struct config_value map = value_of(division, PROTOCOL_MAP);
+    bool wanted = is_given(division, PROTOCOL_MAP);
+
+    for (size_t i = 0; i < map.item_count && wanted; i++) {
+        const char *item = map.items[i].data;
+        const char *colon = strchr(item, ':');
+
+        wanted = colon != NULL && strcasecmp(colon + 1, "PLAINTEXT") == 0 &&
+                 !((size_t)(colon - item) == name.size && strncasecmp(item, name.data, name.size) == 0);
+    }
+    if (wanted) {
+        set(division->all, PROTOCOL_MAP,
+            with_item(division, server_settings_get(division->all, PROTOCOL_MAP),
+                      arena_format(division->arena, "%s:PLAINTEXT", name.data).data));
+    }
+}
+
 static void complete_controller_listener(struct division *division)
 {
     const struct config_value names = value_of(division, "controller.listener.names");
@@ -193,6 +240,9 @@ static void complete_controller_listener(struct division *division)
 
         set(division->all, "listeners",
             with_item(division, any ? server_settings_get(division->all, "listeners") : "", item.data));
+        if (division->alone) {
+            map_added_listener(division, name);
+        }
     }
     if (division->alone && !division->failed) {
         if (address.host.size == 0 || string_is(address.host, "0.0.0.0") || string_is(address.host, "::")) {
@@ -332,6 +382,7 @@ enum status server_roles_divide(struct server_settings *all, bool container, str
         .all = all, .arena = all->arena, .roles = roles, .container = container, .problem = problem};
 
     *roles = (struct server_roles){.settings = {{.arena = all->arena}, {.arena = all->arena}}, .unused = ""};
+    check_zookeeper(&division);
     choose_roles(&division);
     const bool both = roles->runs[SERVER_CONTROLLER] && roles->runs[SERVER_NODE];
 

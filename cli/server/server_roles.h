@@ -17,7 +17,8 @@ struct server_roles {
 };
 
 /* Completes `all` with defaults, those of the container image if `container` is set, and divides it. Each role's
- * settings are then valid, except that no file has been opened. STATUS_INVALID with the first `problem` otherwise. */
+ * settings are then valid, except that no file has been opened. STATUS_INVALID with the first `problem` otherwise.
+ * Notes are added to `all`. */
 MUST_USE enum status server_roles_divide(struct server_settings *all, bool container, struct server_roles *roles,
                                          struct config_problem *problem);
 

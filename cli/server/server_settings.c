@@ -1,6 +1,8 @@
 /* See server_settings.h. The variables and their meanings are those of the image apache/kafka. */
 #include "cli/server/server_settings.h"
 
+#include "common/base/endian.h"
+#include "common/base/hash.h"
 #include "common/config/controller_config.h"
 #include "common/config/node_config.h"
 #include "common/config/properties.h"
@@ -19,6 +21,8 @@ static const char *const other_variables[] = {
     /* The JVM and Kafka's scripts. */
     "KAFKA_OPTS=*", "KAFKA_HEAP_OPTS=*", "KAFKA_JVM_*", "KAFKA_GC_*", "KAFKA_JMX_*", "KAFKA_LOG4J*", "KAFKA_TOOLS_*",
     "KAFKA_VERSION=*", "KAFKA_HOME=*",
+    /* Bitnami's image; server_volume.c reads the cluster id. */
+    "KAFKA_KRAFT_CLUSTER_ID=*", "KAFKA_ENABLE_KRAFT=yes", "KAFKA_ENABLE_KRAFT=true",
     /* The millrace command. */
     "MILLRACE_BOOTSTRAP=*", "MILLRACE_CONTROLLERS=*", "MILLRACE_PROFILE=*",
 };
@@ -61,6 +65,13 @@ const char *server_settings_get(const struct server_settings *settings, const ch
     return item != NULL ? item->value : NULL;
 }
 
+bool server_settings_has(const struct server_settings *settings, const char *key)
+{
+    const char *value = server_settings_get(settings, key);
+
+    return value != NULL && value[0] != '\0';
+}
+
 void server_settings_set(struct server_settings *settings, struct string key, struct string value)
 {
     struct config_pair *item = find(settings, key);
@@ -79,6 +90,38 @@ void server_settings_set(struct server_settings *settings, struct string key, st
         item->key = arena_copy_string(settings->arena, key).data;
     }
     item->value = value.size > 0 ? arena_copy_string(settings->arena, value).data : "";
+}
+
+void server_settings_unset(struct server_settings *settings, const char *key)
+{
+    struct config_pair *item = find(settings, string_of(key));
+
+    if (item != NULL) {
+        settings->count--;
+        memmove(item, item + 1, (size_t)(settings->items + settings->count - item) * sizeof(*item));
+    }
+}
+
+void server_settings_note(struct server_settings *settings, struct string line)
+{
+    const char *before = settings->notes != NULL ? settings->notes : "";
+
+    settings->notes = arena_format(settings->arena, "%s%.*s\n", before, STRING_ARGS(line)).data;
+}
+
+const char *server_cluster_id_of(const char *text, char id[UUID_TEXT_SIZE + 1])
+{
+    const size_t size = strlen(text);
+    const bool padded = size == UUID_TEXT_SIZE + 2 && strcmp(text + UUID_TEXT_SIZE, "==") == 0;
+    struct uuid uuid;
+
+    if (uuid_parse((struct string){text, padded ? UUID_TEXT_SIZE : size}, &uuid) != STATUS_OK) {
+        const uint64_t hash = hash_bytes(text, size);
+
+        store_u64(uuid.data, hash >> 1); /* the id must not begin with '-', which looks like an option */
+        store_u64(uuid.data + sizeof(hash), hash_u64(~hash));
+    }
+    return uuid_format(uuid, id);
 }
 
 static void write_escaped(const char *text, const char *special, struct buffer *out)
@@ -194,12 +237,11 @@ static void add_prefixed(struct server_settings *settings, char *const *variable
     }
 }
 
-/* NULL if the variable is not set or empty. */
-static const char *variable_value(char *const *variables, const char *name)
+const char *server_variable_get(const struct server_environment *environment, const char *name)
 {
     const size_t size = strlen(name);
 
-    for (; *variables != NULL; variables++) {
+    for (char *const *variables = environment->variables; *variables != NULL; variables++) {
         if (begins_with(*variables, name) && (*variables)[size] == '=' && (*variables)[size + 1] != '\0') {
             return *variables + size + 1;
         }
@@ -233,7 +275,7 @@ static struct string read_named(const struct server_environment *environment, co
 static bool add_secret(struct server_settings *settings, const struct server_environment *environment,
                        const struct secret_variable *variable, struct config_problem *problem)
 {
-    const char *file = variable_value(environment->variables, variable->name);
+    const char *file = server_variable_get(environment, variable->name);
 
     if (file == NULL) {
         return true;
@@ -274,7 +316,7 @@ static void add_listener_sections(struct server_settings *settings, struct strin
 static bool add_jaas_file(struct server_settings *settings, const struct server_environment *environment,
                           struct config_problem *problem)
 {
-    const char *options = variable_value(environment->variables, "KAFKA_OPTS");
+    const char *options = server_variable_get(environment, "KAFKA_OPTS");
     const char *path = options != NULL ? strstr(options, JAAS_OPTION) : NULL;
 
     if (path == NULL || server_settings_get(settings, "sasl.jaas.config") != NULL) {
@@ -298,7 +340,7 @@ enum status server_settings_add_environment(struct server_settings *settings,
                                             const struct server_environment *environment, struct buffer *unknown,
                                             struct config_problem *problem)
 {
-    const char *cluster_id = variable_value(environment->variables, "CLUSTER_ID");
+    const char *cluster_id = server_variable_get(environment, "CLUSTER_ID");
 
     if (cluster_id != NULL) {
         server_settings_set(settings, STRING("cluster.id"), string_of(cluster_id));

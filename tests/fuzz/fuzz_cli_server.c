@@ -2,6 +2,7 @@
  * are read back from their file as they were. Byte 0 chooses the container's defaults; variables follow, each ended by
  * a zero byte. The input is also taken as a JAAS file. */
 #include "cli/server/server_roles.h"
+#include "cli/server/server_volume.h"
 #include "common/config/properties.h"
 #include "common/sasl/jaas.h"
 #include "tests/fuzz/fuzz.h"
@@ -58,8 +59,12 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (size_t at = 0, count = 0; at < input.size && count < VARIABLES_MAX; at += strlen(text + at) + 1) {
         variables[count++] = text + at;
     }
-    if (server_settings_add_environment(&all, &environment, &unknown, &problem) == STATUS_OK &&
-        server_roles_divide(&all, container, &roles, &problem) == STATUS_OK) {
+    const bool added = server_settings_add_environment(&all, &environment, &unknown, &problem) == STATUS_OK;
+
+    if (added && container) {
+        server_volume_choose(&all, &environment);
+    }
+    if (added && server_roles_divide(&all, container, &roles, &problem) == STATUS_OK) {
         ASSERT(roles.runs[SERVER_CONTROLLER] || roles.runs[SERVER_NODE]);
         check_file(&roles.settings[roles.runs[SERVER_NODE] ? SERVER_NODE : SERVER_CONTROLLER]);
     } else {

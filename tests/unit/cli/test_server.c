@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "cli/server/server_roles.h"
+#include "cli/server/server_volume.h"
 #include "common/config/properties.h"
 #include "common/sasl/jaas.h"
 
@@ -14,6 +15,9 @@
 
 #define DIVIDE(container, ...) divide(*state, container, (const char *[]){__VA_ARGS__, NULL})
 #define PLAIN_USER(name) "org.apache.kafka.common.security.plain.PlainLoginModule required user_" name "=\"pw\";"
+#define STORED_ID "4L6g3nShT-eMCtK--X86sw"
+#define MOUNT(path) "/dev/vda " path " ext4 rw 0 0\n"
+#define IMAGE_MOUNTS MOUNT("/") MOUNT("/var/lib/kafka/data")
 #define QUORUM "KAFKA_CONTROLLER_QUORUM_VOTERS=1@a:9093,2@b:9193,3@c:9093"
 
 struct fixture {
@@ -21,7 +25,14 @@ struct fixture {
     struct buffer unknown;
     struct server_roles roles;
     struct config_problem problem;
+    const char *notes;
 };
+
+/* The files of the container; NULL: the file does not exist. */
+static struct {
+    const char *mounts;
+    const char *formatted; /* the path of a meta.properties of the cluster STORED_ID */
+} machine;
 
 static int setup(void **state)
 {
@@ -29,6 +40,8 @@ static int setup(void **state)
 
     arena_init(&fixture->arena, SIZE_MAX / 2);
     buffer_init(&fixture->unknown);
+    machine.mounts = IMAGE_MOUNTS;
+    machine.formatted = NULL;
     *state = fixture;
     return 0;
 }
@@ -45,6 +58,14 @@ static int teardown(void **state)
 
 static int read_file(const char *path, struct buffer *text)
 {
+    if (strcmp(path, "/proc/self/mounts") == 0 && machine.mounts != NULL) {
+        buffer_append_format(text, "%s", machine.mounts);
+        return 0;
+    }
+    if (machine.formatted != NULL && strcmp(path, machine.formatted) == 0) {
+        buffer_append_format(text, "version=1\ncluster.id=" STORED_ID "\nnode.id=1\n");
+        return 0;
+    }
     if (strcmp(path, "/jaas") == 0) {
         buffer_append_format(text, "KafkaServer {" PLAIN_USER("all") "};\n// old.KafkaServer {};\n"
                                    "in_side.KafkaServer {" PLAIN_USER("few") "};");
@@ -62,8 +83,26 @@ static bool divide(struct fixture *fixture, bool container, const char **variabl
     const struct server_environment environment = {(char *const *)(uintptr_t)variables, read_file};
     struct server_settings all = {.arena = &fixture->arena};
 
-    return server_settings_add_environment(&all, &environment, &fixture->unknown, &fixture->problem) == STATUS_OK &&
-           server_roles_divide(&all, container, &fixture->roles, &fixture->problem) == STATUS_OK;
+    if (server_settings_add_environment(&all, &environment, &fixture->unknown, &fixture->problem) != STATUS_OK) {
+        return false;
+    }
+    if (container) {
+        server_volume_choose(&all, &environment);
+    }
+    const enum status status = server_roles_divide(&all, container, &fixture->roles, &fixture->problem);
+
+    fixture->notes = all.notes;
+    return status == STATUS_OK;
+}
+
+/* `expected` is a part of the notes, or NULL if there must be none. */
+static void assert_note(void **state, const char *expected)
+{
+    const char *notes = ((const struct fixture *)*state)->notes;
+
+    if (notes == NULL ? expected != NULL : expected == NULL || strstr(notes, expected) == NULL) {
+        fail_msg("%s", notes != NULL ? notes : "no notes");
+    }
 }
 
 static void assert_setting(void **state, enum server_role role, const char *key, const char *expected)
@@ -174,7 +213,6 @@ static void mistakes_and_missing_security_are_refused(void **state)
         {"KAFKA_LISTENERS=nonsense", "listeners"},
         {"KAFKA_LISTENERS=CONTROLLER://:9093", "at least one listener"},
         {"KAFKA_NODE_ID=one", "node.id"},
-        {"CLUSTER_ID=short", "cluster.id"},
         {"KAFKA_AUTHORIZER_CLASS_NAME=com.example.Authorizer", "authorizer.class.name"},
         {"KAFKA_PRINCIPAL_BUILDER_CLASS=com.example.Builder", "Java classes"},
         {"KAFKA_LISTENER_NAME_SSL_SSL_CLIENT_AUHT=required", "per listener"},
@@ -209,6 +247,86 @@ static void a_listener_gets_its_own_jaas_section(void **state)
     assert_null(server_settings_get(node, "listener.name.old.sasl.jaas.config"));
 }
 
+static void any_text_is_a_cluster_id(void **state)
+{
+    /* Directories store the derived id, so these values must never change. */
+    static const char *const cases[][2] = {
+        {"CLUSTER_ID=test_kafka_cluster_id", "R_soTCal-oo5_NFbI00BTw"},
+        {"KAFKA_KRAFT_CLUSTER_ID=1", "PhwZbvAQaetiDBYJtLHgdw"},
+        {"KAFKA_CLUSTER_ID=\"" STORED_ID "\"", "NwybnDO9DCSk-jGVVnHmzQ"},
+        {"CLUSTER_ID=" STORED_ID "==", STORED_ID},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        assert_true(DIVIDE(true, cases[i][0]));
+        assert_setting(state, SERVER_NODE, "cluster.id", cases[i][1]);
+        assert_setting(state, SERVER_CONTROLLER, "cluster.id", cases[i][1]);
+        assert_note(state, cases[i][1]);
+    }
+    assert_true(DIVIDE(true, "CLUSTER_ID=" STORED_ID, "KAFKA_KRAFT_CLUSTER_ID=other"));
+    assert_setting(state, SERVER_NODE, "cluster.id", STORED_ID);
+    assert_note(state, NULL);
+}
+
+static void a_file_for_zookeeper_gets_advice_that_works(void **state)
+{
+    const char *advertised = "KAFKA_ADVERTISED_LISTENERS=IN://kafka:19092,OUT://localhost:9092";
+    const char *map = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:PLAINTEXT,OUT:PLAINTEXT";
+
+    assert_false(DIVIDE(true, advertised, map, "KAFKA_CFG_ZOOKEEPER_CONNECT=zoo:2181"));
+    assert_problem(state, "ZooKeeper is not supported");
+    assert_true(DIVIDE(true, advertised, map, "KAFKA_ZOOKEEPER_SESSION_TIMEOUT_MS=1", "KAFKA_ZOOKEEPER_CONNECT="));
+    assert_note(state, "zookeeper.session.timeout.ms");
+    assert_true(DIVIDE(true, "KAFKA_ZOOKEEPER_CONNECT=zoo:2181", "KAFKA_PROCESS_ROLES=broker,controller"));
+    assert_note(state, "zookeeper.connect");
+    assert_false(DIVIDE(true, "KAFKA_ZOOKEEPER_METADATA_MIGRATION_ENABLE=true", "KAFKA_PROCESS_ROLES=controller"));
+    assert_problem(state, "ZooKeeper is not supported");
+    assert_false(DIVIDE(true, advertised, "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:PLAINTEXT,OUT:SASL_PLAINTEXT"));
+    assert_problem(state, "CONTROLLER has no security protocol");
+}
+
+static void the_volume_of_another_image_gets_the_data(void **state)
+{
+    static const char *const cases[][2] = {
+        {IMAGE_MOUNTS MOUNT("/bitnami"), "/bitnami/kafka/data"},
+        {IMAGE_MOUNTS MOUNT("/bitnami/kafka"), "/bitnami/kafka/data"},
+        {IMAGE_MOUNTS MOUNT("/tmp/kafka-logs"), "/tmp/kafka-logs"},
+        {IMAGE_MOUNTS MOUNT("/bitnami/kafka/config") MOUNT("/tmp"), "/var/lib/kafka/data"},
+        {NULL, "/var/lib/kafka/data"},
+    };
+
+    for (size_t i = 0; i < ARRAY_COUNT(cases); i++) {
+        machine.mounts = cases[i][0];
+        assert_true(DIVIDE(true, "KAFKA_CFG_NODE_ID=0"));
+        assert_setting(state, SERVER_NODE, "log.dir", cases[i][1]);
+        assert_note(state, cases[i][1]);
+    }
+}
+
+static void existing_data_keeps_its_directory_and_cluster_id(void **state)
+{
+    machine.mounts = IMAGE_MOUNTS MOUNT("/bitnami/kafka");
+    machine.formatted = "/var/lib/kafka/data/controller/meta.properties";
+    assert_true(DIVIDE(true, "KAFKA_KRAFT_CLUSTER_ID=other"));
+    assert_setting(state, SERVER_NODE, "log.dir", "/var/lib/kafka/data");
+    assert_setting(state, SERVER_NODE, "cluster.id", STORED_ID);
+    assert_note(state, "the volume at /bitnami/kafka is not used");
+    assert_note(state, "ignored KAFKA_KRAFT_CLUSTER_ID");
+}
+
+static void data_outside_the_volumes_is_reported(void **state)
+{
+    assert_true(DIVIDE(true, "KAFKA_LOG_DIRS=/var/lib/kafka/data/one/"));
+    assert_note(state, NULL);
+    assert_true(DIVIDE(true, "KAFKA_LOG_DIRS=/var/lib/kafka/data , /var/lib/kafka/data2"));
+    assert_note(state, "/var/lib/kafka/data2 is not on a volume");
+    assert_true(DIVIDE(true, "KAFKA_METADATA_LOG_DIR=/tmp/metadata"));
+    assert_note(state, "/tmp/metadata is not on a volume");
+    machine.mounts = IMAGE_MOUNTS MOUNT("/var/lib/kafka");
+    assert_true(DIVIDE(true, "PATH=/bin"));
+    assert_note(state, "not on the volume at /var/lib/kafka,");
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -222,6 +340,11 @@ int main(void)
         TEST(mistakes_and_missing_security_are_refused),
         TEST(a_jaas_section_is_not_taken_from_comments_or_strings),
         TEST(a_listener_gets_its_own_jaas_section),
+        TEST(any_text_is_a_cluster_id),
+        TEST(a_file_for_zookeeper_gets_advice_that_works),
+        TEST(the_volume_of_another_image_gets_the_data),
+        TEST(existing_data_keeps_its_directory_and_cluster_id),
+        TEST(data_outside_the_volumes_is_reported),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
