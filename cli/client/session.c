@@ -23,6 +23,8 @@
 #define ELECTION_POLL_MS 100
 /* How long a node may need to find the active controller after a change. */
 #define NODE_SEARCH_MS 2000
+/* How long a server at a default address, which is on this machine, may take to show its role. */
+#define DEFAULT_PROBE_MS 2000
 
 struct session *cli_session(struct cli *cli)
 {
@@ -461,28 +463,70 @@ static struct server *active_controller(struct session *session, struct server *
     return active;
 }
 
-static struct server *ask_node_for_controllers(struct session *session, struct server *node)
+/* Empty if the node cannot describe the quorum. */
+static void controllers_of_node(struct server *node, struct address_list *found)
 {
-    struct address_list found = {.count = 0};
     struct reply reply = {.done = false};
     const struct describe_quorum_response *body =
         server_query(node, API_DESCRIBE_QUORUM, &cluster_quorum_request, &reply);
 
-    for (int32_t i = 0; body != NULL && i < body->nodes_count && found.count < ADDRESSES_MAX; i++) {
+    found->count = 0;
+    for (int32_t i = 0; body != NULL && i < body->nodes_count && found->count < ADDRESSES_MAX; i++) {
         if (body->nodes[i].listeners_count > 0) {
-            struct address *address = &found.items[found.count++];
+            struct address *address = &found->items[found->count++];
 
             snprintf(address->host, sizeof(address->host), "%.*s", STRING_ARGS(body->nodes[i].listeners[0].host));
             address->port = body->nodes[i].listeners[0].port;
         }
     }
     reply_deinit(&reply);
-    struct server *controller = first_open(session, &found);
+}
 
-    if (controller != NULL) {
-        session->cli->controllers = found;
+/* Makes `found` the known controllers if one of them responds, which is returned. */
+static struct server *adopt_controllers(struct session *session, const struct address_list *found)
+{
+    struct server *controller = first_open(session, found);
+
+    if (controller == NULL || !server_is_controller(controller)) {
+        return NULL;
     }
+    session->cli->controllers = *found;
     return controller;
+}
+
+static struct server *ask_node_for_controllers(struct session *session, struct server *node)
+{
+    struct address_list found;
+
+    controllers_of_node(node, &found);
+    return adopt_controllers(session, &found);
+}
+
+void session_check_default_controller(struct session *session)
+{
+    struct cli *cli = session->cli;
+    struct address_list found;
+
+    if (session->defaults_checked || cli->controllers.count == 0 ||
+        strcmp(cli->servers_from, CLI_DEFAULT_SERVERS) != 0) {
+        return;
+    }
+    session->defaults_checked = true;
+    struct server *guess = server_at(session, &cli->controllers.items[0]);
+    const bool is_node = server_wait(guess, DEFAULT_PROBE_MS) && !server_is_controller(guess);
+    struct server *node = is_node || guess->state == SERVER_CLOSED ? first_open(session, &cli->nodes) : NULL;
+
+    if (node == NULL && is_node) {
+        node = guess;
+    }
+    if (node == NULL) {
+        return;
+    }
+    controllers_of_node(node, &found);
+    /* If the port is closed and the node knows no quorum either, the controller is probably down: errors name it. */
+    if (adopt_controllers(session, &found) == NULL && (is_node || found.count > 0)) {
+        cli->controllers.count = 0;
+    }
 }
 
 struct server *session_ask_for_controllers(struct session *session)
@@ -507,6 +551,7 @@ struct server *session_find_controller(struct session *session)
     const struct cli *cli = session->cli;
     const uint64_t deadline = env_now_ns(session->env) + cli->timeout_ms * NS_PER_MS;
 
+    session_check_default_controller(session);
     for (;;) {
         bool elected;
         struct server *any = first_open(session, &cli->controllers);
@@ -561,6 +606,7 @@ static bool right_cluster(struct session *session, struct server *server)
 
 struct server *session_admin(struct session *session)
 {
+    session_check_default_controller(session);
     if (session->cli->controllers.count == 0) {
         return session_node(session);
     }

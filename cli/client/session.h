@@ -41,6 +41,7 @@ struct session {
     void (*changed)(void *context, struct server *server);
     void *context;
     bool expired; /* of the running session_wait */
+    bool defaults_checked; /* session_check_default_controller has run */
     bool checked; /* the servers are of the profile's cluster */
 };
 
@@ -98,6 +99,10 @@ struct server *session_find_node(struct session *session);
 /* For when none of the known controllers responds: they may all have been replaced. Asks a node for the present ones,
  * and makes them the known ones if one responds, which is returned. */
 struct server *session_ask_for_controllers(struct session *session);
+/* The default address of the controller is a guess: the port may be closed, or a client listener. In that case the
+ * known controllers become those that the local node names, or none if they cannot be reached from here, so that the
+ * node serves the administration. Call it before reading cli->controllers. Does nothing if the user named servers. */
+void session_check_default_controller(struct session *session);
 /* After a search has found none: "HOST:PORT connection refused, ..." */
 void session_tell_why(struct session *session, const struct address_list *list, struct buffer *out);
 /* The server for administration: the active controller if controllers are known, else a node. NULL after an error

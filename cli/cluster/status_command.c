@@ -77,6 +77,7 @@ static void follow_voters(struct session *session)
     struct server *server = NULL;
     struct reply reply = {.done = false};
 
+    session_check_default_controller(session);
     for (size_t i = 0; i < known->count; i++) {
         (void)server_at(session, &known->items[i]);
     }
@@ -119,6 +120,10 @@ static void look_at_controllers(struct session *session, struct health *health)
         health->controllers++;
         if (!server_wait(server, PROBE_MS)) {
             reason(health, "controller %s does not respond (%s)", server->name, status_text(server->why));
+            continue;
+        }
+        if (server_version(server, API_PRODUCE) >= 0) {
+            reason(health, "%s is a storage node, not a controller", server->name);
             continue;
         }
         health->controllers_up++;

@@ -37,6 +37,7 @@ static struct server *any_controller(struct session *session)
     const struct address_list *known = &session->cli->controllers;
     struct buffer why;
 
+    session_check_default_controller(session);
     for (size_t i = 0; i < known->count; i++) {
         (void)server_at(session, &known->items[i]);
     }
