@@ -25,8 +25,8 @@ build="$build libzstd-dev libsnappy-dev libssl-dev libmicrohttpd-dev libre2-dev 
 build="$build libcurl4-openssl-dev"
 # patch: the bugs of tests/sim/planted. zstd and openssl: the data of earlier releases. mold: links the tests.
 check="libcmocka-dev kcat ca-certificates python3-venv default-jdk-headless maven git iproute2 patch zstd openssl mold"
-# e2fsprogs and mount: the file systems that tests/hostile fills up.
-extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs mount"
+# e2fsprogs, xfsprogs and mount: the file systems that tests/hostile fills up or cuts the power of.
+extended="clang libclang-rt-14-dev golang-go nodejs npm e2fsprogs xfsprogs mount"
 # The shells whose completions are tried, what checks manual pages, and systemd's lists of system calls.
 extended="$extended fish mandoc zsh systemd"
 # Debian packages, an empty Debian to install them on, the Python wheel, the build for ARM64.

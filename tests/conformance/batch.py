@@ -43,10 +43,10 @@ def record(offset, value, key=None, time_delta=0):
     return zigzag(len(body)) + body
 
 
-def build(values, timestamp=TIMESTAMP_NOW, producer_id=-1, epoch=-1, sequence=-1, crc=None, attributes=0):
+def build(values, timestamp=TIMESTAMP_NOW, producer_id=-1, epoch=-1, sequence=-1, crc=None, attributes=0, key=None):
     """One batch of these values. `crc`: another than the right one."""
     timestamp = int(time.time() * 1000) if timestamp is None else timestamp
-    records = b''.join(record(i, value) for i, value in enumerate(values))
+    records = b''.join(record(i, value, key) for i, value in enumerate(values))
     tail = struct.pack('>hiqqqhii', attributes, len(values) - 1, timestamp, timestamp, producer_id, epoch, sequence,
                        len(values)) + records
     crc = crc32c(tail) if crc is None else crc

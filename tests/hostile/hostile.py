@@ -15,7 +15,7 @@ import suite as conformance  # noqa: E402  pylint: disable=wrong-import-position
 
 PARTS = {'peers': 'peers', 'wide': 'peers_wide', 'disk': 'full_disk',
          'pauses': 'pauses', 'clocks': 'clocks', 'dead': 'dead_disks',
-         'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults'}
+         'lost': 'lost_records', 'dirs': 'log_dirs', 'faults': 'faults', 'power': 'power_cuts'}
 
 
 def memory_directory():

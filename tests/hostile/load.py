@@ -23,6 +23,10 @@ class NoLeader(Failure):
     """No node that leads the partition was reached."""
 
 
+class Violation(Failure):
+    """The cluster contradicts what it has acknowledged."""
+
+
 def expect_leader(what, error):
     if error == NOT_LEADER_OR_FOLLOWER:
         raise NoLeader(f'{what}: NOT_LEADER_OR_FOLLOWER')
@@ -78,8 +82,8 @@ class Line(threading.Thread):
     def once(self, value):
         if self.connection is None:
             self.connection = wire.Connection(self.load.leader(self.partition), ANSWER_SECONDS)
-        data = batch.build([value], timestamp=self.load.now_ms(), producer_id=self.load.producer_id, epoch=0,
-                           sequence=self.sequence)
+        data = self.load.build(value, self.sequence, timestamp=self.load.now_ms(), producer_id=self.load.producer_id,
+                               epoch=0)
         answer = self.connection.ask('Produce', acks=-1, timeout_ms=ANSWER_SECONDS * 1000, topic_data=[{
             'topic_id': self.load.topic_id, 'partition_data': [{'index': self.partition, 'records': data}]}])
         got = answer['responses'][0]['partition_responses'][0]
@@ -97,6 +101,14 @@ class Load:
         self.producer_id = answer['producer_id']
         self.ending = self.hopeless = False
         self.lines = [Line(self, index) for index in range(partitions)]
+
+    def build(self, mark, sequence, **header):
+        """A batch of one record that contains `mark`."""
+        return batch.build([mark], sequence=sequence, **header)
+
+    def first_needed(self, _line):
+        """The lowest sequence that the partition must still hold."""
+        return 0
 
     def start(self):
         for line in self.lines:
@@ -133,7 +145,7 @@ class Load:
     def check_refused(self):
         for line in self.lines:
             if line.refused:
-                raise Failure(line.refused)
+                raise Violation(line.refused)
 
     def stop(self, seconds=HANG_SECONDS):
         """Lets the last records be delivered, and at least ten for each partition."""
@@ -151,6 +163,10 @@ class Load:
         if hanging:
             raise Failure(f'partitions {hanging} of {self.topic} took nothing for {seconds} s')
 
+    def abandon(self):
+        """Ends the threads without waiting for them or their records."""
+        self.ending = self.hopeless = True
+
     def check(self):
         """Nothing lost, nothing twice, all in order. How many records."""
         total = 0
@@ -158,13 +174,15 @@ class Load:
             stored = self.read(line.partition)
             sequences = [sequence for _, sequence in stored]
             if sequences != sorted(set(sequences)):
-                raise Failure(f'{self.topic} {line.partition}: twice, or not in order')
+                raise Violation(f'{self.topic} {line.partition}: twice, or not in order')
             places = dict((sequence, offset) for offset, sequence in stored)
             for sequence, offset in enumerate(line.offsets):
+                if sequence not in places and sequence < self.first_needed(line):
+                    continue
                 # An answer to a repeated batch may not know the offset.
                 if sequence not in places or offset not in (-1, places[sequence]):
-                    raise Failure(f'{self.topic} {line.partition}: record {sequence} was acknowledged at {offset}, '
-                                  f'it is at {places.get(sequence)}')
+                    raise Violation(f'{self.topic} {line.partition}: record {sequence} was acknowledged at {offset}, '
+                                    f'it is at {places.get(sequence)}')
             total += len(line.offsets)
         if total < 10 * len(self.lines):
             raise Failure(f'only {total} records: that proves nothing')
