@@ -184,6 +184,7 @@ enum status disk_make_directories(struct disk *disk, const char *path)
         status = disk_make_directories(disk, parent);
         if (status == STATUS_OK) {
             status = disk_make_directory(disk, path);
+            status = status == STATUS_EXISTS ? STATUS_OK : status; /* another process has created it meanwhile */
         }
     }
     if (status == STATUS_OK) {

@@ -8,3 +8,4 @@ target_link_options(test_runtime_disk PRIVATE LINKER:--wrap=fsync,--wrap=mincore
     LINKER:--wrap=sync_file_range)
 target_link_options(test_runtime_lookup PRIVATE LINKER:--wrap=getaddrinfo)
 target_link_options(test_runtime_loop PRIVATE LINKER:--wrap=write)
+millrace_test(test_make_directories SOURCES test_make_directories.c LINK env)
