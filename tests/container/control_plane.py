@@ -8,6 +8,7 @@ import json
 import os
 import random
 import re
+import shutil
 import ssl
 import subprocess
 import threading
@@ -22,6 +23,8 @@ TOOLS = f"{ROOT}/build/kubernetes/bin"
 SERVER = "https://localhost:6443"
 TOKEN = "test"
 MACHINE = "machine"
+CHART = f"{ROOT}/deploy/helm/millrace"
+BASE = {"clusterId": "4L6g3nShT-eMCtK--X86sw", "image": {"repository": "millrace"}, "minReadySeconds": 6}
 
 
 class ControlPlane:
@@ -71,6 +74,10 @@ class ControlPlane:
     def tool(self, *command, **options):
         return run(*command, env=self.environment, **options)
 
+    def helm(self, *arguments, values, check=True):
+        write(f"{self.folder}/values.json", json.dumps(BASE | values))
+        return self.tool("helm", *arguments, CHART, "--values", f"{self.folder}/values.json", check=check, timeout=400)
+
 
 def expand(text, variables):
     return re.sub(r"\$\$|\$\((\w+)\)", lambda match: variables.get(match[1], match[0]) if match[1] else "$", text)
@@ -89,6 +96,7 @@ class Kubelet:
         self.problems = []
         self.stopped = []  # for each server that was told to stop: its name, and its peers that were not ready then
         self.hook_log = ""
+        self.lost_claims = set()  # these are empty when the next pod mounts them
         self.ending = False
         self.thread = threading.Thread(target=self.loop, daemon=True)
         self.thread.start()
@@ -170,6 +178,9 @@ class Kubelet:
             assert volume["secret"]["defaultMode"] == 0o440 and pod["spec"]["securityContext"]["fsGroup"] == 1000
             return self.engine.folder(f"{self.namespace}/secret-{volume['secret']['secretName']}")
         name = volume.get("persistentVolumeClaim", {}).get("claimName") or f"{pod['metadata']['uid']}-{volume['name']}"
+        if name in self.lost_claims:
+            self.lost_claims.remove(name)
+            shutil.rmtree(self.engine.folder(f"{self.namespace}/{name}"))
         path = self.engine.folder(f"{self.namespace}/{name}", 0o2770)
         os.makedirs(f"{path}/lost+found", 0o700, exist_ok=True)
         os.chown(path, 0, pod["spec"]["securityContext"]["fsGroup"])
@@ -200,8 +211,8 @@ class Kubelet:
     def report(self, name, pod):
         container = pod["container"]
         if container.runs():
-            state = ("Running", "readinessProbe" in pod["spec"]["containers"][0] and all(
-                self.probe(pod, kind) for kind in ("startupProbe", "livenessProbe", "readinessProbe")))
+            probes = [kind for kind in pod["spec"]["containers"][0] if kind.endswith("Probe")]
+            state = ("Running", "readinessProbe" in probes and all(self.probe(pod, kind) for kind in probes))
         elif pod["spec"]["restartPolicy"] == "Always":
             state = ("Running", False)
             self.problems.append(f"{name} has ended by itself:\n{container.log()}")

@@ -10,6 +10,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 import traceback
@@ -185,35 +186,26 @@ class Container:
         self.engine.containers.remove(self)
 
 
-class Engine:
+class Host:
+    """The network, host names and folders of a suite. It needs no image, and runs servers as plain processes."""
+
     def __init__(self, work):
         self.work = work
-        self.rootfs = f"{work}/bundle/rootfs"
-        self.image = json.loads(read(f"{work}/bundle/config.json"))
         self.hosts = f"{work}/hosts"
-        self.numbers = itertools.count()
         self.containers = []
         shutil.rmtree(f"{work}/containers", ignore_errors=True)
-        os.chmod(f"{work}/bundle", 0o755)
-        write(f"{self.rootfs}/etc/hosts", "")
         write(self.hosts, "")
         self.publish({})
         run("mount", "--bind", self.hosts, "/etc/hosts")
         run("mount", "-t", "tmpfs", "tmpfs", "/run")
         run("ip", "-batch", "-", input="link set lo up\nlink add bridge up address 02:00:00:00:00:01 type bridge\n"
             f"address add {GATEWAY}/16 dev bridge\n")
+        self.environment = {"PATH": f"{os.environ['MILLRACE_BIN']}:/usr/bin:/bin", "HOME": self.folder("home")}
 
     def folder(self, name, mode=0o755):
         path = f"{self.work}/containers/{name}"
         os.makedirs(path, exist_ok=True)
         os.chmod(path, mode)
-        return path
-
-    def volume(self, name, rootless=False):
-        """As in Docker, a volume has the owner and mode of its mount point in the image."""
-        point = os.stat(self.rootfs + DATA)
-        path = self.folder(f"volume-{name}", point.st_mode)
-        os.chown(path, *((NOBODY, NOBODY) if rootless else (point.st_uid, point.st_gid)))
         return path
 
     def publish(self, names):
@@ -223,9 +215,54 @@ class Engine:
             file.write(text.ljust(4000) + "\n")
 
     def clear(self):
-        for container in list(self.containers):
+        for container in self.containers[::-1]:
             container.remove()
         self.publish([])
+
+    def millrace(self, *arguments, **options):
+        return run("millrace", *arguments, env=self.environment, cwd=self.environment["HOME"], **options)
+
+
+class Process:
+    """`millrace server --container` on the host, with these variables and a new data directory."""
+
+    def __init__(self, host, name, variables):
+        self.host = host
+        self.name = name
+        self.folder = tempfile.mkdtemp(dir=host.folder("processes"))
+        environment = host.environment | {"KAFKA_LOG_DIRS": f"{self.folder}/data", "KAFKA_HTTP_PORT": "0"} | variables
+        with open(f"{self.folder}/log", "w", encoding="utf-8") as log:
+            self.process = subprocess.Popen(["millrace", "server", "--container"], env=environment, stderr=log)
+        host.containers.append(self)
+
+    def log(self):
+        return read(f"{self.folder}/log")
+
+    def wait_until_ready(self):
+        wait_for(self.name, lambda: self.process.poll() is not None or "the node serves clients" in self.log())
+        assert self.process.poll() is None, f"{self.name} has ended"
+
+    def remove(self):
+        self.process.terminate()
+        self.process.wait(HANG_SECONDS)
+        self.host.containers.remove(self)
+
+
+class Engine(Host):
+    def __init__(self, work):
+        super().__init__(work)
+        self.rootfs = f"{work}/bundle/rootfs"
+        self.image = json.loads(read(f"{work}/bundle/config.json"))
+        self.numbers = itertools.count()
+        os.chmod(f"{work}/bundle", 0o755)
+        write(f"{self.rootfs}/etc/hosts", "")
+
+    def volume(self, name, rootless=False, mount_point=DATA):
+        """As in Docker, a volume has the owner and mode of its mount point in the image."""
+        point = os.stat(self.rootfs + mount_point)
+        path = self.folder(f"volume-{name}", point.st_mode)
+        os.chown(path, *((NOBODY, NOBODY) if rootless else (point.st_uid, point.st_gid)))
+        return path
 
 
 def run_tests(engine, tests):

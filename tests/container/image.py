@@ -31,7 +31,8 @@ def compose_up(services):
     containers = {}
     for name, service in services.items():
         mounts = {} if service.get("read_only") else {"/tmp": engine.folder(f"tmp-{next(engine.numbers)}", 0o1777)}
-        mounts |= {volume.split(":")[1]: engine.volume(volume.split(":")[0]) for volume in service.get("volumes", [])}
+        for volume, point in (volume.split(":") for volume in service.get("volumes", [])):
+            mounts[point] = engine.volume(volume, mount_point=point)
         environment = {key: re.sub(r"\$\{\w+:-(.*?)\}", r"\1", str(value))
                        for key, value in service["environment"].items()}
         ports = dict(map(int, port.split(":")[-2:]) for port in service.get("ports", []))
@@ -172,6 +173,15 @@ def runs_confluents_broker():
     round_trip("localhost:9092")
 
 
+def keeps_records_on_bitnamis_volume():
+    container = compose_up(published.BITNAMI)["kafka"]
+    round_trip("localhost:9092")
+    assert container.stop() == 0
+    container.remove()
+    compose_up(published.BITNAMI)
+    assert sorted(consume("localhost:9092", "orders")) == sorted(LINES)
+
+
 def runs_our_single_container():
     compose_up(our_services("single"))
     round_trip("localhost:9092")
@@ -202,6 +212,6 @@ run_tests(engine, [
     is_small_and_has_no_root, serves_without_arguments_as_a_plain_user, keeps_records_on_its_volume_with_any_user_id,
     ends_when_either_process_dies, refuses_what_it_cannot_do_and_changes_nothing, reads_a_mounted_file_and_a_jaas_file,
     starts_as_testcontainers_starts_it, runs_apaches_single_node, runs_apaches_single_node_with_tls,
-    runs_apaches_combined_cluster, runs_apaches_isolated_cluster, runs_confluents_broker, runs_our_single_container,
-    runs_our_cluster_and_survives_a_kill,
+    runs_apaches_combined_cluster, runs_apaches_isolated_cluster, runs_confluents_broker,
+    keeps_records_on_bitnamis_volume, runs_our_single_container, runs_our_cluster_and_survives_a_kill,
 ])

@@ -2,28 +2,20 @@
 import contextlib
 import json
 import os
-import re
+import shutil
 import ssl
 import subprocess
 import sys
 import threading
 import urllib.error
 
-import yaml
 from control_plane import ControlPlane, Kubelet
-from engine import GATEWAY, ROOT, Engine, certificate, consume, read, run_tests, wait_for, write
+from engine import GATEWAY, Engine, certificate, consume, produce, read, run_tests, wait_for, write
 
-CHART = f"{ROOT}/deploy/helm/millrace"
-BASE = {"clusterId": "4L6g3nShT-eMCtK--X86sw", "image": {"repository": "millrace"}, "minReadySeconds": 6}
 PASSWORD = 'a "quoted" \\ $(HOME) $$ `word`'
 
 engine = Engine(sys.argv[1])
 plane = ControlPlane(engine)
-
-
-def helm(*arguments, values, check=True):
-    write(f"{plane.folder}/values.json", json.dumps(BASE | values))
-    return plane.tool("helm", *arguments, CHART, "--values", f"{plane.folder}/values.json", check=check, timeout=400)
 
 
 class Release:
@@ -50,9 +42,9 @@ class Release:
         plane.tool("kubectl", "apply", "-n", self.namespace, "-f", "-", input=json.dumps(
             {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}))
 
-    def apply(self, *settings, check=True):
-        done = helm("upgrade", "--install", "--wait", "--timeout=5m", "-n", self.namespace,
-                    *(f"--set={setting}" for setting in settings), "kafka", values=self.values, check=check)
+    def apply(self, *settings, check=True, wait=True):
+        done = plane.helm("upgrade", "--install", *["--wait"] * wait, "--timeout=5m", "-n", self.namespace,
+                          *(f"--set={setting}" for setting in settings), "kafka", values=self.values, check=check)
         assert "PodSecurity" not in done.stderr, done.stderr
         return done
 
@@ -70,6 +62,38 @@ class Release:
         stopped, self.kubelet.stopped = self.kubelet.stopped, []
         assert not [entry for entry in stopped if entry[1]], stopped
         return sorted(name for name, _ in stopped)
+
+    def replace_pods(self, *names, erase=()):
+        """Deletes pods, by default all, and waits for their successors. The volumes of `erase` are lost meanwhile."""
+        old = {name: pod["metadata"]["uid"] for name, pod in list(self.kubelet.pods.items())
+               if name in names or not names}
+        self.kubelet.lost_claims |= {f"data-{name}" for name in erase}
+        plane.tool("kubectl", "delete", "pod", "--wait=false", "-n", self.namespace, *old)
+
+        def is_new(name):
+            pod = self.kubelet.pods.get(name)
+            return pod and pod["metadata"]["uid"] != old[name] and pod["reported"] and pod["container"].log()
+        wait_for("the new pods", lambda: all(map(is_new, old)), 0.3)
+
+    def waits(self, name):
+        log = self.kubelet.pods[name]["container"].log()
+        return "the server waits" in log and "event=" not in log
+
+    def restore(self, name, *step, **options):
+        return self.kubelet.pods[name]["container"].execute("sh", "/tmp/restore", *step, **options)
+
+    def begin_restore(self, name):
+        self.values["restore"] = {"name": name}
+        self.apply(wait=False)
+
+    def finish_restore(self):
+        for name in [name for name in self.kubelet.pods if "-node-" in name]:
+            self.restore(name, "start")
+        self.wait_until_healthy()
+        self.millrace("config", "unset", "cluster", "log.deletion.paused")
+        self.values["restore"]["finished"] = True
+        self.apply()
+        self.wait_until_healthy()
 
     def may_evict(self, name):
         try:
@@ -109,35 +133,6 @@ def load(release, bootstrap, *options):
     release.wait_until_healthy()
     assert sent and sorted(consume(bootstrap, "orders", *options)) == sorted(sent)
     print(f"        {len(sent)} records acknowledged and read once")
-
-
-def names_the_release_of_the_programs():
-    plane.tool("helm", "lint", "--strict", CHART, f"--set=clusterId={BASE['clusterId']},image.repository=millrace")
-    version = re.search(r'MILLRACE_VERSION "(.*)"', read(f"{ROOT}/common/base/version.h"))[1]
-    assert yaml.safe_load(read(f"{CHART}/Chart.yaml"))["appVersion"] == version
-
-
-def refuses_values_that_cannot_work():
-    overlapping = [{"name": "a", "replicas": 2, "firstId": 100}, {"name": "b", "replicas": 2, "firstId": 101}]
-    for values, text in [({"clusterId": ""}, "clusterId"),
-                         ({"image": {"repository": ""}}, "image.repository"),
-                         ({"controllers": {"replicas": 2}}, "replicas"),
-                         ({"node": {"replicas": 2}}, "node"),
-                         ({"nodes": {"zones": overlapping}}, "overlap"),
-                         ({"nodes": {"updateZone": "a"}}, "updateZone"),
-                         ({"external": {"type": "NodePort"}}, "auth.secret"),
-                         ({"external": {"type": "LoadBalancer", "allowAnonymous": True}}, "external.host")]:
-        done = helm("template", "kafka", values=values, check=False)
-        assert done.returncode != 0 and text in done.stderr, (values, done.stderr)
-
-
-def gives_each_node_a_load_balancer():
-    external = {"type": "LoadBalancer", "allowAnonymous": True, "host": "n{id}.example.com",
-                "annotations": {"name": "n{id}"}}
-    manifests = helm("template", "kafka", values={"external": external}).stdout
-    plane.tool("kubectl", "create", "--dry-run=server", "-f", "-", input=manifests)
-    assert [item["metadata"]["annotations"]["name"] for item in yaml.safe_load_all(manifests)
-            if item and item["spec"].get("type") == "LoadBalancer"] == ["n100", "n101", "n102"]
 
 
 def rolls_and_scales_under_load():
@@ -208,5 +203,55 @@ def rolls_secured_zones_one_at_a_time():
         wait_for("the budget to be spent", lambda: not release.may_evict("kafka-node-eu-a-0"), 0.5)
 
 
-run_tests(engine, [names_the_release_of_the_programs, refuses_values_that_cannot_work, gives_each_node_a_load_balancer,
-                   rolls_and_scales_under_load, rolls_secured_zones_one_at_a_time])
+def restores_from_a_survivor_and_from_a_backup():
+    first, second, third = (f"kafka-controller-{n}" for n in range(3))
+    records = [f"record {n}" for n in range(100)]
+
+    def check_restored():
+        assert consume(release.bootstrap, "orders") == records
+        assert release.millrace("quorum", "-o", "json").stdout.count('"follower"') == 2
+
+    with Release("restored", {"minReadySeconds": 2, "nodes": {"config": {"num.loops": 1}}}) as release:
+        release.apply()
+        release.wait_until_healthy()
+        release.millrace("topic", "create", "orders", "--partitions", "1")
+        produce(release.bootstrap, "orders", records)
+        release.millrace("quorum", "backup", "/tmp/backup")
+        backup = f"{plane.folder}/metadata.backup"
+        shutil.copy(release.kubelet.pods[first]["container"].mounts["/tmp"] + "/backup", backup)
+
+        release.begin_restore("one")
+        release.replace_pods(first, second, third, erase=[first, third])
+        assert "a node still runs" in release.restore(second, "recover", "--yes", check=False).stderr
+        release.replace_pods()
+        assert all(map(release.waits, release.kubelet.pods))
+        assert "no controller runs" in release.restore(second, "join", check=False).stderr
+        assert "1 topics" in release.restore(second, "recover").stdout
+        release.restore(second, "recover", "--yes")
+        release.replace_pods(first, second)
+        assert release.waits(first) and not release.waits(second)
+        for name in (first, third):
+            release.restore(name, "join")
+        release.finish_restore()
+        check_restored()
+
+        release.replace_pods(third, erase=[third])
+        wait_for("the emptied controller", lambda: release.kubelet.pods[third]["reported"] == ("Running", True), 0.3)
+
+        release.begin_restore("two")
+        release.replace_pods()
+        for step, refusal in [(["backup"], "may be newer"), (["set-aside"], ""), (["backup", "--yes"], "")]:
+            with open(backup, "rb") as file:
+                done = release.restore(first, *step, stdin=file, check=not refusal)
+            assert refusal in done.stderr
+        wait_for("the restored controller", lambda: "became_active" in release.kubelet.pods[first]["container"].log())
+        assert "a controller runs" in release.restore(second, "recover", "--yes", check=False).stderr
+        assert release.waits(second) and release.waits(third)
+        for name in (second, third):
+            release.restore(name, "join")
+        release.finish_restore()
+        check_restored()
+
+
+run_tests(engine, [rolls_and_scales_under_load, rolls_secured_zones_one_at_a_time,
+                   restores_from_a_survivor_and_from_a_backup])

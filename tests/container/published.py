@@ -72,6 +72,17 @@ CONFLUENT = {"broker": {"ports": ["9092:9092", "9101:9101"], "environment": COMM
     "KAFKA_JMX_HOSTNAME": "localhost",
 }}}
 
+# What files for bitnami/kafka have in common.
+BITNAMI = {"kafka": {"ports": ["9092:9092"], "volumes": ["bitnami:/bitnami"], "environment": {
+    "KAFKA_ENABLE_KRAFT": "yes",
+    "KAFKA_KRAFT_CLUSTER_ID": "development",
+    "KAFKA_CFG_NODE_ID": 0,
+    "KAFKA_CFG_PROCESS_ROLES": "controller,broker",
+    "KAFKA_CFG_CONTROLLER_QUORUM_VOTERS": "0@kafka:9093",
+    "KAFKA_CFG_LISTENERS": "PLAINTEXT://:9092,CONTROLLER://:9093",
+    "KAFKA_CFG_ADVERTISED_LISTENERS": "PLAINTEXT://localhost:9092",
+}}}
+
 # testcontainers/testcontainers-java, org.testcontainers.kafka.KafkaContainer
 TESTCONTAINERS = {
     "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",

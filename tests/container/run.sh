@@ -4,10 +4,17 @@
 #   tests/container/run.sh BUILD SUITE...
 #
 #   image         the image by itself, in compose files, and as Testcontainers starts it
-#   kubernetes    the Helm chart on a real API server; needs deploy/packages.sh kubernetes
+#   kubernetes    the Helm chart with its pods on a real API server; needs deploy/packages.sh kubernetes
 #   figures       measures the time from the start of a container to the first acknowledgement
 #
-# Needs root, for mounts and network namespaces, and a mirror of Debian. A suite has its own network and processes.
+# These need no image and no pods:
+#
+#   launcher      millrace server and the command's default addresses
+#   hooks         the chart's scaling hooks on real processes
+#   chart         what the chart refuses, on a real API server without pods; needs deploy/packages.sh kubernetes
+#
+# Needs root, for mounts and network namespaces, and for the image a mirror of Debian.
+# A suite has its own network and processes.
 set -eu
 [ "$(id -u)" = 0 ] || exec sudo "$0" "$@"
 build=$(cd "${1:?a build folder}" && pwd)
@@ -17,19 +24,27 @@ work=$(mktemp -d /tmp/millrace-container.XXXXXX)
 trap 'rm -rf --one-file-system "$work"' EXIT
 chmod 755 "$work"
 
-mkdir "$work/storage"
-printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$work/storage" "$work/storage" \
-    >"$work/storage.conf"
-# The engine's storage is in memory, because this driver copies a whole root for each step.
-# shellcheck disable=SC2016
-CONTAINERS_STORAGE_CONF=$work/storage.conf BUILDAH_ISOLATION=chroot unshare --mount sh -euc '
-    mount -t tmpfs tmpfs "$2/storage"
-    export TMPDIR="$2/storage"
-    deploy/container/build.sh --engine buildah --bootstrap --build "$1" --tag millrace
-    buildah push --quiet millrace "oci:$2/image:millrace"' sh "$build" "$work"
-umoci unpack --image "$work/image:millrace" "$work/bundle"
+export MILLRACE_BIN="$build/bin"
+
+build_image() {
+    mkdir "$work/storage"
+    printf '[storage]\ndriver = "vfs"\ngraphroot = "%s/images"\nrunroot = "%s/run"\n' "$work/storage" "$work/storage" \
+        >"$work/storage.conf"
+    # The engine's storage is in memory, because this driver copies a whole root for each step.
+    # shellcheck disable=SC2016
+    CONTAINERS_STORAGE_CONF=$work/storage.conf BUILDAH_ISOLATION=chroot unshare --mount sh -euc '
+        mount -t tmpfs tmpfs "$2/storage"
+        export TMPDIR="$2/storage"
+        deploy/container/build.sh --engine buildah --bootstrap --build "$1" --tag millrace
+        buildah push --quiet millrace "oci:$2/image:millrace"' sh "$build" "$work"
+    umoci unpack --image "$work/image:millrace" "$work/bundle"
+}
 
 for suite in "$@"; do
+    case $suite in
+    launcher | hooks | chart) ;;
+    *) [ -d "$work/bundle" ] || build_image ;;
+    esac
     # Debian's own Python, which has the package python3-yaml.
     unshare --net --mount --pid --fork --kill-child --mount-proc /usr/bin/python3 -B "tests/container/$suite.py" "$work"
 done

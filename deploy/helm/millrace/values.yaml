@@ -70,6 +70,13 @@ nodes:
   affinity: {}
   podAnnotations: {}
 
+# For the loss of half of the controllers or more. docs/kubernetes.md has the procedure.
+restore:
+  # A new name begins a restore: every server whose pod is deleted then waits for the operator. Keep it afterwards.
+  name: ""
+  # Ends the restore. A controller with metadata from before it still does not start.
+  finished: false
+
 tls:
   # A Secret with tls.key, tls.crt and ca.crt. If set, all Kafka listeners use TLS.
   secret: ""

@@ -29,4 +29,33 @@ if [ -f /etc/millrace/tls/tls.key ]; then
     export KAFKA_SSL_KEYSTORE_LOCATION=/tmp/keystore.pem KAFKA_SSL_TRUSTSTORE_LOCATION=/etc/millrace/tls/ca.crt
 fi
 
+if [ -n "${RESTORE_NAME:-}" ]; then
+    export RESTORE_MARK=/var/lib/kafka/data/.restore
+    if [ "$KAFKA_PROCESS_ROLES" = controller ]; then
+        # With a list of voters, empty controllers would begin a cluster of their own instead of joining.
+        unset KAFKA_CONTROLLER_QUORUM_VOTERS
+        export KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS="$CONTROLLERS"
+        export KAFKA_ADVERTISED_LISTENERS="CONTROLLER://$POD_NAME.$POD_DOMAIN:9093"
+        settings=$(/etc/kafka/docker/run "$@" --check-config)
+        METADATA_DIRECTORY=$(echo "$settings" | sed -n 's/^metadata\.log\.dir=\([^ ]*\).*/\1/p')
+        export METADATA_DIRECTORY
+        # A volume that was replaced after the restore holds nothing from before it.
+        if [ "$RESTORE_FINISHED" = true ] && [ ! -e "${METADATA_DIRECTORY:?}/meta.properties" ]; then
+            echo "$RESTORE_NAME" >"$RESTORE_MARK"
+            sync "$RESTORE_MARK" "${RESTORE_MARK%/*}"
+        fi
+    fi
+    (
+        umask 077
+        for argument; do printf '%s\0' "$argument"; done >/tmp/server-arguments
+        script=$RESTORE_SCRIPT
+        unset RESTORE_SCRIPT
+        { export -p && printf '%s\n' "$script"; } >/tmp/restore
+    )
+    is_released() { [ "$(cat "$RESTORE_MARK" 2>/dev/null)" = "$RESTORE_NAME" ]; }
+    is_released || echo "restore $RESTORE_NAME: the server waits for a step of: kubectl exec $POD_NAME -- sh /tmp/restore"
+    trap 'exit 0' TERM
+    until is_released; do sleep 1; done
+fi
+
 exec /etc/kafka/docker/run "$@"

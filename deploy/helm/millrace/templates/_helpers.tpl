@@ -46,6 +46,20 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 {{- join " " $ids }}
 {{- end }}
 
+{{- /* ID=POD for all nodes, separated by spaces. */}}
+{{- define "millrace.nodePods" -}}
+{{- $pods := list }}
+{{- range $set := include "millrace.nodeSets" . | fromYamlArray }}
+{{- range until (int $set.replicas) }}{{ $pods = append $pods (printf "%d=%s-%d" (add $set.firstId .) $set.name .) }}{{ end }}
+{{- end }}
+{{- join " " $pods }}
+{{- end }}
+
+{{- /* Not empty while a restore holds the servers back. */}}
+{{- define "millrace.restoring" -}}
+{{ with .Values.restore }}{{ if and .name (not .finished) }}true{{ end }}{{ end }}
+{{- end }}
+
 {{- /* Kubernetes expands $(NAME) in commands and arguments; $$ stands for one dollar sign. */}}
 {{- define "millrace.literal" -}}
 {{ replace "$" "$$" . | quote }}

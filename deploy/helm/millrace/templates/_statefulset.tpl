@@ -8,6 +8,7 @@ firstId and perhaps zone) and rolls (whether Kubernetes replaces outdated pods).
 {{- $protocol := include "millrace.protocol" $root }}
 {{- $config := mergeOverwrite (deepCopy $values.config) .role.config }}
 {{- $scheme := ternary "HTTPS" "HTTP" (eq (toString (index $config "http.ssl.enable")) "true") }}
+{{- $restoring := include "millrace.restoring" $root }}
 {{- $labels := include "millrace.selector" $root | fromYaml }}
 {{- $_ := set $labels "app.kubernetes.io/component" .component }}
 {{- $selector := merge (dict "millrace/set" .set.name) $labels }}
@@ -29,7 +30,7 @@ spec:
   podManagementPolicy: Parallel
   minReadySeconds: {{ int $values.minReadySeconds }}
   updateStrategy:
-    {{- if .rolls }}
+    {{- if and .rolls (not $restoring) }}
     type: RollingUpdate
     rollingUpdate: {partition: 0}
     {{- else }}
@@ -96,6 +97,14 @@ spec:
             {{- end }}
             {{- end }}
             {{- end }}
+            {{- if or $restoring (and $values.restore.name (not $node)) }}
+            - {name: RESTORE_NAME, value: {{ $values.restore.name | quote }}}
+            - {name: RESTORE_FINISHED, value: {{ $values.restore.finished | quote }}}
+            - {name: RESTORE_SCRIPT, value: {{ include "millrace.literal" ($root.Files.Get "files/restore.sh") }}}
+            {{- end }}
+            {{- if $restoring }}
+            - {name: NODE_PODS, value: {{ regexReplaceAll "[0-9]+=" (include "millrace.nodePods" $root) "" | quote }}}
+            {{- end }}
             {{- range $values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -106,7 +115,8 @@ spec:
             - {name: external, containerPort: 9094}
             {{- end }}
           # Only readiness depends on other pods: a server is never restarted because it waits or catches up. The
-          # startup probe allows an hour for the recovery of logs.
+          # startup probe allows an hour for the recovery of logs. During a restore, a server waits for the operator.
+          {{- if not $restoring }}
           startupProbe:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2
@@ -116,6 +126,7 @@ spec:
             httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
             timeoutSeconds: 5
             failureThreshold: 6
+          {{- end }}
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
             periodSeconds: 2

@@ -1,6 +1,9 @@
-{{- /* Refuses values that cannot work or would endanger a running cluster. values.schema.json checks their form. */}}
+{{- /* Refuses values that cannot work. values.schema.json checks their form, and _volumes.tpl compares them with
+the cluster. */}}
 {{- define "millrace.validate" -}}
 {{- $values := .Values }}
+{{- /* With --reuse-values, a release of an earlier chart has no defaults for this key. */}}
+{{- $_ := set $values "restore" (merge (default dict $values.restore) (dict "name" "" "finished" false)) }}
 {{- if not (regexMatch "^[A-Za-z0-9_-]{22}$" $values.clusterId) }}
 {{- fail "clusterId must be 22 characters of URL-safe base64: head -c 16 /dev/urandom | basenc --base64url | cut -c 1-22" }}
 {{- end }}
@@ -27,23 +30,18 @@
 {{- end }}
 {{- end }}
 
-{{- /* lookup finds nothing at the first installation, and nothing for helm template. */}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (print .Release.Name "-controller") }}
-{{- if ne (int .spec.replicas) (int $values.controllers.replicas) }}
-{{- fail (printf "controllers.replicas is fixed at installation; it is %d" (int .spec.replicas)) }}
-{{- end }}
-{{- if ne (index .metadata.annotations "millrace/cluster-id") $values.clusterId }}
-{{- fail (printf "clusterId is fixed at installation; it is %s" (index .metadata.annotations "millrace/cluster-id")) }}
-{{- end }}
-{{- end }}
+{{- $names := list }}
 {{- range $set := include "millrace.nodeSets" . | fromYamlArray }}
 {{- if gt (len $set.name) 52 }}
 {{- fail (printf "%s is longer than the 52 characters of a StatefulSet's name: shorten the release's" $set.name) }}
 {{- end }}
-{{- with lookup "apps/v1" "StatefulSet" $.Release.Namespace $set.name }}
-{{- if ne (index .metadata.annotations "millrace/first-id") (toString $set.firstId) }}
-{{- fail (printf "nodes.zones: the firstId of %s is fixed; its volumes belong to those ids" $set.name) }}
+{{- if has $set.name $names }}
+{{- fail (printf "nodes.zones: two zones would share the StatefulSet %s and its volumes" $set.name) }}
 {{- end }}
+{{- $names = append $names $set.name }}
 {{- end }}
+
+{{- if and $values.restore.finished (not $values.restore.name) }}
+{{- fail "restore.finished needs restore.name" }}
 {{- end }}
 {{- end }}
