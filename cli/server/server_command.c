@@ -60,10 +60,24 @@ static bool add_flags(struct server_settings *settings, const struct arguments *
     return true;
 }
 
+/* A broker that has run with ZooKeeper has no metadata log, and version 0 of meta.properties. */
+static bool is_zookeeper_brokers(const char *directory, struct arena *arena)
+{
+    struct buffer text;
+
+    buffer_init(&text);
+    const bool found = property_file_read(arena_format(arena, "%s/meta.properties", directory).data, &text) == 0 &&
+                       string_is(properties_find((struct string){(const char *)text.data, text.size}, "version"), "0");
+
+    buffer_deinit(&text);
+    return found;
+}
+
 /* Starting on a broker's volume would show an empty cluster, and leave files there that Kafka does not start with. */
 static bool is_kafkas_directory(const char *directory, struct arena *arena)
 {
-    if (directory == NULL || access(arena_format(arena, "%s/__cluster_metadata-0", directory).data, F_OK) != 0) {
+    if (directory == NULL || (access(arena_format(arena, "%s/__cluster_metadata-0", directory).data, F_OK) != 0 &&
+                              !is_zookeeper_brokers(directory, arena))) {
         return false;
     }
     cli_error("%s holds the data of Apache Kafka, which Millrace cannot take over; nothing was changed", directory);
@@ -125,11 +139,13 @@ static int run(const struct cli *cli, struct arena *arena)
     if (container) {
         server_volume_choose(&settings, &environment);
     }
-    if (server_roles_divide(&settings, container, &roles, &problem) != STATUS_OK) {
+    const enum status status = server_roles_divide(&settings, container, &roles, &problem);
+
+    print_notes(settings.notes);
+    if (status != STATUS_OK) {
         cli_error("%s", problem.text);
         return EXIT_USAGE;
     }
-    print_notes(settings.notes);
     if (roles.unused[0] != '\0') {
         cli_line("millrace: ignored settings of a role that does not run here: ", string_of(roles.unused));
     }

@@ -391,6 +391,10 @@ enum status server_roles_divide(struct server_settings *all, bool container, str
     if (roles->runs[SERVER_CONTROLLER]) {
         complete_controller_listener(&division);
     }
+    if (roles->runs[SERVER_CONTROLLER] && !is_given(&division, VOTERS)) {
+        server_settings_note(all, STRING("an empty controller can only join a running quorum: the first controllers "
+                                         "of a cluster need " VOTERS));
+    }
     if (container) {
         set_default(&division, "log.dir", CONTAINER_DATA);
         set_default(&division, "http.host", "0.0.0.0");

@@ -1,7 +1,8 @@
 """`millrace server --container` as a plain process, and the command beside it with its default addresses."""
+import os
 import sys
 
-from engine import Host, Process, run_tests
+from engine import Host, Process, run_tests, write
 
 host = Host(sys.argv[1])
 
@@ -9,7 +10,8 @@ host = Host(sys.argv[1])
 def start(listeners, controller):
     Process(host, "server", {
         "KAFKA_NODE_ID": "1", "KAFKA_PROCESS_ROLES": "broker,controller", "CLUSTER_ID": "any text",
-        "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{controller}", "KAFKA_LISTENERS": f"CONTROLLER://{controller},{listeners}",
+        "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{controller}",
+        "KAFKA_LISTENERS": f"CONTROLLER://{controller},{listeners}",
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "CONTROLLER:PLAINTEXT,HOST:PLAINTEXT,DOCKER:PLAINTEXT",
         "KAFKA_INTER_BROKER_LISTENER_NAME": "DOCKER"}).wait_until_ready()
 
@@ -39,5 +41,12 @@ def uses_the_node_if_the_controller_is_out_of_reach():
     administer()
 
 
+def leaves_the_directory_of_a_zookeeper_broker_unchanged():
+    folder = host.folder("broker")
+    write(f"{folder}/meta.properties", "version=0\nbroker.id=1\n")
+    done = host.millrace("server", "--container", "--set", f"log.dirs={folder}", check=False)
+    assert "holds the data of Apache Kafka" in done.stderr and os.listdir(folder) == ["meta.properties"]
+
+
 run_tests(host, [finds_the_controller_if_its_port_has_a_client_listener, finds_the_controller_if_its_port_is_closed,
-                 uses_the_node_if_the_controller_is_out_of_reach])
+                 uses_the_node_if_the_controller_is_out_of_reach, leaves_the_directory_of_a_zookeeper_broker_unchanged])

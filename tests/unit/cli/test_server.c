@@ -151,6 +151,9 @@ static void listeners_follow_from_what_is_advertised(void **state)
     assert_true(DIVIDE(false, "KAFKA_NODE_ID=2", "KAFKA_PROCESS_ROLES=controller", "KAFKA_LOG_DIRS=/d", QUORUM));
     assert_setting(state, SERVER_CONTROLLER, "listeners", "CONTROLLER://b:9193");
     assert_setting(state, SERVER_CONTROLLER, "metadata.log.dir", "(none)");
+    assert_true(DIVIDE(true, "KAFKA_NODE_ID=2", "KAFKA_PROCESS_ROLES=controller",
+                       "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS=b:9093"));
+    assert_note(state, "the first controllers of a cluster need controller.quorum.voters");
 }
 
 static void two_roles_share_no_port_file_or_directory(void **state)
