@@ -10,7 +10,7 @@ import threading
 import urllib.error
 
 from control_plane import ControlPlane, Kubelet
-from engine import GATEWAY, Engine, certificate, consume, produce, read, run_tests, wait_for, write
+from engine import GATEWAY, Engine, certificate, consume, read, run_tests, wait_for, write
 
 PASSWORD = 'a "quoted" \\ $(HOME) $$ `word`'
 
@@ -208,14 +208,20 @@ def restores_from_a_survivor_and_from_a_backup():
     records = [f"record {n}" for n in range(100)]
 
     def check_restored():
-        assert consume(release.bootstrap, "orders") == records
+        assert release.millrace("consume", "orders", "--exit").stdout.splitlines() == records
         assert release.millrace("quorum", "-o", "json").stdout.count('"follower"') == 2
 
-    with Release("restored", {"minReadySeconds": 2, "nodes": {"config": {"num.loops": 1}}}) as release:
+    folder = engine.folder("restored-tls")
+    certificate(folder, ["*.kafka-pods.restored.svc.cluster.local", "kafka.restored.svc.cluster.local"])
+    with Release("restored", {"minReadySeconds": 2, "nodes": {"config": {"num.loops": 1}},
+                              "tls": {"secret": "tls"}, "auth": {"secret": "auth"}}) as release:
+        release.secret("tls", {"tls.key": read(f"{folder}/tls.key")}
+                       | dict.fromkeys(("tls.crt", "ca.crt"), read(f"{folder}/tls.crt")))
+        release.secret("auth", {"password": PASSWORD})
         release.apply()
         release.wait_until_healthy()
         release.millrace("topic", "create", "orders", "--partitions", "1")
-        produce(release.bootstrap, "orders", records)
+        release.millrace("produce", "orders", input="\n".join(records))
         release.millrace("quorum", "backup", "/tmp/backup")
         backup = f"{plane.folder}/metadata.backup"
         shutil.copy(release.kubelet.pods[first]["container"].mounts["/tmp"] + "/backup", backup)

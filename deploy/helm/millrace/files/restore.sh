@@ -41,7 +41,7 @@ restore_metadata() {
     [ "$confirmation" = --yes ] || refuse "unknown option $confirmation"
     [ "$RESTORE_FINISHED" = false ] || refuse "the restore $RESTORE_NAME is finished; run join here"
     running=$(find_running 9093 "$CONTROLLER_PODS")
-    [ -z "$running" ] || refuse "a controller runs in $running: if it is the restored one, run join here; else delete it"
+    [ -z "$running" ] || refuse "a controller runs in $running: delete that pod, or join it if it is restored"
     running=$(find_running 9092 "$NODE_PODS")
     [ -z "$running" ] || refuse "a node still runs in $running: delete that pod"
     server "$@" --yes

@@ -52,7 +52,7 @@ marked=$(echo "$settings" | sed -n "s/^$MARK\.\([0-9]*\) .* $POD_DOMAIN\$/\1/p" 
 leaving=
 for node in $(echo "$nodes" | sed -n "s/^ *\([0-9]*\)  *\([^ ]*\)\.$POD_DOMAIN:.*/\1=\2/p"); do
     id=${node%%=*}
-    if ! has "$id" "$NODE_IDS"; then
+    if ! has "$id" "${NODE_IDS:?}"; then
         leaving="$leaving $id"
     elif [ -n "${NODE_PODS:-}" ] && ! has "$node" "$NODE_PODS"; then
         # The templates check this too, but a rollback does not run them, and helm template cannot see the cluster.
