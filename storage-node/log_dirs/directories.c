@@ -335,7 +335,7 @@ static enum status directory_take(struct directories *directories, struct direct
         directories_say(problem, "cannot create log directory %s: %s", directory->path, status_text(status));
         return status;
     }
-    status = log_directory_lock(directories->disk, directory->path, &directory->lock);
+    status = directory_lock(directories->disk, directory->path, &directory->lock);
     if (status != STATUS_OK) {
         directories_say(problem, "cannot lock %s: %s; %s", directory->path, status_text(status),
                  status == STATUS_LOCKED ? "another node is using this directory; stop it or change log.dirs"

@@ -4,9 +4,21 @@
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/recovery/wal_replay.h"
 
 #include <stdio.h>
+
+enum status directory_lock(struct disk *disk, const char *directory, struct file **lock)
+{
+    enum status status;
+
+    /* Only creating the lock file needs space, and while it is missing no other node uses the directory. */
+    do {
+        status = log_directory_lock(disk, directory, lock);
+    } while (status == STATUS_NO_SPACE && space_reserve_release(disk, directory));
+    return status;
+}
 
 bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch)
 {
@@ -37,7 +49,9 @@ enum status directory_recover_wal(struct disk *disk, const char *directory, cons
     }
     status = remove_marks(disk, directory);
     if (status == STATUS_OK) {
-        status = wal_replay(disk, directory, others, &result);
+        do {
+            status = wal_replay(disk, directory, others, &result);
+        } while (status == STATUS_NO_SPACE && space_reserve_release(disk, directory));
     }
     if (status != STATUS_OK) {
         trace_error("wal_replay_failed", T_TEXT("path", directory), T_TEXT("why", status_text(status)));

@@ -5,6 +5,8 @@
 #include "common/base/uuid.h"
 #include "common/env/disk.h"
 
+/* log_directory_lock, which on a full disk uses the directory's space reserve. */
+MUST_USE enum status directory_lock(struct disk *disk, const char *directory, struct file **lock);
 /* Whether a clean shutdown in this broker epoch was that of an earlier release, which could not join the cluster and
  * has left a write-ahead log without a replay. The directory then counts as neither clean nor kept. */
 bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch);

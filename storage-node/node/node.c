@@ -380,6 +380,7 @@ void shard_create_replicas(struct shard *shard)
     for (size_t i = 0; i < directories_count(node->service.directories); i++) {
         replica_set_add_wal(&shard->replicas, (uint16_t)i, directories_path(node->service.directories, i),
                             (uint64_t)config_int64(config, "log.wal.file.bytes"));
+        replica_set_keep_reserve(&shard->replicas, (uint16_t)i, directories_path(node->service.directories, i));
     }
 }
 

@@ -99,6 +99,8 @@ struct replica_set {
     struct map closing;           /* partitions that have left `partitions` and may still use their directories */
     struct map removals;          /* by path: directories that workers delete under their own names */
     size_t moving;                                             /* jobs of moves to other directories */
+    size_t reserving;                                          /* jobs that refill space reserves */
+    struct reserve_keeper *reserves[REPLICA_DIRECTORIES_MAX];  /* NULL: this loop does not keep it */
     size_t journaling;                                         /* jobs that write log journals */
     struct replica_journal *journals[REPLICA_DIRECTORIES_MAX]; /* NULL: nothing was written there */
     struct shared_wal *wals[REPLICA_DIRECTORIES_MAX];          /* NULL: the directory has none */
@@ -220,6 +222,10 @@ struct replica_move_progress {
 };
 /* False: the partition is not moved. */
 bool replica_move_progress(const struct partition *partition, struct replica_move_progress *progress);
+/* replica_topics.c. Returns the state of the topic that `options` names, with one more reference. */
+struct topic_state *replica_set_topic_acquire(struct replica_set *set, const struct replica_options *options);
+/* Frees the state with its last reference. */
+void replica_set_topic_release(struct replica_set *set, struct topic_state *topic);
 /* The new effective config of a topic, for those of its `partition_count` partitions that are here. */
 void replica_set_configure(struct replica_set *set, struct uuid topic_id, int32_t partition_count,
                            const struct topic_config *config, const struct log_config *log);
@@ -274,6 +280,11 @@ void replica_set_enable_wals(struct replica_set *set, bool enabled);
 bool replica_set_wals_idle(const struct replica_set *set);
 /* Blocks. Returns a bit for each directory whose last checkpoint has failed. */
 uint64_t replica_set_shut_wals(struct replica_set *set);
+/* replica_reserve.c. Keeps the space reserve of the log directory at `path` complete until the set stops. Only the set
+ * of the first loop does; for the others the call has no effect. */
+void replica_set_keep_reserve(struct replica_set *set, uint16_t directory, const char *path);
+void replica_set_stop_reserves(struct replica_set *set);
+void replica_set_free_reserves(struct replica_set *set);
 /* replica_journal.c: adds the producers of a partition that is online to those that the next call writes down, if that
  * is due. False: it is, but has to wait. */
 bool replica_journal_add(struct replica_set *set, struct partition *partition);

@@ -26,6 +26,7 @@
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
 #include "storage-node/log/directory/log_journal.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/recovery/recovery.h"
 
@@ -671,24 +672,13 @@ static enum status recovery_run(struct recovery *recovery)
     return status == STATUS_OK && (recovery->cutting || recovery->options->successor) ? log_end_cut(log) : status;
 }
 
-enum status partition_log_open(struct disk *disk, const struct partition_log_options *options,
-                               struct partition_log **result)
+static enum status recovery_open(struct disk *disk, const struct partition_log_options *options,
+                                 struct partition_log **result)
 {
     struct recovery recovery = {.options = options, .last_epoch = EPOCH_NONE, .last_aborted = OFFSET_NONE};
-    struct partition_log *log;
+    struct partition_log *log = log_create(disk, options);
     enum status status;
 
-    ASSERT(options->recovery_point >= 0);
-    ASSERT(options->log_start_offset >= 0);
-    if (strlen(options->directory) + SEGMENT_NAME_ROOM > DISK_PATH_MAX) {
-        return STATUS_TOO_LARGE;
-    }
-    if (options->fresh) {
-        *result = log_create(disk, options);
-        log_begin(*result, options->log_start_offset, options->now_ms);
-        return STATUS_OK;
-    }
-    log = log_create(disk, options);
     /* Of its own: this runs in a job, and a loop's cache belongs to the loop. */
     log->files.cache = file_cache_create(disk, RECOVERY_OPEN_MAX);
     recovery.log = log;
@@ -708,4 +698,26 @@ enum status partition_log_open(struct disk *disk, const struct partition_log_opt
     }
     *result = log;
     return STATUS_OK;
+}
+
+enum status partition_log_open(struct disk *disk, const struct partition_log_options *options,
+                               struct partition_log **result)
+{
+    enum status status;
+
+    ASSERT(options->recovery_point >= 0);
+    ASSERT(options->log_start_offset >= 0);
+    if (strlen(options->directory) + SEGMENT_NAME_ROOM > DISK_PATH_MAX) {
+        return STATUS_TOO_LARGE;
+    }
+    if (options->fresh) {
+        *result = log_create(disk, options);
+        log_begin(*result, options->log_start_offset, options->now_ms);
+        return STATUS_OK;
+    }
+    /* A successor has no records yet, so it waits for space like a producer. */
+    do {
+        status = recovery_open(disk, options, result);
+    } while (status == STATUS_NO_SPACE && !options->successor && space_reserve_release_for(disk, options->directory));
+    return status;
 }

@@ -1,0 +1,61 @@
+/* The state that the partitions of one topic share on a loop: its name and its effective config. */
+#include "storage-node/replica/replica_set.h"
+
+#include "common/base/memory.h"
+
+static bool topic_state_is(const void *value, const void *key)
+{
+    return uuid_equal(((const struct topic_state *)value)->id, *(const struct uuid *)key);
+}
+
+static struct topic_state *replica_set_topic(const struct replica_set *set, struct uuid topic_id)
+{
+    return map_find(&set->topics, hash_bytes(topic_id.data, sizeof(topic_id.data)), topic_state_is, &topic_id);
+}
+
+struct topic_state *replica_set_topic_acquire(struct replica_set *set, const struct replica_options *options)
+{
+    struct topic_state *topic = replica_set_topic(set, options->topic_id);
+
+    if (topic == NULL) {
+        topic = memory_alloc_zero(1, sizeof(*topic));
+        topic->id = options->topic_id;
+        topic->name = memory_copy_text(options->topic.data, options->topic.size);
+        topic->config = *options->config;
+        topic->log = *options->log;
+        map_insert(&set->topics, hash_bytes(topic->id.data, sizeof(topic->id.data)), topic);
+    }
+    topic->references++;
+    return topic;
+}
+
+void replica_set_topic_release(struct replica_set *set, struct topic_state *topic)
+{
+    topic->references--;
+    if (topic->references == 0) {
+        map_remove(&set->topics, hash_bytes(topic->id.data, sizeof(topic->id.data)), topic);
+        memory_free(topic->name);
+        memory_free(topic);
+    }
+}
+
+void replica_set_configure(struct replica_set *set, struct uuid topic_id, int32_t partition_count,
+                           const struct topic_config *config, const struct log_config *log)
+{
+    struct topic_state *topic = replica_set_topic(set, topic_id);
+
+    if (topic == NULL) {
+        return;
+    }
+    topic->config = *config;
+    topic->log = *log;
+    for (int32_t i = 0; i < partition_count; i++) {
+        struct partition *partition = replica_set_find(set, topic_id, i);
+
+        if (partition != NULL && partition->state == PARTITION_ONLINE) {
+            partition_log_configure(partition->log, log);
+            /* A weaker durability class or a lower min.insync.replicas may commit records that are waiting. */
+            replica_set_mark_dirty(set, partition, true);
+        }
+    }
+}
