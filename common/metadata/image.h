@@ -19,6 +19,9 @@
 /* The directory, which nobody has, of a replica that has lost records: until its node names another one it cannot lead
  * (Kafka's DirectoryId.LOST). */
 #define DIRECTORY_LOST ((struct uuid){{[15] = 2}})
+/* In AssignReplicasToDirs only, never in the metadata: the replica has its records but cannot open its log, and leaves
+ * the ISR if another replica can lead. The last of the ids that Kafka reserves. */
+#define DIRECTORY_RESIGNED ((struct uuid){{[15] = 99}})
 
 struct image;
 

@@ -89,6 +89,50 @@ static enum kafka_error assign_one(const struct decision *decision, const struct
     return ERROR_NONE;
 }
 
+/* Takes a replica that cannot open its log out of the ISR, as if its node were fenced: it has lost nothing, so below
+ * min.insync.replicas it stays an eligible leader replica. Nothing changes unless the partition has a cleanly elected
+ * leader afterwards, because the log may open at any moment. */
+static enum kafka_error resign_one(const struct decision *decision, int32_t broker_id, const struct topic_image *topic,
+                                   int32_t index, int32_t leader_epoch)
+{
+    struct partition_rules rules = election_rules(decision, topic);
+    struct partition_image partition;
+    int16_t at = 0;
+
+    if (!topic_image_partition(topic, index, &partition)) {
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    }
+    if (leader_epoch != partition.leader_epoch) {
+        return ERROR_FENCED_LEADER_EPOCH;
+    }
+    if (!ids_have(partition.isr, partition.isr_count, broker_id)) {
+        return ERROR_NONE;
+    }
+    while (at < partition.replica_count && partition.replicas[at] != broker_id) {
+        at++;
+    }
+    rules.election = ELECTION_ANY;
+    /* The search for a successor starts after this replica. From the start of the list, two replicas that cannot open
+     * their logs would elect each other and never a third. */
+    for (int16_t step = 1; step < partition.replica_count; step++) {
+        const int candidate = (at + step) % partition.replica_count;
+        struct partition_next next;
+
+        if (partition.leader != broker_id && partition.leader != partition.replicas[candidate]) {
+            continue;
+        }
+        partition_next_init(&next, &partition);
+        rules.active = election_active(decision->image, NULL, &next) & UINT32_C(1) << candidate;
+        next.isr_count = ids_without(next.isr, next.isr_count, broker_id);
+        partition_change(&partition, &rules, &next);
+        if (next.leader >= 0 && !next.unclean) {
+            partition_change_add(decision, topic_image_id(topic), index, &partition, &next);
+            return ERROR_NONE;
+        }
+    }
+    return ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
+}
+
 /* Finds partitions that the request lists more than once: a replica can be in only one directory. */
 static const enum repeat *find_repeats(const struct decision *decision,
                                        const struct assign_replicas_to_dirs_request *request)
@@ -125,6 +169,7 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
                                        struct assign_replicas_to_dirs_response_directories_topics *row)
 {
     const struct topic_image *topic = image_topic_by_id(decision->image, wanted->topic_id);
+    const bool resigns = uuid_equal(directory, DIRECTORY_RESIGNED);
 
     assign_replicas_to_dirs_response_directories_topics_init(row);
     row->topic_id = wanted->topic_id;
@@ -138,7 +183,7 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
 
         if (*repeats++ != REPEAT_NONE) {
             error = ERROR_INVALID_REQUEST;
-        } else if (!has_directory(broker, directory) && !uuid_equal(directory, DIRECTORY_LOST)) {
+        } else if (!has_directory(broker, directory) && !uuid_equal(directory, DIRECTORY_LOST) && !resigns) {
             error = ERROR_LOG_DIR_NOT_FOUND;
         } else if (topic == NULL) {
             error = ERROR_UNKNOWN_TOPIC_ID;
@@ -146,6 +191,8 @@ static const enum repeat *assign_topic(const struct decision *decision, const st
             /* The loss was that of a replica which a reassignment has removed since. The node's new replica may be the
              * only one in sync. */
             error = ERROR_FENCED_LEADER_EPOCH;
+        } else if (resigns) {
+            error = resign_one(decision, broker->id, topic, index, epoch);
         } else {
             error = assign_one(decision, broker, directory, topic, index);
         }

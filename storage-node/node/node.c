@@ -366,6 +366,7 @@ void shard_create_replicas(struct shard *shard)
         .replica_lag_ns = (uint64_t)config_int64(config, "replica.lag.time.max.ms") * NS_PER_MS,
         .isr_proposed = shard_isr_proposed,
         .records_lost = shard_records_lost,
+        .resign = shard_replica_resigns,
         .moved = shard_replica_moved,
         .move_throttle = &shard->service->move_throttle,
         .producers_max = replica_producers_max(node->options.memory_limit, shard->count),

@@ -1,5 +1,5 @@
 /* Carries the partitions' requests to the controllers from their own loops to the first loop, and the outcomes back:
- * ISR proposals, directory assignments, lost records and log end offsets. */
+ * ISR proposals, directory assignments, lost records, resignations and log end offsets. */
 #include "common/base/memory.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/directory_assignments.h"
@@ -250,6 +250,41 @@ void shard_tell_place(struct shard *shard, const struct partition *partition)
 void shard_replica_moved(void *context, struct partition *partition, uint16_t source, bool retired)
 {
     shard_report(context, partition, (struct replica_report){.moved = true, .source = source, .twice = !retired});
+}
+
+/* --- resignations --- */
+
+struct resignation {
+    struct env_message message;
+    struct node *node;
+    struct uuid topic_id;
+    int32_t partition;
+    int32_t leader_epoch;
+};
+
+/* Until the node is ready its roles may come from old metadata. The replica resigns again if it has to. */
+static void node_on_resignation(struct env_message *message)
+{
+    struct resignation *resignation = CONTAINER_OF(message, struct resignation, message);
+    const struct node *node = resignation->node;
+
+    if (node->ready && !node->stop_round_started) {
+        directory_assignments_add(node->place_reports, resignation->topic_id, resignation->partition,
+                                  DIRECTORY_RESIGNED, resignation->leader_epoch);
+    }
+    memory_free(resignation);
+}
+
+void shard_replica_resigns(void *context, struct partition *partition)
+{
+    struct resignation *resignation = memory_alloc(sizeof(*resignation));
+
+    *resignation = (struct resignation){.message.deliver = node_on_resignation,
+                                        .node = node_of_shard(context),
+                                        .topic_id = partition->topic->id,
+                                        .partition = partition->index,
+                                        .leader_epoch = partition->role.leader_epoch};
+    env_post(resignation->node->env, &resignation->message);
 }
 
 /* --- log end offsets of leaderless partitions --- */

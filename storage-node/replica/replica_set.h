@@ -52,6 +52,9 @@ struct replica_set_options {
     /* The log of `partition` lacks records that it had (D13 of the design): the controllers have to know before it is
      * online, which it is after replica_set_loss_told. NULL: nobody can be told. */
     void (*records_lost)(void *context, struct partition *partition);
+    /* The log of `partition` is not open, so it should leave the ISR in its present leader epoch. Repeated while that
+     * holds. Must not change the set. NULL: nobody can be told. */
+    void (*resign)(void *context, struct partition *partition);
     /* The partition lies in another log directory now. Unless `retired`, its old copy may still be in log directory
      * `source`. May be NULL. */
     void (*moved)(void *context, struct partition *partition, uint16_t source, bool retired);
@@ -96,6 +99,8 @@ struct replica_set {
     struct replica_walk check;
     struct replica_walk sweep; /* for idle producers */
     size_t loading;               /* partitions whose open job is under way */
+    struct map unopened;          /* of replica_unopened.c */
+    struct env_timer unopened_timer;
     struct map closing;           /* partitions that have left `partitions` and may still use their directories */
     struct map removals;          /* by path: directories that workers delete under their own names */
     size_t moving;                                             /* jobs of moves to other directories */
@@ -280,6 +285,14 @@ void replica_set_enable_wals(struct replica_set *set, bool enabled);
 bool replica_set_wals_idle(const struct replica_set *set);
 /* Blocks. Returns a bit for each directory whose last checkpoint has failed. */
 uint64_t replica_set_shut_wals(struct replica_set *set);
+/* replica_unopened.c, which calls options.resign. */
+void replica_set_init_unopened(struct replica_set *set);
+/* A worker gets the partition's log. */
+void replica_unopened_begin(struct partition *partition);
+/* An attempt to open it has failed. */
+void replica_unopened_fail(const struct partition *partition);
+/* The partition is online or closing, or the set stops. */
+void replica_unopened_end(const struct partition *partition);
 /* replica_reserve.c. Keeps the space reserve of the log directory at `path` complete until the set stops. Only the set
  * of the first loop does; for the others the call has no effect. */
 void replica_set_keep_reserve(struct replica_set *set, uint16_t directory, const char *path);

@@ -8,6 +8,7 @@
 
 #include "storage-node/cluster/directory_assignments.h"
 
+#include "common/metadata/image.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/alter_partition_sender.h"
 #include "storage-node/cluster/controller_link.h"
@@ -153,11 +154,30 @@ static void a_report_that_was_superseded_in_flight_is_not_retried(void **state)
     assert_int_equal(take(fixture, LONG_NS), 0);
 }
 
+static void resign(struct fixture *fixture)
+{
+    directory_assignments_add(fixture->reports, (struct uuid){{9}}, 0, DIRECTORY_RESIGNED, 3);
+}
+
+static void a_resignation_displaces_no_other_report(void **state)
+{
+    struct fixture *fixture = *state;
+
+    report(fixture, 1);
+    resign(fixture);
+    assert_int_equal(take(fixture, NS_PER_SECOND), 1);
+    resign(fixture);
+    respond(fixture, ERROR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(take(fixture, NS_PER_SECOND), 1);
+    respond(fixture, ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_refused_report_is_retried_until_a_newer_one_replaces_it, setup, teardown),
         cmocka_unit_test_setup_teardown(a_report_that_was_superseded_in_flight_is_not_retried, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_resignation_displaces_no_other_report, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -6,3 +6,4 @@ millrace_test(test_replica_compaction SOURCES test_replica_compaction.c LINK tes
 millrace_test(test_replica_move SOURCES test_replica_move.c LINK test_replicas)
 millrace_test(test_replica_many SOURCES test_replica_many.c LINK test_replicas)
 millrace_test(test_replica_end SOURCES test_replica_end.c LINK test_replicas)
+millrace_test(test_replica_full_disk SOURCES test_replica_full_disk.c LINK test_replicas)

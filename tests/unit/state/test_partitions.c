@@ -1,6 +1,7 @@
 /* AlterPartition: which ISR a leader may have. ElectLeaders, and leadership that returns by itself. */
 #include "tests/unit/state/fixture.h"
 
+#include "common/metadata/features.h"
 #include "controller/state/partition_table.h"
 
 #include "wire/assign_replicas_to_dirs.h"
@@ -407,14 +408,14 @@ static void an_election_for_all_tells_only_what_it_did(void **state)
 }
 
 /* Node 1 tells where its replica of the topic's first partition lies. */
-static int16_t place(struct fixture *fixture, const char *topic, struct uuid where)
+static int16_t assign(struct fixture *fixture, int32_t node, const char *topic, struct uuid where, int32_t leader_epoch)
 {
-    struct assign_replicas_to_dirs_request_directories_topics_partitions row = {.partition_index = 0};
+    struct assign_replicas_to_dirs_request_directories_topics_partitions row = {.leader_epoch = leader_epoch};
     struct assign_replicas_to_dirs_request_directories_topics topic_row = {.partitions = &row, .partitions_count = 1};
     struct assign_replicas_to_dirs_request_directories directory = {
         .id = where, .topics = &topic_row, .topics_count = 1};
-    const struct assign_replicas_to_dirs_request request = {.broker_id = 1,
-                                                            .broker_epoch = image_broker(fixture->image, 1)->epoch,
+    const struct assign_replicas_to_dirs_request request = {.broker_id = node,
+                                                            .broker_epoch = image_broker(fixture->image, node)->epoch,
                                                             .directories = &directory,
                                                             .directories_count = 1};
     struct assign_replicas_to_dirs_response response;
@@ -424,6 +425,11 @@ static int16_t place(struct fixture *fixture, const char *topic, struct uuid whe
     assert_int_equal(response.error_code, ERROR_NONE);
     commit(fixture);
     return response.directories[0].topics[0].partitions[0].error_code;
+}
+
+static int16_t place(struct fixture *fixture, const char *topic, struct uuid where)
+{
+    return assign(fixture, 1, topic, where, 0);
 }
 
 /* Node 1 comes back with another disk, and tells that the partition lies there. */
@@ -564,12 +570,69 @@ static void an_only_replica_goes_on_with_what_there_is(void **state)
     assert_int_equal(partition_of(fixture, "a", 0).leader, 1);
 }
 
+static int16_t resign(struct fixture *fixture, int32_t node)
+{
+    return assign(fixture, node, "a", DIRECTORY_RESIGNED, partition_of(fixture, "a", 0).leader_epoch);
+}
+
+static void a_replica_that_resigns_leaves_the_isr_unless_it_is_the_last(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_image partition;
+    int32_t nodes[3];
+
+    start_nodes(fixture, 3);
+    must_create_replicated(fixture, "a", 1, 3);
+    memcpy(nodes, partition_of(fixture, "a", 0).replicas, sizeof(nodes));
+    assert_int_equal(resign(fixture, nodes[1]), ERROR_NONE);
+    assert_int_equal(partition_of(fixture, "a", 0).leader, nodes[0]);
+    assert_int_equal(assign(fixture, nodes[0], "a", DIRECTORY_RESIGNED, 7), ERROR_FENCED_LEADER_EPOCH);
+    assert_int_equal(resign(fixture, nodes[0]), ERROR_NONE);
+    assert_int_equal(resign(fixture, nodes[2]), ERROR_ELIGIBLE_LEADERS_NOT_AVAILABLE);
+    partition = partition_of(fixture, "a", 0);
+    assert_int_equal(partition.leader, nodes[2]);
+    assert_int_equal(partition.isr_count, 1);
+    assert_true(uuid_equal(partition.directories[0], uuid_of(100 + nodes[0])));
+}
+
+static void replicas_that_resign_stay_eligible_and_lead_in_turn(void **state)
+{
+    struct fixture *fixture = *state;
+    struct create_topics_request_topics_configs config = {.name = STRING("min.insync.replicas"), .value = STRING("3")};
+    struct create_topics_request request;
+    struct feature_level_record *record;
+    int32_t nodes[3];
+
+    start_nodes(fixture, 3);
+    decide(fixture);
+    record = record_list_add(&fixture->records, METADATA_FEATURE_LEVEL_RECORD);
+    record->name = STRING(FEATURE_ELIGIBLE_LEADERS);
+    record->feature_level = 1;
+    commit(fixture);
+    request = topic_request(fixture, "a", 1);
+    request.topics[0].replication_factor = 3;
+    request.topics[0].configs = &config;
+    request.topics[0].configs_count = 1;
+    assert_int_equal(create_topic(fixture, &request).error_code, ERROR_NONE);
+    commit(fixture);
+    memcpy(nodes, partition_of(fixture, "a", 0).replicas, sizeof(nodes));
+    for (int turn = 0; turn < 6; turn++) {
+        assert_int_equal(resign(fixture, nodes[turn % 3]), ERROR_NONE);
+        assert_int_equal(partition_of(fixture, "a", 0).leader, nodes[(turn + 1) % 3]);
+        assert_int_equal(partition_of(fixture, "a", 0).elr_count, turn == 0 ? 1 : 2);
+    }
+}
+
 int run_partition_tests(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_leader_shrinks_and_grows_its_isr, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(an_unchanged_isr_gets_a_new_partition_epoch, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(the_response_says_whether_replicas_outside_the_isr_are_eligible, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_replica_that_resigns_leaves_the_isr_unless_it_is_the_last, fixture_setup,
+                                        fixture_teardown),
+        cmocka_unit_test_setup_teardown(replicas_that_resign_stay_eligible_and_lead_in_turn, fixture_setup,
                                         fixture_teardown),
         cmocka_unit_test_setup_teardown(version_2_names_ids_alone, fixture_setup, fixture_teardown),
         cmocka_unit_test_setup_teardown(epochs_tell_who_is_behind, fixture_setup, fixture_teardown),

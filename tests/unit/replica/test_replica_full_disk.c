@@ -1,0 +1,259 @@
+/* Replicas on a full disk: the space reserve, and resigning when a log stays closed. */
+#include "storage-node/log/directory/space_reserve.h"
+#include "tests/unit/fixtures/replicas.h"
+
+#include <stdio.h>
+
+#define PARTITION_PATH "/data/events-3"
+
+static const int32_t NODES[] = {0, 1, 2};
+
+/* While the disk is full no file can be created. Deleting a piece of the reserve ends that. */
+static struct {
+    struct disk_ops ops;
+    const struct disk_ops *inner;
+    bool full;
+    bool lacks_fallocate;
+    struct file_ops file_ops;
+    uint64_t total;
+    size_t resignations;
+} disk;
+
+static enum status refuse_allocate(struct file *file, uint64_t offset, uint64_t size)
+{
+    (void)file;
+    (void)offset;
+    (void)size;
+    return STATUS_UNSUPPORTED;
+}
+
+static enum status open_unless_full(struct disk *base, const char *path, unsigned flags, struct file **file)
+{
+    uint64_t size;
+    enum status status = STATUS_NO_SPACE;
+
+    if (!disk.full || (flags & FILE_CREATE) == 0 || disk_file_size(base, path, &size) == STATUS_OK) {
+        status = disk.inner->open(base, path, flags, file);
+    }
+    if (status == STATUS_OK && disk.lacks_fallocate) {
+        disk.file_ops = *(*file)->ops;
+        disk.file_ops.allocate = refuse_allocate;
+        (*file)->ops = &disk.file_ops;
+    }
+    return status;
+}
+
+static enum status remove_and_free(struct disk *base, const char *path)
+{
+    const enum status status = disk.inner->remove(base, path);
+
+    disk.full = disk.full && !(status == STATUS_OK && strstr(path, "reserve") != NULL);
+    return status;
+}
+
+static enum status report_space(struct disk *base, const char *path, struct disk_space *space)
+{
+    (void)base;
+    (void)path;
+    *space = (struct disk_space){.total = disk.total, .usable = disk.full ? 0 : disk.total};
+    return STATUS_OK;
+}
+
+static void on_resign(void *context, struct partition *partition)
+{
+    (void)context;
+    assert_int_not_equal(partition->state, PARTITION_ONLINE);
+    disk.resignations++;
+}
+
+static int setup_disk(void **state)
+{
+    const int result = setup(state);
+    struct fixture *fixture = *state;
+
+    memset(&disk, 0, sizeof(disk));
+    disk.total = 1 << 20;
+    disk.inner = fixture->disk.disk.ops;
+    disk.ops = *disk.inner;
+    disk.ops.open = open_unless_full;
+    disk.ops.remove = remove_and_free;
+    disk.ops.space = report_space;
+    fixture->disk.disk.ops = &disk.ops;
+    fixture->set.options.resign = on_resign;
+    return result;
+}
+
+static int count_pieces(struct fixture *fixture)
+{
+    char path[64];
+    int count = 0;
+
+    for (int i = 0; i < SPACE_RESERVE_PIECES; i++) {
+        snprintf(path, sizeof(path), "/data/.millrace_reserve.%d", i);
+        count += memory_disk_contents(&fixture->disk, path) != NULL ? 1 : 0;
+    }
+    return count;
+}
+
+static void write_records(struct fixture *fixture)
+{
+    struct wait wait;
+
+    append(fixture, open_leader(fixture), &wait, 0, true, NULL);
+    world_run(&fixture->world);
+}
+
+static void lose_power_and_fill_disk(struct fixture *fixture)
+{
+    write_records(fixture);
+    stop_set(fixture);
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_LOSES);
+    start_set(fixture);
+    fixture->set.options.resign = on_resign;
+    disk.full = true;
+}
+
+/* This node is 0, and in the ISR if `isr_count` is 3. */
+static struct partition_role role_of(bool leader, int32_t epoch, int16_t isr_count)
+{
+    return (struct partition_role){.leader = leader,
+                                   .leader_id = leader ? 0 : 1,
+                                   .leader_epoch = epoch,
+                                   .partition_epoch = epoch,
+                                   .replica_count = 3,
+                                   .isr_count = isr_count,
+                                   .replicas = NODES,
+                                   .isr = NODES + 3 - isr_count};
+}
+
+static struct partition *open_replica(struct fixture *fixture, struct partition_role role, bool successor)
+{
+    struct partition *partition = replica_set_open(&fixture->set, &(struct replica_options){.topic_id = topic_id(1),
+                                                                                            .topic = STRING("events"),
+                                                                                            .config = &fixture->config,
+                                                                                            .log = &fixture->log,
+                                                                                            .partition = 3,
+                                                                                            .role = role,
+                                                                                            .path = PARTITION_PATH,
+                                                                                            .successor = successor});
+
+    world_run(&fixture->world);
+    return partition;
+}
+
+static size_t resignations_within(struct fixture *fixture, uint64_t ms)
+{
+    disk.resignations = 0;
+    world_sleep(&fixture->world, ms * NS_PER_MS);
+    return disk.resignations;
+}
+
+static void recovery_takes_one_piece_which_returns_when_there_is_space(void **state)
+{
+    struct fixture *fixture = *state;
+
+    replica_set_keep_reserve(&fixture->set, 0, "/data");
+    world_sleep(&fixture->world, 1);
+    lose_power_and_fill_disk(fixture);
+    assert_int_equal(partition_log_end_offset(open_leader(fixture)->log), 2);
+    assert_int_equal(count_pieces(fixture), SPACE_RESERVE_PIECES - 1);
+    disk.full = true;
+    replica_set_keep_reserve(&fixture->set, 0, "/data");
+    world_sleep(&fixture->world, 10 * NS_PER_SECOND);
+    assert_int_equal(count_pieces(fixture), SPACE_RESERVE_PIECES - 1);
+    disk.full = false;
+    world_sleep(&fixture->world, 2 * NS_PER_SECOND);
+    assert_int_equal(count_pieces(fixture), SPACE_RESERVE_PIECES);
+}
+
+static void without_fallocate_the_reserve_is_written(void **state)
+{
+    struct fixture *fixture = *state;
+
+    disk.lacks_fallocate = true;
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    assert_int_equal(memory_disk_contents(&fixture->disk, "/data/.millrace_reserve.7")->size,
+                     disk.total / 32 / SPACE_RESERVE_PIECES);
+}
+
+static void retention_deletes_the_only_segment_of_a_full_disk(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_log *log;
+    struct log_expired expired;
+
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    fixture->log.retention_bytes = 0;
+    write_records(fixture);
+    log = partition_of(fixture, 1)->log;
+    disk.full = true;
+    assert_true(partition_log_retain(log, env_wall_ms(fixture->set.env), 2, &expired));
+    assert_int_equal(partition_log_start_offset(log), 2);
+}
+
+static void a_replica_that_cannot_open_resigns_while_it_is_in_the_isr(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition_role role = role_of(true, 5, 3);
+    struct partition *partition;
+
+    lose_power_and_fill_disk(fixture);
+    partition = open_replica(fixture, role, false);
+    assert_int_equal(resignations_within(fixture, 900), 0);
+    assert_int_equal(resignations_within(fixture, 3000), 3);
+    role = role_of(false, 6, 3);
+    partition_set_role(partition, &role);
+    assert_int_equal(resignations_within(fixture, 1000), 1);
+    role = role_of(false, 7, 2);
+    partition_set_role(partition, &role);
+    assert_int_equal(resignations_within(fixture, 5000), 0);
+    role = role_of(true, 8, 3);
+    partition_set_role(partition, &role);
+    assert_int_equal(resignations_within(fixture, 2000), 1);
+    disk.full = false;
+    world_sleep(&fixture->world, NS_PER_SECOND);
+    assert_int_equal(partition->state, PARTITION_ONLINE);
+    assert_int_equal(resignations_within(fixture, 20000), 0);
+}
+
+static void a_leader_resigns_if_its_open_takes_long(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->world.hold_jobs = true;
+    (void)open_replica(fixture, role_of(true, 5, 3), false);
+    assert_int_equal(resignations_within(fixture, 9000), 0);
+    assert_int_equal(resignations_within(fixture, 1500), 1);
+}
+
+static void a_replica_that_has_failed_for_good_resigns(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition;
+
+    write_records(fixture);
+    stop_set(fixture);
+    start_set(fixture);
+    fixture->set.options.resign = on_resign;
+    fixture->disk.fail_at = 1;
+    fixture->disk.fail_status = STATUS_UNSUPPORTED;
+    partition = open_replica(fixture, role_of(true, 5, 3), false);
+    assert_int_equal(partition->state, PARTITION_OFFLINE);
+    assert_int_equal(resignations_within(fixture, 1500), 1);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup_disk, teardown)
+
+int main(void)
+{
+    static const struct CMUnitTest tests[] = {
+        TEST(recovery_takes_one_piece_which_returns_when_there_is_space),
+        TEST(without_fallocate_the_reserve_is_written),
+        TEST(retention_deletes_the_only_segment_of_a_full_disk),
+        TEST(a_replica_that_cannot_open_resigns_while_it_is_in_the_isr),
+        TEST(a_leader_resigns_if_its_open_takes_long),
+        TEST(a_replica_that_has_failed_for_good_resigns),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
