@@ -5,6 +5,9 @@
  *     TOPIC-N/partition.metadata    whose records these are, before there can be any
  *     TOPIC-N/...0.log
  *
+ * A directory that a failed attempt has created is removed again. Without a topic id nothing would delete it with its
+ * replica, and it would become a second copy if the replica returned to another log directory.
+ *
  * None of it is synced here. The log's first sync makes all of it durable, names too, before it confirms anything. */
 #include "storage-node/log/log_state.h"
 
@@ -30,23 +33,11 @@ void log_preallocate(struct partition_log *log, struct file *file)
     }
 }
 
-enum status log_make(struct partition_log *log)
+static enum status log_make_files(struct partition_log *log)
 {
     struct file *file;
     enum status status;
 
-    if (log->made.segment) {
-        return STATUS_OK;
-    }
-    if (!log->made.directory) {
-        status = log_make_directory(log);
-        if (status != STATUS_OK) {
-            return status;
-        }
-        log->made.directory = true;
-    }
-    /* Also what was there: a process that was killed may not have come to sync it. */
-    log_mark_dirty(log, DIRTY_IDENTITY);
     if (!log->made.identity && !uuid_is_zero(log->topic_id)) {
         char path[DISK_PATH_MAX];
 
@@ -62,6 +53,39 @@ enum status log_make(struct partition_log *log)
         log->made.segment = true;
         log_mark_dirty(log, DIRTY_NAMES);
         log_preallocate(log, file);
+    }
+    return status;
+}
+
+/* Needs neither space nor a file descriptor. */
+static void log_unmake_directory(struct partition_log *log)
+{
+    if (log_file_remove(&log->files, PARTITION_METADATA_NAME) == STATUS_OK) {
+        log->made.identity = false;
+        log->made.directory = disk_remove_directory(log->files.disk, log->files.directory) != STATUS_OK;
+    }
+}
+
+enum status log_make(struct partition_log *log)
+{
+    const bool creates = !log->made.directory;
+    enum status status;
+
+    if (log->made.segment) {
+        return STATUS_OK;
+    }
+    status = creates ? log_make_directory(log) : STATUS_OK;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    log->made.directory = true;
+    status = log_make_files(log);
+    if (creates && log_failure_passes(status)) {
+        log_unmake_directory(log);
+    }
+    if (log->made.directory) {
+        /* Also what was there: a process that was killed may not have come to sync it. */
+        log_mark_dirty(log, DIRTY_IDENTITY);
     }
     return status;
 }

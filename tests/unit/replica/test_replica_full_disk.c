@@ -242,6 +242,21 @@ static void a_replica_that_has_failed_for_good_resigns(void **state)
     assert_int_equal(resignations_within(fixture, 1500), 1);
 }
 
+static void a_failed_creation_leaves_no_directory(void **state)
+{
+    struct fixture *fixture = *state;
+    struct partition *partition;
+
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    disk.full = true;
+    partition = open_replica(fixture, role_of(false, 5, 2), true);
+    assert_int_equal(partition->state, PARTITION_LOADING);
+    assert_int_equal(count_pieces(fixture), SPACE_RESERVE_PIECES);
+    replica_set_close(&fixture->set, partition, true);
+    world_sleep(&fixture->world, 2 * NS_PER_SECOND);
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, PARTITION_PATH), STATUS_OK);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_disk, teardown)
 
 int main(void)
@@ -253,6 +268,7 @@ int main(void)
         TEST(a_replica_that_cannot_open_resigns_while_it_is_in_the_isr),
         TEST(a_leader_resigns_if_its_open_takes_long),
         TEST(a_replica_that_has_failed_for_good_resigns),
+        TEST(a_failed_creation_leaves_no_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
