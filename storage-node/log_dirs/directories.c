@@ -101,9 +101,7 @@ static struct place *directories_add(struct directories *directories, struct str
 }
 
 /* Cut to the size, if paths are long. */
-static void directories_say(char problem[PROBLEM_MAX], const char *format, ...) PRINTF_LIKE(2, 3);
-
-static void directories_say(char problem[PROBLEM_MAX], const char *format, ...)
+PRINTF_LIKE(2, 3) static void directories_say(char problem[PROBLEM_MAX], const char *format, ...)
 {
     va_list arguments;
 
@@ -442,6 +440,7 @@ enum status directories_open(const struct directories_options *options, struct d
     }
     if (status == STATUS_OK) {
         directories_settle_moves(directories);
+        obsolete_notes_expire(directories->disk, directories->paths, directories->ids, directories->count);
     }
     if (status == STATUS_OK && directories->cluster_id == NULL && options->cluster_id.data != NULL) {
         directories->cluster_id = memory_copy_text(options->cluster_id.data, options->cluster_id.size);

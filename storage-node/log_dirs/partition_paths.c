@@ -2,17 +2,26 @@
 #include "storage-node/log_dirs/partition_paths.h"
 
 #include "common/base/assert.h"
+#include "common/base/buffer.h"
 #include "common/base/crc32c.h"
+#include "common/base/memory.h"
 #include "common/batch/record_batch.h"
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/checkpoint.h"
 #include "storage-node/log/directory/log_directory.h"
 #include "storage-node/log/directory/partition_directory.h"
+#include "storage-node/log/directory/partition_metadata.h"
+#include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/log/log_copy.h"
+#include "storage-node/log/segment/batch_cursor.h"
 #include "storage-node/log/segment/segment_name.h"
+#include "storage-node/log_dirs/directory_start.h"
 
 #include <inttypes.h>
 #include <stdio.h>
+
+#define NOTE_PREFIX ".millrace_obsolete."
+#define NOTE_SIZE_MAX 255
 
 struct string partition_path_name(char text[DISK_PATH_MAX], struct string topic, int32_t partition)
 {
@@ -60,7 +69,7 @@ void checkpoint_owners_add(struct checkpoint_draft *owners, const char *name, st
 static void obsolete_note_path(char path[DISK_PATH_MAX], const char *log_directory, struct uuid other_id,
                                const char *name)
 {
-    snprintf(path, DISK_PATH_MAX, "%s/.millrace_obsolete.%08" PRIx32 "%08" PRIx32, log_directory,
+    snprintf(path, DISK_PATH_MAX, "%s/" NOTE_PREFIX "%08" PRIx32 "%08" PRIx32, log_directory,
              crc32c(other_id.data, sizeof(other_id.data)), crc32c(name, strlen(name)));
 }
 
@@ -70,13 +79,65 @@ void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uui
     enum status status;
 
     obsolete_note_path(path, log_directory, other_id, name);
-    status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE, bytes_of(name, strlen(name)));
+    do {
+        status = disk_write_file(disk, path, FILE_WRITE | FILE_CREATE, bytes_of(name, strlen(name)));
+    } while (status == STATUS_NO_SPACE && space_reserve_release(disk, log_directory));
     if (status == STATUS_OK) {
         status = disk_sync_parent(disk, path);
     }
     if (status != STATUS_OK) {
         trace_warn("partition_retire_failed", T_TEXT("path", path), T_STATUS("why", status));
     }
+}
+
+static void collect_note(void *context, const char *name, enum disk_kind kind)
+{
+    if (kind == DISK_FILE && strncmp(name, NOTE_PREFIX, strlen(NOTE_PREFIX)) == 0) {
+        buffer_append(context, name, strlen(name) + 1);
+    }
+}
+
+/* Deletes the note at `path` in `own`, about the partition `name`, if the copy that it speaks of is durably gone. */
+static void note_expire(struct disk *disk, const char *path, const char *own, const char *name,
+                        const struct copy_location *other)
+{
+    char expected[DISK_PATH_MAX];
+    char copy[DISK_PATH_MAX];
+    bool is_partition;
+
+    obsolete_note_path(expected, own, other->id, name);
+    if (strcmp(expected, path) == 0 && path_join(other->path, name, copy) == STATUS_OK &&
+        log_directory_check_partition(disk, copy, &is_partition) == STATUS_NOT_FOUND &&
+        disk_sync_directory(disk, other->path) == STATUS_OK) {
+        (void)!disk_remove(disk, path); /* after a failure the next start tries again */
+    }
+}
+
+void obsolete_notes_expire(struct disk *disk, const char *const *paths, const struct uuid *ids, size_t count)
+{
+    struct buffer notes;
+
+    buffer_init(&notes);
+    for (size_t own = 0; count > 1 && own < count; own++) {
+        buffer_clear(&notes);
+        (void)!disk_list(disk, paths[own], collect_note, &notes);
+        for (size_t at = 0; at < notes.size; at += strlen((const char *)notes.data + at) + 1) {
+            char path[DISK_PATH_MAX];
+            uint8_t *name;
+            size_t size;
+
+            if (path_join(paths[own], (const char *)notes.data + at, path) != STATUS_OK ||
+                disk_read_file(disk, path, NOTE_SIZE_MAX, &name, &size) != STATUS_OK) {
+                continue;
+            }
+            for (size_t other = 0; other < count; other++) {
+                note_expire(disk, path, paths[own], (const char *)name,
+                            &(struct copy_location){paths[other], ids[other]});
+            }
+            memory_free(name);
+        }
+    }
+    buffer_deinit(&notes);
 }
 
 /* Whether the partition directory `path` has the marker of a move, and when that was written. */
@@ -164,8 +225,12 @@ static void claim_read(struct disk *disk, const struct copy_location *own, struc
     }
 }
 
-/* The index of the stronger claim, or -1. Markers and notes can both outlive the move that they were written for, so
- * the later claim wins. At equal times a note does, because it names the copy that it is about. */
+static bool claim_is_made(const struct claim *claim)
+{
+    return claim->moved || claim->noted;
+}
+
+/* The index of the later claim, or -1. At equal times a note wins, because it names the copy that it is about. */
 static int claims_compare(const struct claim claims[2])
 {
     if (claims[0].claimed_ms != claims[1].claimed_ms) {
@@ -224,6 +289,81 @@ static enum status source_has_grown(struct disk *disk, char *source, char *copy,
     return status;
 }
 
+/* Where the records of a copy end. */
+struct copy_end {
+    int32_t epoch; /* of the last batch; -1: the last segment has none */
+    int64_t offset;
+};
+
+static enum status copy_end_read(struct disk *disk, char *path, struct copy_end *end)
+{
+    uint8_t buffer[CURSOR_BUFFER_SMALL];
+    char segment[DISK_PATH_MAX];
+    struct batch_cursor cursor;
+    struct batch_header header;
+    struct file *file;
+    uint64_t size;
+    enum status status = last_segment_find(disk, path, &end->offset, segment);
+
+    end->epoch = -1;
+    if (status != STATUS_OK || end->offset < 0) {
+        return status;
+    }
+    status = disk_file_size(disk, segment, &size);
+    status = status == STATUS_OK ? disk_open(disk, segment, FILE_READ, &file) : status;
+    if (status != STATUS_OK) {
+        return status;
+    }
+    batch_cursor_init(&cursor, file, (struct space){buffer, sizeof(buffer)}, 0, size);
+    /* A reused file has batches with lower offsets after the end of the log. */
+    while ((status = batch_cursor_next(&cursor, &header)) == STATUS_OK && header.base_offset >= end->offset &&
+           (status = batch_cursor_check(&cursor, &header)) == STATUS_OK) {
+        *end = (struct copy_end){header.partition_leader_epoch, batch_last_offset(&header) + 1};
+    }
+    file_unref(file);
+    return status == STATUS_IO ? STATUS_IO : STATUS_OK;
+}
+
+/* Both copies claim to be current, because markers and notes can outlive the move that they were written for. File
+ * times would tell which claim is the later one only if the clock was never set back and the files were never copied.
+ * So the records decide, as in an election: the later leader epoch wins, then the longer log. */
+static int claims_contest(struct disk *disk, const struct copy_location copies[2], const char *name,
+                          struct claim claims[2])
+{
+    struct copy_end ends[2];
+    struct uuid owners[2];
+
+    if (partition_owner_read(disk, copies[0].path, name, &owners[0]) &&
+        partition_owner_read(disk, copies[1].path, name, &owners[1]) && !uuid_equal(owners[0], owners[1])) {
+        /* A move stays within one topic, so only a note can be about the other copy. */
+        return claims[0].noted == claims[1].noted ? -1 : claims[1].noted;
+    }
+    if (copy_end_read(disk, claims[0].path, &ends[0]) != STATUS_OK ||
+        copy_end_read(disk, claims[1].path, &ends[1]) != STATUS_OK) {
+        return -1;
+    }
+    if (ends[0].epoch >= 0 && ends[1].epoch >= 0 && ends[0].epoch != ends[1].epoch) {
+        return ends[1].epoch > ends[0].epoch;
+    }
+    return ends[0].offset != ends[1].offset ? ends[1].offset > ends[0].offset : claims_compare(claims);
+}
+
+/* Neither copy has a claim. One without a segment is what a failed creation has left, and is deleted. */
+static int discard_failed_creation(struct disk *disk, struct claim claims[2])
+{
+    for (int i = 1; i >= 0; i--) {
+        char segment[DISK_PATH_MAX];
+        bool is_partition;
+        int64_t last;
+
+        if (last_segment_find(disk, claims[i].path, &last, segment) == STATUS_OK && last < 0 &&
+            log_directory_check_partition(disk, claims[i].path, &is_partition) == STATUS_OK && is_partition) {
+            return partition_directory_remove(disk, claims[i].path) == STATUS_OK ? 1 - i : -1;
+        }
+    }
+    return -1;
+}
+
 /* Deletes the source of a completed move. Another copy may hold records that `current` lacks, so it is set aside. */
 static enum status copy_discard(struct disk *disk, const struct claim *current, const struct claim *other,
                                 struct uuid unique)
@@ -242,14 +382,19 @@ int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], c
 {
     struct claim claims[2];
     bool grown = false;
+    bool contested;
     int current;
 
     for (int i = 0; i < 2; i++) {
         claim_read(disk, &copies[i], copies[1 - i].id, name, &claims[i]);
     }
-    current = claims_compare(claims);
+    if (!claim_is_made(&claims[0]) && !claim_is_made(&claims[1])) {
+        return discard_failed_creation(disk, claims);
+    }
+    contested = claim_is_made(&claims[0]) && claim_is_made(&claims[1]);
+    current = contested ? claims_contest(disk, copies, name, claims) : claim_is_made(&claims[1]);
     /* A marker without a note is of a move that was interrupted before the log went on in the target. */
-    if (current < 0 || (!claims[current].noted &&
+    if (current < 0 || (!contested && !claims[current].noted &&
                         source_has_grown(disk, claims[1 - current].path, claims[current].path, &grown) != STATUS_OK)) {
         return -1;
     }

@@ -28,13 +28,16 @@ struct copy_location {
 /* Records durably in `log_directory`, where the partition `name` lives from now on, that the copy in the
  * log directory `other_id` is obsolete. Blocks. A failure is logged; the next start then cannot resolve the two. */
 void obsolete_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name);
-/* The same if the partition still has the marker of a move, which recovery is about to remove. */
+/* Deletes the notes in these log directories that are about a copy which one of them no longer has. Such a note would
+ * speak against a later copy. Blocks. */
+void obsolete_notes_expire(struct disk *disk, const char *const *paths, const struct uuid *ids, size_t count);
+/* Like obsolete_copy_note if the partition still has the marker of a move, which recovery is about to remove. */
 void moved_copy_note(struct disk *disk, const char *log_directory, struct uuid other_id, const char *name);
 /* Whether `id` is that of a log directory, not a reserved one, and is not among the node's `ids`. */
 bool directory_is_absent(struct uuid id, const struct uuid *ids, size_t count);
 /* Decides which of two copies of the partition `name` is current, and returns its index. The source of a completed move
- * is deleted, unless it has grown since; an obsolete copy, or one that also claims to be current, is set aside as a
- * stray. -1: nothing tells them apart, or the disk fails. */
+ * is deleted, unless it has grown since, and so is a directory that a failed creation has left. An obsolete copy, or
+ * one that also claims to be current, is set aside as a stray. -1: nothing tells them apart, or the disk fails. */
 int duplicate_resolve(struct disk *disk, const struct copy_location copies[2], const char *name);
 
 #endif

@@ -129,6 +129,8 @@ static void a_partition_that_lies_in_two_directories_is_refused(void **state)
 
     make_partition(fixture, "/a/events-0");
     make_partition(fixture, "/b/data/events-0");
+    write_file(fixture, "/a/events-0/00000000000000000000.log", "");
+    write_file(fixture, "/b/data/events-0/00000000000000000000.log", "");
     assert_refused(fixture, STATUS_INVALID, "events-0");
 }
 

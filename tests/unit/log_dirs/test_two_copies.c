@@ -8,11 +8,16 @@
 
 #include "common/base/memory.h"
 #include "common/base/prng.h"
+#include "common/batch/record_batch.h"
+#include "storage-node/log/directory/partition_metadata.h"
 #include "storage-node/log/log_copy.h"
 #include "storage-node/log/partition_log.h"
 #include "storage-node/log_dirs/directories.h"
 #include "storage-node/log_dirs/partition_paths.h"
 #include "tests/support/memory_disk.h"
+#include "tests/unit/fixtures/batches.h"
+
+#define FIRST_SEGMENT "/t-0/00000000000000000000.log"
 
 struct fixture {
     struct memory_disk disk;
@@ -176,6 +181,8 @@ static void a_note_ends_with_the_copy_that_it_is_about(void **state)
     close_all(fixture);
     assert_int_equal(disk_remove(&fixture->disk.disk, "/b/data/t-0/" LOG_MOVED_NAME), STATUS_OK);
     assert_int_equal(disk_make_directory(&fixture->disk.disk, "/a/t-0"), STATUS_OK);
+    write_file(fixture, "/a" FIRST_SEGMENT, "one");
+    write_file(fixture, "/b/data" FIRST_SEGMENT, "another");
     assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), STATUS_INVALID);
 }
 
@@ -194,8 +201,6 @@ static void an_old_note_does_not_outweigh_a_later_move(void **state)
     assert_int_equal(place_partition(fixture, UUID_ZERO), 0);
     fixture->disk.wall_ms = NULL;
 }
-
-#define FIRST_SEGMENT "/t-0/00000000000000000000.log"
 
 /* The move was interrupted, and the node then ran without the target's disk. */
 static void a_source_that_has_grown_outweighs_the_marker(void **state)
@@ -236,6 +241,100 @@ static void zero_padding_in_the_source_is_no_growth(void **state)
     assert_false(is_there(fixture, "/a" FIRST_SEGMENT));
 }
 
+static void a_directory_without_a_segment_yields(void **state)
+{
+    struct fixture *fixture = *state;
+    static const char *const SEGMENTS[] = {"/a" FIRST_SEGMENT, "/b/data" FIRST_SEGMENT};
+    static const char *const LEFTOVERS[] = {"/b/data/t-0/partition.metadata", "/a/t-0/partition.metadata"};
+
+    for (uint16_t current = 0; current < 2; current++) {
+        make_partition(fixture, "/a/t-0");
+        make_partition(fixture, "/b/data/t-0");
+        write_file(fixture, SEGMENTS[current], "records");
+        write_file(fixture, LEFTOVERS[current], "");
+        must_open(fixture);
+        assert_int_equal(place_partition(fixture, UUID_ZERO), current);
+        assert_false(is_there(fixture, LEFTOVERS[current]));
+        close_all(fixture);
+        assert_int_equal(disk_remove(&fixture->disk.disk, SEGMENTS[current]), STATUS_OK);
+    }
+}
+
+static void write_segment(struct fixture *fixture, const char *path, int32_t epoch, int32_t records)
+{
+    const struct space batch = batch_make(&(struct batch_recipe){.records = records});
+
+    store_u32(batch.data + 12, (uint32_t)epoch); /* partitionLeaderEpoch, which the checksum does not cover */
+    assert_int_equal(disk_replace_file(&fixture->disk.disk, path, bytes_of(batch.data, batch.size)), STATUS_OK);
+    memory_free(batch.data);
+}
+
+/* Each log directory has a note about the other, and that of /a has the later time. */
+static void claim_both(struct fixture *fixture)
+{
+    int64_t now_ms = 1000;
+    struct uuid ids[2];
+
+    must_open(fixture);
+    memcpy(ids, directories_ids(fixture->directories), sizeof(ids));
+    close_all(fixture);
+    make_partition(fixture, "/a/t-0");
+    make_partition(fixture, "/b/data/t-0");
+    fixture->disk.wall_ms = &now_ms;
+    obsolete_copy_note(&fixture->disk.disk, "/b/data", ids[0], "t-0");
+    now_ms = 2000;
+    obsolete_copy_note(&fixture->disk.disk, "/a", ids[1], "t-0");
+    fixture->disk.wall_ms = NULL;
+}
+
+static void the_longer_log_outweighs_the_later_note(void **state)
+{
+    struct fixture *fixture = *state;
+
+    claim_both(fixture);
+    write_segment(fixture, "/a" FIRST_SEGMENT, 1, 10);
+    write_segment(fixture, "/b/data" FIRST_SEGMENT, 1, 20);
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+}
+
+static void the_later_leader_epoch_outweighs_the_longer_log(void **state)
+{
+    struct fixture *fixture = *state;
+
+    claim_both(fixture);
+    write_segment(fixture, "/a" FIRST_SEGMENT, 1, 20);
+    write_segment(fixture, "/b/data" FIRST_SEGMENT, 2, 10);
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 1);
+}
+
+static void the_clock_does_not_choose_between_two_topics(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *disk = &fixture->disk.disk;
+
+    claim_both(fixture);
+    assert_int_equal(partition_metadata_write(disk, "/a/t-0/partition.metadata", (struct uuid){{1}}), STATUS_OK);
+    assert_int_equal(partition_metadata_write(disk, "/b/data/t-0/partition.metadata", (struct uuid){{2}}), STATUS_OK);
+    assert_int_equal(directories_open(&fixture->options, &fixture->directories, fixture->problem), STATUS_INVALID);
+}
+
+static void a_note_about_a_copy_that_is_gone_ends_at_the_next_start(void **state)
+{
+    struct fixture *fixture = *state;
+
+    obsolete_copy_note(&fixture->disk.disk, "/b/data", move_without_retiring(fixture), "t-0");
+    assert_int_equal(disk_remove(&fixture->disk.disk, "/b/data/t-0/" LOG_MOVED_NAME), STATUS_OK);
+    assert_int_equal(disk_remove_directory(&fixture->disk.disk, "/a/t-0"), STATUS_OK);
+    must_open(fixture);
+    close_all(fixture);
+    make_partition(fixture, "/a/t-0");
+    write_file(fixture, "/a" FIRST_SEGMENT, "a later copy");
+    must_open(fixture);
+    assert_int_equal(place_partition(fixture, UUID_ZERO), 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -249,6 +348,11 @@ int main(void)
         TEST(a_source_that_has_grown_outweighs_the_marker),
         TEST(a_source_that_has_rolled_outweighs_the_marker),
         TEST(zero_padding_in_the_source_is_no_growth),
+        TEST(a_directory_without_a_segment_yields),
+        TEST(the_longer_log_outweighs_the_later_note),
+        TEST(the_later_leader_epoch_outweighs_the_longer_log),
+        TEST(the_clock_does_not_choose_between_two_topics),
+        TEST(a_note_about_a_copy_that_is_gone_ends_at_the_next_start),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
