@@ -29,6 +29,7 @@ struct reconciler {
     struct arena *arena;
     struct change *changes;
     struct change *last;
+    bool unsynced; /* the node has an unsynced mark */
     struct replica_actions *actions; /* of the present call */
     /* The topic of the last change and what it was before: partitions of a topic come together. */
     const struct topic_image *topic;
@@ -216,6 +217,7 @@ static void reconcile_partition(struct reconciler *reconciler, const struct topi
         }
         action = reconcile_add(reconciler, REPLICA_OPEN, topic_id, partition, loop);
         action->successor = !place->exists && reconcile_had_log(reconciler, topic_id, partition, &row, place);
+        action->unsynced = reconciler->unsynced;
         action->topic = reconciler->topic_name;
         action->config = reconciler->config;
         action->log = reconciler->log;
@@ -386,6 +388,7 @@ struct reconciler *reconcile_begin(const struct reconcile_options *options, stru
     struct reconciler *reconciler = arena_need(arena, 1, sizeof(*reconciler));
 
     *reconciler = (struct reconciler){.options = *options, .arena = arena};
+    reconciler->unsynced = reported_number(options->after, options->node_id, REPORTED_UNSYNCED_MARK) >= 0;
     image_compare(options->before, options->after, &changes, reconciler);
     return reconciler;
 }

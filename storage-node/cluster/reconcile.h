@@ -30,6 +30,7 @@ struct replica_action {
     const struct log_config *log;
     const struct directory_place *place; /* OPEN */
     bool successor;                     /* OPEN: a new log, where this node has had one of the partition before */
+    bool unsynced;                      /* OPEN: the node has an unsynced mark (reported_settings.h) */
     bool remove;                        /* CLOSE: the files go too */
 };
 

@@ -101,6 +101,7 @@ static struct partition *shard_open(struct shard *shard, const struct replica_ac
         .producers = action->place->producers,
         .fresh = caught_up && !action->place->exists,
         .successor = action->successor,
+        .unsynced = action->unsynced,
     };
     const struct directory_place *place = action->place;
     struct partition *partition = replica_set_open(&shard->replicas, &options);

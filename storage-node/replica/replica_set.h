@@ -154,6 +154,7 @@ struct replica_options {
     bool taken; /* what lies there is another's, unless it says otherwise */
     bool fresh; /* nothing lies there: the partition is online at once, and takes nothing of the disk before its first
                    record */
+    bool unsynced;  /* whatever its class is now, the log may have been written without syncs */
     bool successor; /* as in partition_log_options; the log is opened on a worker even if it is `fresh` */
     const struct log_journal_entry *producers; /* as in partition_log_options */
 };

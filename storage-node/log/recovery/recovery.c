@@ -646,6 +646,10 @@ static enum status recovery_run(struct recovery *recovery)
     if (status == STATUS_OK) {
         status = recovery_set_bounds(recovery);
     }
+    if (status == STATUS_OK && log->head_doubtful && recovery->trimmed) {
+        /* It is from an earlier time of class fsync, and would end the doubt at the next start. */
+        status = log_file_remove(&log->files, TRIMMED_FILE_NAME);
+    }
     if (status == STATUS_OK) {
         status = recovery_fit_epochs(recovery);
     }

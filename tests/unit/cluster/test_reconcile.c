@@ -9,6 +9,7 @@
 #include "common/base/memory.h"
 #include "common/base/prng.h"
 #include "common/config/node_config.h"
+#include "common/config/reported_settings.h"
 #include "common/env/disk.h"
 #include "storage-node/cluster/reconcile.h"
 #include "tests/support/memory_disk.h"
@@ -369,6 +370,20 @@ static void defaults_of_the_cluster_concern_every_topic(void **state)
     assert_int_equal(fixture->actions[0].last->config->retention_ms, 5);
 }
 
+static void an_open_knows_of_the_unsynced_mark(void **state)
+{
+    struct fixture *fixture = *state;
+    char resource[REPORTED_RESOURCE_MAX];
+
+    maker_add_topic(&fixture->maker, "a", 1, 1, NODE);
+    go_on(fixture);
+    assert_false(action_of(fixture, 1, 0, REPLICA_OPEN)->unsynced);
+    maker_add_config(&fixture->maker, CONFIG_BROKER, reported_resource(NODE, resource).data, REPORTED_UNSYNCED_MARK, "7");
+    maker_add_topic(&fixture->maker, "b", 2, 1, NODE);
+    go_on(fixture);
+    assert_true(action_of(fixture, 2, 0, REPLICA_OPEN)->unsynced);
+}
+
 static void a_place_that_the_controllers_have_not_chosen_is_told_to_them(void **state)
 {
     struct fixture *fixture = *state;
@@ -413,6 +428,7 @@ int main(void)
         TEST(a_topic_made_anew_is_closed_before_it_is_opened),
         TEST(configs_of_a_topic_reach_every_loop),
         TEST(defaults_of_the_cluster_concern_every_topic),
+        TEST(an_open_knows_of_the_unsynced_mark),
         TEST(a_place_that_the_controllers_have_not_chosen_is_told_to_them),
         TEST(partitions_without_a_working_directory_are_not_opened),
     };

@@ -1,4 +1,5 @@
 /* Logs that lack what they had: the controllers know before anybody reads there. */
+#include "storage-node/log/segment/segment_name.h"
 #include "tests/unit/fixtures/replicas.h"
 
 static const int32_t NODES[] = {0, 1, 2};
@@ -215,6 +216,40 @@ static void a_deleted_partition_takes_its_loss_along(void **state)
     assert_int_equal(disk_make_directory(&fixture->disk.disk, "/data/events-3"), STATUS_OK);
 }
 
+/* The log had the class memory and lost the name of its second segment, after the first was deleted. */
+static void a_head_is_doubted_if_the_class_was_raised_before_the_power_cut(void **state)
+{
+    struct fixture *fixture = *state;
+    struct replica_options options = options_of(fixture, 0);
+    struct disk *disk = &fixture->disk.disk;
+    struct partition *partition;
+    struct wait wait;
+
+    fixture->log.segment_bytes = 100;
+    partition = open_leader(fixture);
+    for (size_t i = 0; i < 3; i++) {
+        append(fixture, partition, &wait, i, true, NULL);
+        world_run(&fixture->world);
+    }
+    stop_set(fixture);
+    assert_int_equal(disk_rename(disk, "/data/events-3/00000000000000000000.log",
+                                 "/data/events-3/00000000000000000000.log.deleted"),
+                     STATUS_OK);
+    assert_int_equal(disk_remove(disk, "/data/events-3/00000000000000000002.log"), STATUS_OK);
+    assert_int_equal(path_probe(disk, "/data/events-3/" TRIMMED_FILE_NAME, FILE_WRITE | FILE_CREATE), STATUS_OK);
+    options.role = role_of(false, 2, false);
+    options.kept = false;
+    /* By the second start the node has confirmed its mark, but has not heard from the leader. */
+    for (int start = 0; start < 2; start++) {
+        start_set(fixture);
+        options.unsynced = start == 0;
+        partition = open_as(fixture, &options);
+        assert_int_equal(partition_log_start_offset(partition->log), 4);
+        assert_true(partition_log_head_is_doubtful(partition->log));
+        stop_set(fixture);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -231,6 +266,7 @@ int main(void)
         TEST(what_was_committed_is_a_loss),
         TEST(a_stop_does_not_forget_a_loss),
         TEST(a_deleted_partition_takes_its_loss_along),
+        TEST(a_head_is_doubted_if_the_class_was_raised_before_the_power_cut),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
