@@ -80,6 +80,7 @@ struct file_ops {
     void (*evict)(struct file *file, uint64_t offset, uint64_t size);  /* NULL: there is no page cache */
     enum status (*sync_below)(struct file *directory);
     void (*destroy)(struct file *file);
+    bool (*linked)(struct file *file); /* NULL: there are no hard links */
 };
 
 struct disk {
@@ -275,6 +276,12 @@ MUST_USE static inline enum status file_allocate(struct file *file, uint64_t off
 MUST_USE static inline enum status file_size(struct file *file, uint64_t *size)
 {
     return file->ops->size(file, size);
+}
+
+/* Whether the file may have another name (a hard link), under which a truncation would show too. */
+static inline bool file_is_linked(struct file *file)
+{
+    return file->ops->linked != NULL && file->ops->linked(file);
 }
 
 /* Small helpers on top, used by every checkpoint. */

@@ -1,5 +1,8 @@
 /* Retires the directories of removed partitions: each is renamed at once, then deleted by a worker or left as a stray
- * for the operator. */
+ * for the operator.
+ *
+ * A file system that is mounted with `discard` tells the device of freed blocks while it commits its journal, and other
+ * syncs wait for that. So large directories are deleted in steps with pauses, unless the space is needed. */
 #include "storage-node/replica/replica_set.h"
 
 #include "common/base/memory.h"
@@ -8,11 +11,26 @@
 #include "common/trace/trace.h"
 #include "storage-node/log/directory/partition_directory.h"
 
+/* A pause lasts this many times as long as its step took, for each of the loop's removals. */
+#define PAUSE_FACTOR 4
+/* Also bounds how long a removal overlooks that its disk has become short of space. */
+#define PAUSE_MAX_NS NS_PER_SECOND
+/* Before the first truncation, for fetch responses that are still being sent from the files. */
+#define READERS_NS (2 * NS_PER_SECOND)
+/* With less than this fraction of the disk free, nothing is paced. */
+#define FREE_FRACTION_MIN 5
+
 struct removal {
     struct env_job job;
+    struct env_timer pause;
     struct disk *disk;
-    struct replica_set *set; /* has it in `removals`; NULL: no partition can want the name, or the set is gone */
+    struct replica_set *set; /* has it in `removals`; NULL: the set is gone */
     char *path;
+    bool paced;
+    bool begun;       /* the directory's name is durable */
+    bool may_truncate;
+    bool more;        /* the last step has left something */
+    uint64_t step_ns; /* what it took */
     enum status status;
 };
 
@@ -60,17 +78,80 @@ void replica_set_end_removals(struct replica_set *set)
     map_deinit(&set->removals);
 }
 
+/* False: the rest is to be deleted at once, which is also the response to any failure. */
+static bool removal_step(struct removal *removal)
+{
+    struct disk_space space;
+    uint64_t began_ns;
+
+    if (disk_space(removal->disk, removal->path, &space) != STATUS_OK ||
+        space.usable < space.total / FREE_FRACTION_MIN ||
+        (!removal->begun && disk_sync_parent(removal->disk, removal->path) != STATUS_OK)) {
+        return false;
+    }
+    removal->begun = true;
+    began_ns = disk_clock_ns(removal->disk);
+    if (partition_directory_shrink(removal->disk, removal->path, removal->may_truncate) != STATUS_OK) {
+        return false;
+    }
+    removal->step_ns = disk_clock_ns(removal->disk) - began_ns;
+    return true;
+}
+
 static void replica_remove_work(struct env_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
 
-    removal->status = partition_directory_remove(removal->disk, removal->path);
+    removal->more = removal->paced && removal_step(removal);
+    if (!removal->more) {
+        removal->status = partition_directory_remove(removal->disk, removal->path);
+    }
+}
+
+static void removal_continue(void *context)
+{
+    struct removal *removal = context;
+
+    removal->paced = removal->set != NULL && !removal->set->stopping;
+    removal->may_truncate = true;
+    env_submit(removal->job.env, ENV_LANE_BACKGROUND, &removal->job);
+}
+
+void replica_set_finish_removals(struct replica_set *set)
+{
+    struct removal *removal;
+    size_t at = 0;
+
+    while ((removal = map_next(&set->removals, &at)) != NULL) {
+        if (env_timer_active(&removal->pause)) {
+            env_timer_stop(set->env, &removal->pause);
+            removal_continue(removal);
+        }
+    }
+}
+
+static void removal_pause(struct removal *removal)
+{
+    struct replica_set *set = removal->set;
+    uint64_t pause_ns;
+
+    if (set == NULL || set->stopping) {
+        removal_continue(removal);
+        return;
+    }
+    pause_ns = removal->step_ns * PAUSE_FACTOR * set->removals.count;
+    pause_ns = pause_ns < PAUSE_MAX_NS ? pause_ns : PAUSE_MAX_NS;
+    env_timer_start(set->env, &removal->pause, removal->may_truncate ? pause_ns : READERS_NS);
 }
 
 static void replica_remove_done(struct env_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
 
+    if (removal->more) {
+        removal_pause(removal);
+        return;
+    }
     if (removal->status != STATUS_OK && removal->status != STATUS_NOT_FOUND) {
         trace_warn("partition_remove_failed", T_TEXT("path", removal->path), T_STATUS("why", removal->status));
     }
@@ -119,10 +200,10 @@ static void replica_set_start_removal(struct replica_set *set, const char *path,
     removal->disk = set->env->disk;
     removal->job.work = replica_remove_work;
     removal->job.done = replica_remove_done;
-    if (in_place) {
-        removal->set = set;
-        map_insert(&set->removals, removal_hash(path), removal);
-    }
+    removal->set = set;
+    removal->paced = !in_place && !set->stopping; /* a partition may be waiting for the name */
+    env_timer_init(&removal->pause, removal_continue, removal);
+    map_insert(&set->removals, removal_hash(path), removal);
     env_submit(set->env, ENV_LANE_BACKGROUND, &removal->job);
 }
 

@@ -102,7 +102,7 @@ struct replica_set {
     struct map unopened;          /* of replica_unopened.c */
     struct env_timer unopened_timer;
     struct map closing;           /* partitions that have left `partitions` and may still use their directories */
-    struct map removals;          /* by path: directories that workers delete under their own names */
+    struct map removals;          /* by path: directories that workers delete */
     size_t moving;                                             /* jobs of moves to other directories */
     size_t reserving;                                          /* jobs that refill space reserves */
     struct reserve_keeper *reserves[REPLICA_DIRECTORIES_MAX];  /* NULL: this loop does not keep it */
@@ -200,6 +200,8 @@ bool replica_set_removes(const struct replica_set *set, const char *path);
 /* Whether a replica of this partition is still closing: it, or its job, goes on using the name of its directory.
  * `topic_id` is zero if it is not known; then any topic called `topic` counts. */
 bool replica_set_closes(const struct replica_set *set, struct uuid topic_id, struct string topic, int32_t partition);
+/* For replica_set_stop: removals go on without pauses. */
+void replica_set_finish_removals(struct replica_set *set);
 /* For replica_set_deinit: removals under way end without the set. */
 void replica_set_end_removals(struct replica_set *set);
 /* Deletes, on a worker, a directory that has been renamed already. */

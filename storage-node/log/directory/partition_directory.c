@@ -97,6 +97,69 @@ static void remember_name(void *context, const char *name, enum disk_kind kind)
     }
 }
 
+struct shrink {
+    struct disk *disk;
+    const char *directory;
+    bool may_truncate;
+    bool more; /* a segment is left */
+    uint64_t freed;
+    enum status status;
+};
+
+/* NOT_FOUND: the file has a hard link, perhaps in a backup, and must be deleted whole. That frees no blocks. */
+static enum status shrink_file(struct disk *disk, const char *path, uint64_t size)
+{
+    struct file *file;
+    enum status status = disk_open(disk, path, FILE_WRITE, &file);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    size = (size - 1) / PARTITION_DIRECTORY_STEP * PARTITION_DIRECTORY_STEP;
+    status = file_is_linked(file) ? STATUS_NOT_FOUND : file_truncate(file, size);
+    status = status == STATUS_OK ? file_sync(file) : status;
+    file_unref(file);
+    return status;
+}
+
+static void shrink_name(void *context, const char *name, enum disk_kind kind)
+{
+    struct shrink *shrink = context;
+    char path[DISK_PATH_MAX];
+    uint64_t size = 0;
+
+    if (kind != DISK_FILE || strstr(name, ".log") == NULL || shrink->more || shrink->status != STATUS_OK) {
+        return;
+    }
+    shrink->status = path_join(shrink->directory, name, path);
+    shrink->status = shrink->status == STATUS_OK ? disk_file_size(shrink->disk, path, &size) : shrink->status;
+    if (shrink->status != STATUS_OK) {
+        return;
+    }
+    shrink->more = shrink->freed + size > PARTITION_DIRECTORY_STEP;
+    if (shrink->more && shrink->freed == 0 && shrink->may_truncate) {
+        shrink->status = shrink_file(shrink->disk, path, size);
+    }
+    if (!shrink->more || shrink->status == STATUS_NOT_FOUND) {
+        shrink->status = path_remove(shrink->disk, path);
+        shrink->freed += size;
+    }
+}
+
+enum status partition_directory_shrink(struct disk *disk, const char *directory, bool may_truncate)
+{
+    struct shrink shrink = {.disk = disk, .directory = directory, .may_truncate = may_truncate};
+    const enum status status = disk_list(disk, directory, shrink_name, &shrink);
+
+    if (status != STATUS_OK || shrink.status != STATUS_OK) {
+        return status != STATUS_OK ? status : shrink.status;
+    }
+    if (!shrink.more) {
+        return STATUS_END;
+    }
+    return shrink.freed > 0 ? disk_sync_directory(disk, directory) : STATUS_OK;
+}
+
 enum status partition_directory_remove(struct disk *disk, const char *directory)
 {
     struct buffer names;

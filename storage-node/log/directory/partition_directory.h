@@ -15,6 +15,9 @@ struct disk;
 
 #define PARTITION_DIRECTORY_FUTURE "-future" /* an incomplete copy; see log_copy.h */
 
+/* A multiple of the largest folio: a truncation within one would zero bytes that a socket has yet to send. */
+#define PARTITION_DIRECTORY_STEP (UINT64_C(4) << 20)
+
 /* Writes the path `directory`.<unique>ENDING to `renamed`. Fails with TOO_LARGE or INVALID. */
 MUST_USE enum status partition_directory_name(const char *directory, struct uuid unique, const char *ending,
                                               char renamed[4096]);
@@ -25,6 +28,10 @@ MUST_USE enum status partition_directory_retire(struct disk *disk, const char *d
                                                 const char *ending, char renamed[4096]);
 /* Sets *has if the directory's segments may contain records. Blocks. */
 MUST_USE enum status partition_directory_has_records(struct disk *disk, const char *directory, bool *has);
+/* Frees about PARTITION_DIRECTORY_STEP bytes of the segments in a retired directory whose name is durable, and syncs
+ * that. Without `may_truncate` it only deletes whole files, which does not disturb their readers. STATUS_END: no
+ * segment is left. Blocks. */
+MUST_USE enum status partition_directory_shrink(struct disk *disk, const char *directory, bool may_truncate);
 /* Makes the name of a retired directory durable, then deletes the directory with all its files. Blocks. */
 MUST_USE enum status partition_directory_remove(struct disk *disk, const char *directory);
 

@@ -1,10 +1,13 @@
-/* Replicas on a full disk: the space reserve, and resigning when a log stays closed. */
+/* Replicas on a full disk: the space reserve, resigning when a log stays closed, and the pace of deletions. */
+#include "storage-node/log/directory/partition_directory.h"
 #include "storage-node/log/directory/space_reserve.h"
 #include "tests/unit/fixtures/replicas.h"
 
 #include <stdio.h>
 
 #define PARTITION_PATH "/data/events-3"
+#define RETIRED_PATH "/data/retired"
+#define RETIRED_SEGMENT RETIRED_PATH "/00000000000000000000.log"
 
 static const int32_t NODES[] = {0, 1, 2};
 
@@ -14,6 +17,8 @@ static struct {
     const struct disk_ops *inner;
     bool full;
     bool lacks_fallocate;
+    bool has_links;
+    uint64_t clock_ns;
     struct file_ops file_ops;
     uint64_t total;
     size_t resignations;
@@ -27,6 +32,20 @@ static enum status refuse_allocate(struct file *file, uint64_t offset, uint64_t 
     return STATUS_UNSUPPORTED;
 }
 
+static bool report_links(struct file *file)
+{
+    (void)file;
+    return disk.has_links;
+}
+
+/* Whatever is timed takes 10 ms. */
+static uint64_t advance_clock(struct disk *base)
+{
+    (void)base;
+    disk.clock_ns += 10 * NS_PER_MS;
+    return disk.clock_ns;
+}
+
 static enum status open_unless_full(struct disk *base, const char *path, unsigned flags, struct file **file)
 {
     uint64_t size;
@@ -35,8 +54,9 @@ static enum status open_unless_full(struct disk *base, const char *path, unsigne
     if (!disk.full || (flags & FILE_CREATE) == 0 || disk_file_size(base, path, &size) == STATUS_OK) {
         status = disk.inner->open(base, path, flags, file);
     }
-    if (status == STATUS_OK && disk.lacks_fallocate) {
+    if (status == STATUS_OK && (disk.lacks_fallocate || disk.has_links)) {
         disk.file_ops = *(*file)->ops;
+        disk.file_ops.linked = report_links;
         disk.file_ops.allocate = refuse_allocate;
         (*file)->ops = &disk.file_ops;
     }
@@ -257,6 +277,67 @@ static void a_failed_creation_leaves_no_directory(void **state)
     assert_int_equal(disk_make_directory(&fixture->disk.disk, PARTITION_PATH), STATUS_OK);
 }
 
+/* Begins to delete a segment of three steps, and returns when its readers have had their time. */
+static void delete_large_segment(struct fixture *fixture)
+{
+    struct file *file;
+
+    disk.ops.clock_ns = advance_clock;
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, RETIRED_PATH), STATUS_OK);
+    assert_int_equal(disk_open(&fixture->disk.disk, RETIRED_SEGMENT, FILE_WRITE | FILE_CREATE, &file), STATUS_OK);
+    assert_int_equal(file_truncate(file, 3 * PARTITION_DIRECTORY_STEP), STATUS_OK);
+    file_unref(file);
+    replica_set_remove_retired(&fixture->set, RETIRED_PATH);
+    world_sleep(&fixture->world, 1990 * NS_PER_MS);
+    assert_int_equal(memory_disk_contents(&fixture->disk, RETIRED_SEGMENT)->size, 3 * PARTITION_DIRECTORY_STEP);
+    world_sleep(&fixture->world, 20 * NS_PER_MS);
+}
+
+static void assert_deleted(struct fixture *fixture)
+{
+    assert_int_equal(disk_make_directory(&fixture->disk.disk, RETIRED_PATH), STATUS_OK);
+}
+
+static void a_large_replica_is_deleted_in_steps(void **state)
+{
+    struct fixture *fixture = *state;
+
+    delete_large_segment(fixture);
+    for (uint64_t left = 2; left > 0; left--) {
+        assert_int_equal(memory_disk_contents(&fixture->disk, RETIRED_SEGMENT)->size, left * PARTITION_DIRECTORY_STEP);
+        world_sleep(&fixture->world, 40 * NS_PER_MS);
+    }
+    assert_deleted(fixture);
+}
+
+static void a_full_disk_ends_the_pacing(void **state)
+{
+    struct fixture *fixture = *state;
+
+    delete_large_segment(fixture);
+    disk.full = true;
+    world_sleep(&fixture->world, 40 * NS_PER_MS);
+    assert_deleted(fixture);
+}
+
+static void a_stop_ends_the_pacing(void **state)
+{
+    struct fixture *fixture = *state;
+
+    delete_large_segment(fixture);
+    stop_set(fixture);
+    assert_deleted(fixture);
+}
+
+static void a_segment_with_a_hard_link_is_not_truncated(void **state)
+{
+    struct fixture *fixture = *state;
+
+    disk.has_links = true;
+    delete_large_segment(fixture);
+    assert_null(memory_disk_contents(&fixture->disk, RETIRED_SEGMENT));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_disk, teardown)
 
 int main(void)
@@ -269,6 +350,10 @@ int main(void)
         TEST(a_leader_resigns_if_its_open_takes_long),
         TEST(a_replica_that_has_failed_for_good_resigns),
         TEST(a_failed_creation_leaves_no_directory),
+        TEST(a_large_replica_is_deleted_in_steps),
+        TEST(a_full_disk_ends_the_pacing),
+        TEST(a_stop_ends_the_pacing),
+        TEST(a_segment_with_a_hard_link_is_not_truncated),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
