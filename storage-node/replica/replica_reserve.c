@@ -15,7 +15,7 @@ struct reserve_keeper {
     struct env_timer timer;
     struct replica_set *set;
     uint16_t directory;
-    bool verified;   /* this process has allocated every piece */
+    uint64_t piece_bytes;
     bool incomplete; /* as last logged */
     enum status status;
     char path[];
@@ -25,7 +25,7 @@ static void keeper_work(struct env_job *job)
 {
     struct reserve_keeper *keeper = CONTAINER_OF(job, struct reserve_keeper, job);
 
-    keeper->status = space_reserve_fill(job->env->disk, keeper->path, !keeper->verified);
+    keeper->status = space_reserve_fill(job->env->disk, keeper->path, &keeper->piece_bytes);
 }
 
 static void keeper_done(struct env_job *job)
@@ -41,7 +41,6 @@ static void keeper_done(struct env_job *job)
         trace_info("space_reserve_restored", T_TEXT("path", keeper->path));
     }
     keeper->incomplete = incomplete;
-    keeper->verified = keeper->verified || !incomplete;
     if (!set->stopping) {
         env_timer_start(set->env, &keeper->timer, incomplete ? CHECK_INCOMPLETE_NS : CHECK_COMPLETE_NS);
     }

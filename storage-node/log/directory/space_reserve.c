@@ -5,12 +5,18 @@
 #include "common/base/prng.h"
 #include "common/base/threshold.h"
 #include "common/env/disk.h"
+#include "storage-node/log/segment/segment_name.h"
+#include "storage-node/log/wal/wal_format.h"
 
 #include <stdio.h>
 
-/* Enough to replay both write-ahead log files of a loop, or to create the indexes of ten thousand partitions. */
+/* Enough for the indexes of ten thousand partitions, or for what the write-ahead log gains between two fills. */
 #define RESERVE_BYTES THRESHOLD("reserve.bytes", UINT64_C(128) << 20, 8, 400000)
-#define RESERVE_DISK_FRACTION 32
+#define GROWTH_BYTES (UINT64_C(64) << 20)
+#define DISK_FRACTION 32
+/* A loop has two files, and each may reach twice its limit. */
+#define WAL_SIZES_PER_LOOP 4
+#define WAL_FILE_BYTES_MIN (UINT64_C(256) << 10)
 #define FILLER_WORDS 8192
 
 static bool piece_path(struct string log_directory, int piece, char path[DISK_PATH_MAX])
@@ -75,24 +81,22 @@ static enum status piece_create(struct disk *disk, const char *path, int piece, 
     return status;
 }
 
-static enum status piece_fill(struct disk *disk, const char *log_directory, int piece, bool verify)
+static enum status piece_fill(struct disk *disk, const char *log_directory, int piece, uint64_t size, bool enlarge)
 {
     char path[DISK_PATH_MAX];
     struct disk_space space;
-    uint64_t size;
+    uint64_t length;
     enum status found;
     enum status status;
 
-    found = piece_path(string_of(log_directory), piece, path) ? disk_file_size(disk, path, &size) : STATUS_TOO_LARGE;
-    if (found != STATUS_NOT_FOUND && !(found == STATUS_OK && verify)) {
+    found = piece_path(string_of(log_directory), piece, path) ? disk_file_size(disk, path, &length) : STATUS_TOO_LARGE;
+    if (found != STATUS_NOT_FOUND && !(found == STATUS_OK && enlarge)) {
         return found;
     }
     status = disk_space(disk, log_directory, &space);
     if (status != STATUS_OK) {
         return status;
     }
-    size = space.total / RESERVE_DISK_FRACTION < RESERVE_BYTES ? space.total / RESERVE_DISK_FRACTION : RESERVE_BYTES;
-    size /= SPACE_RESERVE_PIECES;
     /* The margin keeps a refill from taking back what a recovery has just released. */
     if (size == 0 || space.usable < 2 * size) {
         return STATUS_NO_SPACE;
@@ -101,14 +105,59 @@ static enum status piece_fill(struct disk *disk, const char *log_directory, int 
                               : piece_create(disk, path, piece, size);
 }
 
-enum status space_reserve_fill(struct disk *disk, const char *log_directory, bool verify)
-{
-    enum status status = STATUS_OK;
+struct wal_measure {
+    struct disk *disk;
+    const char *log_directory;
+    uint64_t bytes;
+};
 
+static void measure_wal_file(void *context, const char *name, enum disk_kind kind)
+{
+    struct wal_measure *measure = context;
+    char path[DISK_PATH_MAX];
+    uint64_t size;
+    uint64_t id;
+
+    if (kind == DISK_FILE && wal_file_name_parse(name, &id) &&
+        path_join(measure->log_directory, name, path) == STATUS_OK &&
+        disk_file_size(measure->disk, path, &size) == STATUS_OK) {
+        measure->bytes += size;
+    }
+}
+
+enum status space_reserve_fill(struct disk *disk, const char *log_directory, uint64_t *piece_bytes)
+{
+    struct wal_measure wal = {.disk = disk, .log_directory = log_directory};
+    struct disk_space space;
+    uint64_t size;
+    enum status status = disk_space(disk, log_directory, &space);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    (void)!disk_list(disk, log_directory, measure_wal_file, &wal); /* without it the reserve grows later */
+    size = RESERVE_BYTES + wal.bytes / GROWTH_BYTES * GROWTH_BYTES;
+    size = (size < space.total / DISK_FRACTION ? size : space.total / DISK_FRACTION) / SPACE_RESERVE_PIECES;
     for (int piece = 0; piece < SPACE_RESERVE_PIECES && status == STATUS_OK; piece++) {
-        status = piece_fill(disk, log_directory, piece, verify);
+        status = piece_fill(disk, log_directory, piece, size, size > *piece_bytes);
+    }
+    if (status == STATUS_OK && size > *piece_bytes) {
+        *piece_bytes = size;
     }
     return status;
+}
+
+uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t loops)
+{
+    struct disk_space space;
+    uint64_t limit;
+
+    if (disk_space(disk, log_directory, &space) != STATUS_OK || space.total == 0) {
+        return file_bytes;
+    }
+    limit = space.total / DISK_FRACTION / WAL_SIZES_PER_LOOP / loops;
+    limit = limit > WAL_FILE_BYTES_MIN ? limit : WAL_FILE_BYTES_MIN;
+    return file_bytes < limit ? file_bytes : limit;
 }
 
 /* From the last piece down, so that the first, which is refilled first, goes last. */

@@ -16,16 +16,22 @@
 #include "common/base/status.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #define SPACE_RESERVE_PIECES 8
 
 struct disk;
 
-/* Creates the missing pieces durably. A complete reserve has 128 MiB, or 1/32 of a smaller file system. With `verify`
- * it also allocates the existing pieces again, which a crash or a copy may have left without their blocks.
- * STATUS_OK: the reserve is complete. STATUS_NO_SPACE: a piece is missing, and creating it would leave less than its
- * size free. */
-MUST_USE enum status space_reserve_fill(struct disk *disk, const char *log_directory, bool verify);
+/* Creates the missing pieces durably. A complete reserve has 128 MiB and about the size of the directory's write-ahead
+ * logs, whose replay may need as much, but at most 1/32 of the file system. It does not shrink.
+ *
+ * `*piece_bytes` is the size to which earlier calls have allocated every piece, and is updated. Pass 0 at first: a
+ * crash or a copy may have left pieces without their blocks. STATUS_OK: the reserve is complete. STATUS_NO_SPACE:
+ * allocating a piece would leave less than its size free. */
+MUST_USE enum status space_reserve_fill(struct disk *disk, const char *log_directory, uint64_t *piece_bytes);
+/* Lowers `file_bytes` (log.wal.file.bytes) on a small file system, so that the reserve covers a replay of the
+ * write-ahead logs of all `loops`. */
+uint64_t space_reserve_limit_wal(struct disk *disk, const char *log_directory, uint64_t file_bytes, uint32_t loops);
 /* Deletes one piece. False: none is left. */
 bool space_reserve_release(struct disk *disk, const char *log_directory);
 /* The same for the log directory that contains `partition_directory`. */

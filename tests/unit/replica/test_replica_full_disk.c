@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #define PARTITION_PATH "/data/events-3"
+#define WAL_PATH "/data/.millrace_wal.0000000000000001"
 #define RETIRED_PATH "/data/retired"
 #define RETIRED_SEGMENT RETIRED_PATH "/00000000000000000000.log"
 
@@ -77,6 +78,14 @@ static enum status report_space(struct disk *base, const char *path, struct disk
     (void)path;
     *space = (struct disk_space){.total = disk.total, .usable = disk.full ? 0 : disk.total};
     return STATUS_OK;
+}
+
+static enum status report_large_size(struct disk *base, const char *path, uint64_t *size)
+{
+    const enum status status = disk.inner->file_size(base, path, size);
+
+    *size = 256 << 20;
+    return status;
 }
 
 static void on_resign(void *context, struct partition *partition)
@@ -191,9 +200,28 @@ static void without_fallocate_the_reserve_is_written(void **state)
     struct fixture *fixture = *state;
 
     disk.lacks_fallocate = true;
-    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", &(uint64_t){0}), STATUS_OK);
     assert_int_equal(memory_disk_contents(&fixture->disk, "/data/.millrace_reserve.7")->size,
                      disk.total / 32 / SPACE_RESERVE_PIECES);
+}
+
+static void the_reserve_covers_the_write_ahead_log(void **state)
+{
+    struct fixture *fixture = *state;
+    struct disk *base = &fixture->disk.disk;
+    uint64_t piece_bytes = 0;
+
+    disk.total = UINT64_C(1) << 30;
+    assert_int_equal(space_reserve_limit_wal(base, "/data", 64 << 20, 2), 4 << 20);
+    assert_int_equal(space_reserve_limit_wal(base, "/data", 0, 2), 0);
+    disk.total = UINT64_C(1) << 40;
+    assert_int_equal(space_reserve_limit_wal(base, "/data", 64 << 20, 2), 64 << 20);
+    assert_int_equal(space_reserve_fill(base, "/data", &piece_bytes), STATUS_OK);
+    assert_int_equal(piece_bytes * SPACE_RESERVE_PIECES, 128 << 20);
+    assert_int_equal(disk_write_file(base, WAL_PATH, FILE_WRITE | FILE_CREATE, bytes_of("x", 1)), STATUS_OK);
+    disk.ops.file_size = report_large_size;
+    assert_int_equal(space_reserve_fill(base, "/data", &piece_bytes), STATUS_OK);
+    assert_int_equal(piece_bytes * SPACE_RESERVE_PIECES, 384 << 20);
 }
 
 static void retention_deletes_the_only_segment_of_a_full_disk(void **state)
@@ -202,7 +230,7 @@ static void retention_deletes_the_only_segment_of_a_full_disk(void **state)
     struct partition_log *log;
     struct log_expired expired;
 
-    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", &(uint64_t){0}), STATUS_OK);
     fixture->log.retention_bytes = 0;
     write_records(fixture);
     log = partition_of(fixture, 1)->log;
@@ -267,7 +295,7 @@ static void a_failed_creation_leaves_no_directory(void **state)
     struct fixture *fixture = *state;
     struct partition *partition;
 
-    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", true), STATUS_OK);
+    assert_int_equal(space_reserve_fill(&fixture->disk.disk, "/data", &(uint64_t){0}), STATUS_OK);
     disk.full = true;
     partition = open_replica(fixture, role_of(false, 5, 2), true);
     assert_int_equal(partition->state, PARTITION_LOADING);
@@ -345,6 +373,7 @@ int main(void)
     static const struct CMUnitTest tests[] = {
         TEST(recovery_takes_one_piece_which_returns_when_there_is_space),
         TEST(without_fallocate_the_reserve_is_written),
+        TEST(the_reserve_covers_the_write_ahead_log),
         TEST(retention_deletes_the_only_segment_of_a_full_disk),
         TEST(a_replica_that_cannot_open_resigns_while_it_is_in_the_isr),
         TEST(a_leader_resigns_if_its_open_takes_long),
