@@ -26,13 +26,12 @@
 #include "controller/balancer/balancer.h"
 #include "controller/identity.h"
 #include "controller/machine/machine.h"
+#include "controller/start_space.h"
 
 #include <stdio.h>
 
 /* Handing leadership over takes a round trip; a successor that is slower than this will have to be elected. */
 #define HAND_OVER_NS (500 * NS_PER_MS)
-/* Less room than this and the first preallocated log file would already fail. */
-#define SPACE_MIN ((uint64_t)64 * 1024 * 1024)
 #define REQUESTS_IN_FLIGHT_MAX THRESHOLD("controller.requests_in_flight", 64, 2, 4)
 #define FORWARDED_MAX 4096
 
@@ -124,7 +123,6 @@ static enum status open_directory(struct controller *controller, struct config_p
 {
     const char *directory = controller->options.directory;
     struct disk *disk = controller->env->disk;
-    struct disk_space space;
     char path[DISK_PATH_MAX];
     enum status status = disk_take_directory(disk, directory);
 
@@ -145,15 +143,7 @@ static enum status open_directory(struct controller *controller, struct config_p
         config_problem_set(problem, "cannot lock %s: %s", path, status_text(status));
         return status;
     }
-    status = disk_space(disk, directory, &space);
-    if (status == STATUS_OK && space.usable < SPACE_MIN) {
-        config_problem_set(problem,
-                           "%s has %llu MiB of free disk space, but %llu MiB are required: free some space, or set "
-                           "metadata.log.dir to another disk",
-                           directory, (unsigned long long)(space.usable >> 20), (unsigned long long)(SPACE_MIN >> 20));
-        return STATUS_NO_SPACE;
-    }
-    return STATUS_OK;
+    return start_space_provide(disk, directory, problem);
 }
 
 static void give_credentials(const struct controller *controller, struct quorum_voter *voters, int count)
