@@ -112,7 +112,7 @@ static void removal_continue(void *context)
 {
     struct removal *removal = context;
 
-    removal->paced = removal->set != NULL && !removal->set->stopping;
+    removal->paced = !removal->set->stopping;
     removal->may_truncate = true;
     env_submit(removal->job.env, ENV_LANE_BACKGROUND, &removal->job);
 }
@@ -135,7 +135,7 @@ static void removal_pause(struct removal *removal)
     struct replica_set *set = removal->set;
     uint64_t pause_ns;
 
-    if (set == NULL || set->stopping) {
+    if (set->stopping) {
         removal_continue(removal);
         return;
     }
@@ -148,7 +148,7 @@ static void replica_remove_done(struct env_job *job)
 {
     struct removal *removal = CONTAINER_OF(job, struct removal, job);
 
-    if (removal->more) {
+    if (removal->more && removal->set != NULL) { /* otherwise the next start deletes the rest */
         removal_pause(removal);
         return;
     }
