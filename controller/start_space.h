@@ -3,7 +3,7 @@
 #ifndef CONTROLLER_START_SPACE_H
 #define CONTROLLER_START_SPACE_H
 
-#include "common/config/config.h"
+#include "common/config/config_definition.h"
 #include "common/env/disk.h"
 
 /* Call with `directory` locked. Refills the reserve if there is plenty of space, and releases a piece of it if there is

@@ -378,7 +378,8 @@ static void an_open_knows_of_the_unsynced_mark(void **state)
     maker_add_topic(&fixture->maker, "a", 1, 1, NODE);
     go_on(fixture);
     assert_false(action_of(fixture, 1, 0, REPLICA_OPEN)->unsynced);
-    maker_add_config(&fixture->maker, CONFIG_BROKER, reported_resource(NODE, resource).data, REPORTED_UNSYNCED_MARK, "7");
+    maker_add_config(&fixture->maker, CONFIG_BROKER, reported_resource(NODE, resource).data, REPORTED_UNSYNCED_MARK,
+                     "7");
     maker_add_topic(&fixture->maker, "b", 2, 1, NODE);
     go_on(fixture);
     assert_true(action_of(fixture, 2, 0, REPLICA_OPEN)->unsynced);

@@ -264,7 +264,7 @@ static void write_segment(struct fixture *fixture, const char *path, int32_t epo
 {
     const struct space batch = batch_make(&(struct batch_recipe){.records = records});
 
-    store_u32(batch.data + 12, (uint32_t)epoch); /* partitionLeaderEpoch, which the checksum does not cover */
+    batch_assign(batch, 0, epoch);
     assert_int_equal(disk_replace_file(&fixture->disk.disk, path, bytes_of(batch.data, batch.size)), STATUS_OK);
     memory_free(batch.data);
 }
