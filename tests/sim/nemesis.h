@@ -23,7 +23,7 @@ enum disturbance {
     NEMESIS_RESET,       /* its connections to one other */
     NEMESIS_SLOW_DISK,
     NEMESIS_DISK_ERRORS, /* some of the reads, writes, or syncs */
-    NEMESIS_FULL_DISK,   /* for a while */
+    NEMESIS_FULL_DISK,   /* for a while, also through restarts */
     NEMESIS_DRIFT,       /* of the monotonic clock */
     NEMESIS_JUMP,        /* of the wall clock, by up to an hour */
     NEMESIS_ROT,         /* a bit of a file that was synced */

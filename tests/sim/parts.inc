@@ -16,6 +16,7 @@ PART(access)
 /* Faults and thresholds. */
 PART(late)
 PART(refill)
+PART(full_disk)
 
 /* Logs and their clients. */
 PART(bulk)
