@@ -592,7 +592,7 @@ static void a_replica_that_resigns_leaves_the_isr_unless_it_is_the_last(void **s
     partition = partition_of(fixture, "a", 0);
     assert_int_equal(partition.leader, nodes[2]);
     assert_int_equal(partition.isr_count, 1);
-    assert_true(uuid_equal(partition.directories[0], uuid_of(100 + nodes[0])));
+    assert_true(uuid_equal(partition.directories[0], uuid_of((uint8_t)(100 + nodes[0]))));
 }
 
 static void replicas_that_resign_stay_eligible_and_lead_in_turn(void **state)
