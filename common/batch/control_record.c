@@ -30,7 +30,7 @@ enum status control_record_read(const struct record *record, struct control_reco
     return STATUS_OK;
 }
 
-void transaction_marker_write(const struct transaction_marker *marker, uint8_t batch[TRANSACTION_MARKER_SIZE])
+static void marker_write(const struct transaction_marker *marker, uint8_t batch[TRANSACTION_MARKER_SIZE])
 {
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
@@ -39,10 +39,9 @@ void transaction_marker_write(const struct transaction_marker *marker, uint8_t b
     struct space finished;
     enum status status;
 
-    ASSERT(marker->producer_id > PRODUCER_ID_NONE);
     store_i16(key + 2, marker->commit ? CONTROL_COMMIT : CONTROL_ABORT);
     store_i32(value + 2, marker->coordinator_epoch);
-    options.transactional = true;
+    options.transactional = marker->producer_id != PRODUCER_ID_NONE;
     options.control = true;
     options.producer_id = marker->producer_id;
     options.producer_epoch = marker->producer_epoch;
@@ -55,4 +54,18 @@ void transaction_marker_write(const struct transaction_marker *marker, uint8_t b
     ASSERT(finished.size == TRANSACTION_MARKER_SIZE);
     memcpy(batch, finished.data, finished.size);
     batch_builder_deinit(&builder);
+}
+
+void transaction_marker_write(const struct transaction_marker *marker, uint8_t batch[TRANSACTION_MARKER_SIZE])
+{
+    ASSERT(marker->producer_id > PRODUCER_ID_NONE);
+    marker_write(marker, batch);
+}
+
+void noop_marker_write(int64_t timestamp, uint8_t batch[TRANSACTION_MARKER_SIZE])
+{
+    const struct transaction_marker marker = {
+        .commit = true, .producer_id = PRODUCER_ID_NONE, .producer_epoch = -1, .timestamp = timestamp};
+
+    marker_write(&marker, batch);
 }

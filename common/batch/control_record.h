@@ -43,4 +43,8 @@ struct transaction_marker {
 /* Writes the whole control batch, offset 0 and no leader epoch, ready for batch_assign. */
 void transaction_marker_write(const struct transaction_marker *marker, uint8_t batch[TRANSACTION_MARKER_SIZE]);
 
+/* Likewise writes a no-op marker: a commit marker without a producer, which ends no transaction. It takes an offset and
+ * is replicated, and every consumer skips it. */
+void noop_marker_write(int64_t timestamp, uint8_t batch[TRANSACTION_MARKER_SIZE]);
+
 #endif

@@ -126,6 +126,7 @@ struct partition {
     int64_t told_start;       /* ... and began here */
     int64_t recovery_point;   /* as the checkpoints had it: what the next checkpoint says while the log is not open */
     int64_t log_start_offset; /* likewise */
+    int64_t last_record_epochs; /* in the leader epochs below this one, replica_last_record.h has nothing left to do */
     int32_t index;
     struct partition_role role; /* its lists are the partition's own */
     struct followers *followers; /* NULL: it does not lead, or is the only replica */

@@ -1,6 +1,7 @@
 /* Schedules log compaction. A loop compacts one log at a time. Logs that are due wait in a first-in, first-out queue,
- * and the end of one compaction starts the next. */
+ * and the end of one compaction starts the next. The checks of replica_last_record.h use the same queue. */
 #include "common/trace/trace.h"
+#include "storage-node/replica/replica_last_record.h"
 #include "storage-node/replica/replica_set.h"
 
 static void replica_set_compacted(struct compaction_slot *place, const struct compaction_result *result)
@@ -56,6 +57,8 @@ static void replica_set_compact_next(struct replica_set *set)
             set->compaction.map_size = __atomic_load_n(&limits->map_size, __ATOMIC_RELAXED);
             set->compaction.pause_ms = __atomic_load_n(&limits->pause_ms, __ATOMIC_RELAXED);
             partition_log_compact(partition->log, now_ms, partition->high_watermark, &set->compaction);
+        } else if (partition_last_record_need(partition) == COMPACTION_NOW) {
+            partition_check_last_record(partition);
         }
     }
 }
@@ -88,15 +91,16 @@ void compaction_limits_set(struct compaction_limits *limits, const struct topic_
 bool replica_set_compact(struct replica_set *set, struct partition *partition, int64_t now_ms)
 {
     const enum compaction_need need = partition_compaction_need(partition, now_ms);
+    const enum compaction_need check = partition_last_record_need(partition);
     /* The check of all partitions finds later deadlines in time. Twice its interval, because a check takes time too. */
     const int64_t until_ms = time_ms_after(now_ms, 2 * (int64_t)(set->options.check_interval_ns / NS_PER_MS));
 
-    if (need == COMPACTION_NOW) {
+    if (need == COMPACTION_NOW || check == COMPACTION_NOW) {
         if (list_empty(&partition->compaction_link)) {
             list_append(&set->compaction_queue, &partition->compaction_link);
         }
         replica_set_compact_next(set);
     }
-    return need != COMPACTION_NONE ||
+    return need != COMPACTION_NONE || check != COMPACTION_NONE ||
            (partition->state == PARTITION_ONLINE && partition_log_compaction_expected(partition->log, until_ms));
 }

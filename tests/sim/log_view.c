@@ -30,7 +30,7 @@ static void view_take_marker(struct log_view *view, int64_t producer_id, const s
 {
     struct control_record control;
 
-    if (control_record_read(record, &control) != STATUS_OK) {
+    if (producer_id == PRODUCER_ID_NONE || control_record_read(record, &control) != STATUS_OK) {
         return;
     }
     for (size_t i = 0; i < view->count; i++) {
@@ -43,19 +43,21 @@ static void view_take_marker(struct log_view *view, int64_t producer_id, const s
 
 static void view_take_records(void *context, const struct batch_header *header, struct record_iterator *records)
 {
+    struct log_view *view = context;
     struct record record;
 
     while (record_next(records, &record) == STATUS_OK) {
+        view->position = record.offset + 1;
         if (header->control) {
-            view_take_marker(context, header->producer_id, &record);
+            view_take_marker(view, header->producer_id, &record);
             continue;
         }
-        view_add(context, &(struct log_entry){.offset = record.offset,
-                                              .key = hash_bytes(record.key.data, record.key.size),
-                                              .digest = hash_bytes(record.value.data, record.value.size) ^
-                                                        hash_u64((uint64_t)record.timestamp),
-                                              .open = header->transactional ? header->producer_id : -1,
-                                              .tombstone = record.value.data == NULL});
+        view_add(view, &(struct log_entry){.offset = record.offset,
+                                           .key = hash_bytes(record.key.data, record.key.size),
+                                           .digest = hash_bytes(record.value.data, record.value.size) ^
+                                                     hash_u64((uint64_t)record.timestamp),
+                                           .open = header->transactional ? header->producer_id : -1,
+                                           .tombstone = record.value.data == NULL});
     }
 }
 
@@ -77,7 +79,7 @@ static int entry_compare_keys(const void *left, const void *right)
 }
 
 /* Does what a complete compaction would. */
-static void view_compact(struct log_view *view)
+static void view_compact(struct log_view *view, int64_t end)
 {
     bool decided = false; /* the newest committed record of `key` has been seen */
     uint64_t key = 0;
@@ -92,10 +94,11 @@ static void view_compact(struct log_view *view)
         key = entry.key;
         if (entry.open >= 0 || (committed && !decided && !entry.tombstone)) {
             view->entries[kept++] = entry;
+        } else if (entry.offset < end - 1) {
+            view->removable++;
         }
         decided = decided || committed;
     }
-    view->removable = view->count - kept;
     view->count = kept;
     qsort(view->entries, view->count, sizeof(*view->entries), entry_compare_offsets);
 }
@@ -108,7 +111,7 @@ void log_view_read(struct log_view *view, const struct cluster *cluster, int32_t
 
     stored_log_walk(cluster, node_id, replica, compacted, compacted ? view_take_records : view_take_batch, view);
     if (compacted && view->count > 0) {
-        view_compact(view);
+        view_compact(view, partition_log_end_offset(replica->log));
     }
     for (size_t i = 0; i < view->count; i++) {
         if (view->entries[i].offset >= start) {

@@ -21,7 +21,10 @@ struct log_view {
     struct log_entry *entries; /* by offset */
     size_t count;
     size_t capacity;
-    size_t removable; /* records that compaction must remove in time: replaced ones, aborted ones and tombstones */
+    size_t removable; /* records that compaction must remove in time: replaced ones, aborted ones and tombstones,
+                         but not a tombstone that ends the log */
+    int64_t position; /* compacted logs: the offset after the last record or marker, which is as far as librdkafka's
+                         position gets; 0: there is none */
 };
 
 /* Reads the log of an online replica from offset `start` on. `view` must be zeroed. */

@@ -4,19 +4,26 @@
  * is back and in sync, it is made the leader of its partitions.
  *
  * In the calm spell every replica of the compacted topic must have removed all replaced records and all tombstones
- * within COMPACTION_BOUND_NS. */
+ * within COMPACTION_BOUND_NS, except a tombstone that ends the log. A reader whose position moves only over records and
+ * markers, as librdkafka's does, must then still reach the end offset of every compacted partition. */
 #include "tests/sim/keyed.h"
 #include "tests/sim/log_view.h"
 #include "tests/sim/mover.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
 
-SITUATIONS("every tombstone purged", "long absent replica leads");
+#include <inttypes.h>
+#include <stdio.h>
+
+SITUATIONS("every tombstone purged", "long absent replica leads", "end of a compacted log reached");
 
 /* 15 s for the roll, two passes and the followers to settle; and 30 s, which is the pause after two compactions in a
  * row have failed on a bad disk. */
 #define COMPACTION_BOUND_NS (45 * NS_PER_SECOND)
 #define COMPACTION_POLL_NS (500 * NS_PER_MS)
+/* For a new leader to append a marker to a log that a truncation has left without its last record. */
+#define END_BOUND_NS (10 * NS_PER_SECOND)
+#define STUCK_TOPIC_SIZE 64
 #define RETENTION_LEAST_MS 500
 #define RETENTION_SPREAD_MS 1000
 /* Into the storm. */
@@ -170,12 +177,11 @@ static int32_t partition_laggard(const struct scene *scene, const struct ledger_
     return -1;
 }
 
-static bool purge_quiet(struct scene *scene, void *state)
+static bool tombstones_go(struct scene *scene)
 {
     const struct ledger_topic *topic = ledger_find_name(&scene->ledger, KEYED_TOPIC);
     const uint64_t deadline_ns = sim_now_ns(scene->world) + COMPACTION_BOUND_NS;
 
-    (void)state;
     if (topic == NULL || nemesis_counts(scene->nemesis)[NEMESIS_JUMP] > 0) {
         return true;
     }
@@ -191,6 +197,75 @@ static bool purge_quiet(struct scene *scene, void *state)
         }
     }
     sim_reached(scene->world, "every tombstone purged");
+    return sim_failure(scene->world) == NULL;
+}
+
+/* --- the end of the log --- */
+
+struct stuck_reader {
+    char topic[STUCK_TOPIC_SIZE];
+    int32_t partition;
+    int64_t position;
+    int64_t end;
+};
+
+/* False if the partition's leader has a compacted log in which the reader stays below the high watermark. */
+static bool reader_reaches_end(const struct scene *scene, const struct topic_image *topic, int32_t partition,
+                               struct stuck_reader *stuck)
+{
+    const struct partition *leader = NULL;
+    struct partition_image row;
+    struct log_view view = {0};
+
+    if (topic_image_partition(topic, partition, &row) && row.leader >= 0) {
+        leader = peek_replica(scene->cluster, row.leader, topic_image_id(topic), partition);
+    }
+    if (leader == NULL || leader->move != NULL || !leader->topic->log.compact ||
+        partition_log_start_offset(leader->log) >= leader->high_watermark) {
+        return true;
+    }
+    log_view_read(&view, scene->cluster, row.leader, leader, 0);
+    log_view_deinit(&view);
+    *stuck = (struct stuck_reader){.partition = partition, .position = view.position, .end = leader->high_watermark};
+    (void)snprintf(stuck->topic, sizeof(stuck->topic), "%s", leader->topic->name);
+    if (stuck->position >= stuck->end) {
+        sim_reached(scene->world, "end of a compacted log reached");
+    }
+    return stuck->position >= stuck->end;
+}
+
+static bool readers_reach_ends(const struct scene *scene, struct stuck_reader *stuck)
+{
+    const struct image *image = peek_image(scene->cluster);
+
+    for (size_t i = 0; image != NULL && i < image_topic_count(image); i++) {
+        const struct topic_image *topic = image_topic_at(image, i);
+
+        for (int32_t k = 0; k < topic_image_partition_count(topic); k++) {
+            if (!reader_reaches_end(scene, topic, k, stuck)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+static bool purge_quiet(struct scene *scene, void *state)
+{
+    const uint64_t polls_max = END_BOUND_NS / COMPACTION_POLL_NS;
+    struct stuck_reader stuck;
+
+    (void)state;
+    if (!tombstones_go(scene)) {
+        return false;
+    }
+    for (uint64_t polls = 0; !readers_reach_ends(scene, &stuck) && sim_failure(scene->world) == NULL; polls++) {
+        if (polls == polls_max) {
+            sim_fail(scene->world, "%s-%d: a reader's position stays at %" PRId64 ", below the end offset %" PRId64,
+                     stuck.topic, stuck.partition, stuck.position, stuck.end);
+        }
+        sim_run_for(scene->world, COMPACTION_POLL_NS);
+    }
     return sim_failure(scene->world) == NULL;
 }
 

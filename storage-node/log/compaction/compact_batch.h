@@ -5,7 +5,11 @@
  * still read it; the batch stores that deadline as its delete horizon. A transaction marker whose records are all gone
  * is treated like a tombstone. After the horizon both are purged, provided that every replica has them and an earlier
  * compaction has passed them. Offsets, sequence numbers and the batch's offset range are preserved. Unreadable batches
- * and transactions with an unknown outcome are left unchanged, and do not supersede other records. */
+ * and transactions with an unknown outcome are left unchanged, and do not supersede other records. A no-op marker
+ * (control_record.h) means nothing to any reader, and is removed at once.
+ *
+ * The last record that consumers can read is retained whatever it is, unless it was aborted. librdkafka's position
+ * moves only over records and markers, so it would never reach the end offset of a log that ends without one. */
 #ifndef LOG_COMPACT_BATCH_H
 #define LOG_COMPACT_BATCH_H
 
@@ -32,6 +36,7 @@ struct compact_rules {
      * tombstone and the old file with the value. */
     int64_t compacted_end;
     int64_t replicated_end; /* every replica has the records below this offset */
+    int64_t last_offset;    /* the offset before the last stable offset */
     int64_t now_ms;
     int64_t delete_retention_ms;
 };

@@ -37,8 +37,8 @@ static void job_copy_producers(struct compaction_job *job, const struct producer
     }
 }
 
-struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t now_ms,
-                                             struct compaction_slot *place)
+struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t stable_end,
+                                             int64_t now_ms, struct compaction_slot *place)
 {
     struct compaction_job *job = memory_alloc_zero(1, sizeof(*job));
     const int64_t first = log->segments[0]->base_offset;
@@ -59,6 +59,7 @@ struct compaction_job *compaction_job_create(struct partition_log *log, size_t c
     job->reach_end = log->segments[count - 1]->end_offset;
     job->rules = (struct compact_rules){.compacted_end = compacted_end,
                                         .replicated_end = log->compaction.replicated_end,
+                                        .last_offset = stable_end - 1,
                                         .now_ms = now_ms,
                                         .delete_retention_ms = log->config.delete_retention_ms};
     job->learning = true;

@@ -63,9 +63,10 @@ struct compaction_job {
     enum status status; /* of the last slice. BUSY: another one is needed; END: finished; otherwise the failure */
 };
 
-/* Creates the job that compacts the first `count` segments. Call on the log's loop. */
-struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t now_ms,
-                                             struct compaction_slot *place);
+/* Creates the job that compacts the first `count` segments. `stable_end` is the last stable offset. Call on the log's
+ * loop. */
+struct compaction_job *compaction_job_create(struct partition_log *log, size_t count, int64_t stable_end,
+                                             int64_t now_ms, struct compaction_slot *place);
 void compaction_job_destroy(struct compaction_job *job);
 /* Runs one slice; the `work` function of the job. */
 void compaction_work(struct env_job *job);

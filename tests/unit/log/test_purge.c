@@ -4,6 +4,7 @@
 
 #include "common/base/memory.h"
 #include "common/batch/batch_builder.h"
+#include "common/batch/control_record.h"
 #include "storage-node/log/compaction/compaction.h"
 #include "storage-node/log/compaction/transaction_outcomes.h"
 #include "storage-node/log/log_state.h"
@@ -232,6 +233,115 @@ static void markers_stay_until_every_replica_has_them(void **state)
     assert_int_equal(compact(world), 1);
     assert_consumed(world, "b ");
     assert_int_equal(partition_log_purged_end(world->log), 4);
+}
+
+/* Lets every deadline pass. The log must not ask for further attention then. */
+static void stay_idle(struct world *world)
+{
+    for (int i = 0; i < 5; i++) {
+        (void)compact_after_retention(world);
+    }
+    assert_int_equal(compact_after_retention(world), 0);
+}
+
+static void the_last_tombstone_stays_until_a_record_follows_it(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "abz");
+    put(world, "AB");
+    seal(world);
+    stay_idle(world);
+    assert_false(partition_log_compaction_expected(world->log, world->wall_ms + RETENTION_MS));
+    assert_consumed(world, "zB ");
+    restart(world);
+    put(world, "c");
+    assert_int_equal(compact(world), 1);
+    assert_consumed(world, "z_ c ");
+}
+
+static void the_last_marker_stays_whatever_its_transaction_did(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "a");
+    put_as(world, "b", 1, 0, true);
+    end_transaction(world, 1, false);
+    seal(world);
+    stay_idle(world);
+    assert_consumed(world, "a_| ");
+    put_as(world, "A", 2, 0, true);
+    end_transaction(world, 2, true);
+    seal(world);
+    stay_idle(world);
+    assert_consumed(world, "| ");
+}
+
+static void the_record_before_the_last_stable_offset_stays(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "aA");
+    seal(world);
+    put_as(world, "b", 1, 0, true);
+    put(world, "c");
+    stay_idle(world);
+    assert_consumed(world, "A bc ");
+    end_transaction(world, 1, true);
+    assert_int_equal(compact(world), 1);
+    assert_consumed(world, "bc| ");
+}
+
+static void the_record_before_the_high_watermark_stays(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "aA");
+    seal(world);
+    put(world, "b");
+    for (int i = 0; i < 3; i++) {
+        partition_log_compact(world->log, world->wall_ms, 2, &place);
+        world_work(world);
+        world->wall_ms += RETENTION_MS;
+    }
+    assert_int_equal(partition_log_compaction_need(world->log, world->wall_ms, 2), COMPACTION_NONE);
+    assert_consumed(world, "A b ");
+}
+
+static void the_last_tombstone_does_not_hold_up_those_that_wait_for_a_replica(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "AzB");
+    seal(world);
+    partition_log_set_replicated_end(world->log, 0);
+    stay_idle(world);
+    assert_consumed(world, "AzB ");
+    partition_log_set_replicated_end(world->log, 3);
+    assert_int_equal(compact(world), 1);
+    assert_consumed(world, "zB ");
+}
+
+static void noop_markers_are_removed_at_once_but_for_the_last(void **state)
+{
+    struct world *world = *state;
+
+    put(world, "a");
+    for (int i = 0; i < 3; i++) {
+        uint8_t batch[TRANSACTION_MARKER_SIZE];
+        struct append_result result;
+
+        noop_marker_write(world->wall_ms, batch);
+        assert_int_equal(
+            partition_log_append(world->log, (struct space){batch, sizeof(batch)}, world->leader_epoch, &result),
+            APPEND_OK);
+        assert_int_equal(partition_log_flush(world->log), STATUS_OK);
+    }
+    seal(world);
+    assert_int_equal(compact(world), 1);
+    assert_consumed(world, "a| ");
+    assert_int_equal(partition_log_purged_end(world->log), 0);
+    assert_int_equal(compact_after_retention(world), 0);
 }
 
 /* A roll writes no snapshot if the log has many producers and a recent one, or if the disk is full. */
@@ -464,6 +574,12 @@ int main(void)
         TEST(a_tombstone_is_purged_without_further_appends_even_after_a_restart),
         TEST(a_tombstone_stays_until_every_replica_has_it),
         TEST(markers_stay_until_every_replica_has_them),
+        TEST(the_last_tombstone_stays_until_a_record_follows_it),
+        TEST(the_last_marker_stays_whatever_its_transaction_did),
+        TEST(the_record_before_the_last_stable_offset_stays),
+        TEST(the_record_before_the_high_watermark_stays),
+        TEST(the_last_tombstone_does_not_hold_up_those_that_wait_for_a_replica),
+        TEST(noop_markers_are_removed_at_once_but_for_the_last),
         TEST(an_old_snapshot_does_not_reopen_a_transaction_whose_marker_is_purged),
         TEST(an_expired_tombstone_outlasts_the_compaction_that_removes_its_value),
         TEST(a_batch_with_more_keys_than_the_map_takes_is_compacted_in_parts),

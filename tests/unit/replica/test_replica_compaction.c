@@ -1,7 +1,9 @@
 /* A loop's compactions: whose turn it is, deadlines on idle logs, and what the other replicas allow. */
 #include "tests/unit/fixtures/replicas.h"
 
+#include "common/batch/batch_builder.h"
 #include "storage-node/log/log_state.h"
+#include "storage-node/replica/replica_last_record.h"
 #include "storage-node/replica/replica_purge.h"
 
 #include <stdio.h>
@@ -187,6 +189,42 @@ static void a_copy_continues_only_from_the_leader_that_it_began_with(void **stat
     assert_false(partition_must_recopy(partition, 2, &baseline));
 }
 
+/* Leads, for two epochs, a log whose only batch covers the offsets 0 to 2 and has a record at `offset` unless that is
+ * negative. Returns the high watermark a while later. */
+static int64_t lead_log_with_record_at(struct fixture *fixture, int32_t index, int64_t offset)
+{
+    struct partition *partition = open_numbered(fixture, index);
+    struct batch_options options = batch_options_default();
+    const struct record_draft draft = {
+        .timestamp = env_wall_ms(fixture->set.env), .key = bytes_of("k", 1), .value = bytes_of("v", 1)};
+    struct batch_builder builder;
+    struct space batch;
+
+    options.partition_leader_epoch = 1;
+    options.compression = COMPRESSION_GZIP;
+    options.compression_level = compression_level_default(COMPRESSION_GZIP);
+    batch_builder_init(&builder, &options);
+    assert_true(offset < 0 || batch_builder_append_at(&builder, offset, &draft) == STATUS_OK);
+    batch_builder_extend(&builder, 2, draft.timestamp);
+    batch = batch_builder_finish(&builder);
+    assert_int_equal(partition_append_copy(partition, bytes_of(batch.data, batch.size)), STATUS_OK);
+    world_run(&fixture->world);
+    batch_builder_deinit(&builder);
+    for (int32_t epoch = 1; epoch <= 2; epoch++) {
+        assign(partition, epoch, 2);
+        settle(fixture);
+        assert_int_equal(partition_last_record_need(partition), COMPACTION_NONE);
+    }
+    return partition->high_watermark;
+}
+
+static void a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record(void **state)
+{
+    assert_int_equal(lead_log_with_record_at(*state, 0, -1), 4);
+    assert_int_equal(lead_log_with_record_at(*state, 1, 1), 4);
+    assert_int_equal(lead_log_with_record_at(*state, 2, 2), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_compacted, teardown)
 
 int main(void)
@@ -197,6 +235,7 @@ int main(void)
         TEST(the_maximum_lag_holds_on_an_idle_log_after_a_restart),
         TEST(the_maximum_lag_holds_in_durability_class_memory),
         TEST(the_replicated_end_follows_the_slowest_assigned_replica),
+        TEST(a_leader_appends_one_marker_to_a_log_that_lacks_its_last_record),
         TEST(a_copy_continues_only_from_the_leader_that_it_began_with),
     };
 
