@@ -39,10 +39,14 @@ struct follower {
 struct followers {
     int32_t leader_epoch;
     int32_t partition_epoch; /* of the committed ISR; a proposal is valid only in this epoch */
+    int32_t accepted_epoch;  /* the partition epoch that the controller gave to the last proposal that it committed */
     int64_t epoch_start;  /* the leader's log end offset when leader_epoch began */
     bool asking;          /* a proposal is in flight */
     bool uncertain;       /* an earlier proposal may have been committed; only another response can settle that */
     bool apart;           /* a proposal was rejected, perhaps because of one follower: they now join one at a time */
+    /* The next proposal is made even if the ISR is unchanged. It adds no follower, because the controller would reject
+     * it for a fenced one. */
+    bool repeat;
     bool has_eligible;    /* see struct partition_role */
     uint16_t turn;        /* with `apart`: index in `list` at which the search for the next candidate starts */
     uint64_t retry_ns;    /* no proposal is made before this time */
@@ -128,6 +132,8 @@ bool followers_propose_isr(struct followers *followers, const struct leader_stat
 /* Ends the proposal in flight, which is not known to be committed. The next is not made before the time
  * `retry_ns`. */
 void followers_proposal_failed(struct followers *followers, enum isr_result answer, uint64_t retry_ns);
+/* The lowest `accepted_epoch` that only a proposal made after this call can bring about. */
+int32_t followers_next_accepted_epoch(const struct followers *followers);
 /* Whether followers_propose_isr should be called again soon, even if no fetch arrives. */
 bool followers_need_check(const struct followers *followers, int64_t leader_end);
 

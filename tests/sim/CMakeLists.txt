@@ -32,6 +32,7 @@ millrace_test(test_sim_cluster SOURCES test_sim_cluster.c LINK sim_cluster sim L
 millrace_test(test_sim_trouble SOURCES test_sim_trouble.c LINK test_fixtures sim_cluster sim LABEL sim)
 millrace_test(test_sim_lost_metadata SOURCES test_sim_lost_metadata.c LINK sim_cluster sim LABEL sim)
 millrace_test(test_sim_leaderless SOURCES test_sim_leaderless.c LINK sim_cluster sim LABEL sim)
+millrace_test(test_sim_coordinator SOURCES test_sim_coordinator.c LINK sim_cluster sim LABEL sim)
 
 # The same run twice, on all workloads: seeds 1 to 5 and no more, so that a commit stays quick. Nights run --seeds 1..100000.
 foreach(workload chatter cluster replicas tenants queues orders majority retention)

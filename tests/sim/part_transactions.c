@@ -1,5 +1,8 @@
 /* Part `transactions`: transactional producers (transactor.h), a read_committed consumer (auditor.h) and an
  * administrator (transaction_admin.h). Each seed draws what its transactions are like. */
+#include "common/wire/error.h"
+#include "storage-node/node/node_private.h"
+#include "storage-node/server/shard/coordinator_route.h"
 #include "tests/sim/auditor.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/scene.h"
@@ -7,14 +10,17 @@
 #include "tests/sim/transaction_admin.h"
 #include "tests/sim/transactor.h"
 
-#include <stdlib.h>
-
 #define TRANSACTORS 2
 #define TIMEOUT_LONG_MS 4000
 #define TIMEOUT_SHORT_MS 1500
 #define DEATH_LEAST_NS (4 * NS_PER_SECOND)
 #define DEATH_SPREAD_NS (24 * NS_PER_SECOND)
 #define WORKER_DELAY_NS (150 * NS_PER_MS)
+/* When a coordinator is cut off, in the time of the storm, and for how long. */
+#define CUT_OFF_LEAST_NS (2 * NS_PER_SECOND)
+#define CUT_OFF_MOST_NS (5 * NS_PER_SECOND)
+#define CUT_OFF_RETRY_NS (300 * NS_PER_MS)
+#define CUT_OFF_NS (25 * NS_PER_SECOND)
 /* In a calm cluster every transaction has ended within this time, that of a dead producer too: the timeout, and one
  * request between nodes that is lost. */
 #define SETTLED_NS (12 * NS_PER_SECOND)
@@ -28,7 +34,9 @@ SITUATIONS("input committed in a transaction", "offset unstable", "offset due to
            "pending offset deleted", "abort with batches in flight", "transaction of a dead producer",
            "timeout at the last producer epoch", "producer epochs exhausted", "committed transaction compacted away",
            "ongoing transaction described", "offsets and ids expired", "transaction_timed_out", "marker_stale",
-           "topic deleted in a transaction", "error: INVALID_PRODUCER_ID_MAPPING", "error: OPERATION_NOT_ATTEMPTED");
+           "topic deleted in a transaction", "error: INVALID_PRODUCER_ID_MAPPING", "error: OPERATION_NOT_ATTEMPTED",
+           "coordinator cut off", "stable offset asked of a deposed coordinator",
+           "EndTxn sent to a deposed coordinator");
 
 struct transactions_part {
     struct transfers_style style;
@@ -38,8 +46,7 @@ struct transactions_part {
     struct transaction_admin admin;
     uint64_t committed_before_expiry;
     int64_t era; /* the highest so far: a deposed controller may show an older one */
-    struct uuid offsets_topic; /* as last seen on an active controller */
-    int32_t offsets_partitions;
+    bool calm;   /* the storm is over */
 };
 
 static bool one_in(const struct scene *scene, uint64_t count)
@@ -106,31 +113,68 @@ static int64_t transactions_era(void *context)
     return settled && era == part->era ? era : -1;
 }
 
-/* Compares the replicas' own roles, because there may be no active controller to ask. */
-static bool transactions_deposed(void *context, const char *host)
+/* The coordinator of `key` in the metadata of a node; its error is set also if the node does not run. */
+static struct coordinator_location location_at(const struct scene *scene, unsigned node, enum coordinator_key_type type,
+                                               struct string key)
+{
+    const struct node *running = cluster_node_running(scene->cluster, node);
+
+    return running != NULL && running->image != NULL
+               ? coordinator_location_find(running->image, type, key)
+               : (struct coordinator_location){.error = ERROR_COORDINATOR_NOT_AVAILABLE};
+}
+
+/* Compares the nodes' own metadata, because there may be no active controller to ask. */
+static const char *transactions_deposed(void *context, int8_t key_type, struct string key)
 {
     const struct scene *scene = context;
-    struct transactions_part *part = scene_state(scene, "transactions");
-    const struct image *image = peek_image(scene->cluster);
-    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, STRING("__consumer_offsets")) : NULL;
-    const int32_t asked = CLUSTER_NODE_ID_FIRST + (int32_t)strtol(host + strlen("node-"), NULL, 10) - 1;
+    const enum coordinator_key_type type = (enum coordinator_key_type)key_type;
 
-    if (topic != NULL) {
-        part->offsets_topic = topic_image_id(topic);
-        part->offsets_partitions = topic_image_partition_count(topic);
-    }
-    for (int32_t i = 0; i < part->offsets_partitions; i++) {
-        const struct partition *own = peek_replica(scene->cluster, asked, part->offsets_topic, i);
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
+        const struct coordinator_location own = location_at(scene, i, type, key);
+        const bool coordinates = own.error == ERROR_NONE && own.leader == CLUSTER_NODE_ID_FIRST + (int32_t)i;
 
-        for (int32_t id = CLUSTER_NODE_ID_FIRST; id < CLUSTER_NODE_ID_FIRST + (int32_t)scene->shape.nodes; id++) {
-            const struct partition *other = peek_replica(scene->cluster, id, part->offsets_topic, i);
+        for (unsigned k = 0; coordinates && k < scene->shape.nodes; k++) {
+            const struct coordinator_location other = location_at(scene, k, type, key);
 
-            if (own != NULL && own->role.leader && other != NULL && other->role.leader_epoch > own->role.leader_epoch) {
-                return true;
+            if (other.error == ERROR_NONE && other.leader_epoch > own.leader_epoch) {
+                return scene->hosts[i];
             }
         }
     }
-    return false;
+    return NULL;
+}
+
+/* Cuts the coordinator of the first producer's transactions, or of its input's group, off from the other servers for
+ * long enough that its successor commits transactions. Clients still reach it. */
+static void coordinator_cut_off(void *context)
+{
+    struct scene *scene = context;
+    const struct transactions_part *part = scene_state(scene, "transactions");
+    const struct image *image = peek_image(scene->cluster);
+    struct coordinator_location location = {.error = ERROR_COORDINATOR_NOT_AVAILABLE};
+    char group[TRANSFERS_GROUP_SIZE];
+    uint64_t number = 0;
+
+    if (part->calm) {
+        return;
+    }
+    while (number < part->transfers.count && part->transfers.rows[number].kind != TRANSFER_INPUT) {
+        number++;
+    }
+    if (image != NULL && number < part->transfers.count && !one_in(scene, 3)) {
+        location =
+            coordinator_location_find(image, COORDINATOR_KEY_GROUP, transfers_group(&part->transfers, number, group));
+    } else if (image != NULL && part->transfers.count > 0) {
+        location = coordinator_location_find(image, COORDINATOR_KEY_TRANSACTION, transfers_transactional_id(0));
+    }
+    if (location.error == ERROR_NONE &&
+        nemesis_hold(scene->nemesis, cluster_node(scene->cluster, (unsigned)(location.leader - CLUSTER_NODE_ID_FIRST)),
+                     NEMESIS_CUT_OFF, CUT_OFF_NS)) {
+        sim_reached(scene->world, "coordinator cut off");
+    } else {
+        sim_at(scene->world, CUT_OFF_RETRY_NS, coordinator_cut_off, scene);
+    }
 }
 
 /* In every third seed the producers share a transactional id and fence each other. */
@@ -180,11 +224,14 @@ static void transactions_storm(struct scene *scene, void *state, struct nemesis_
 
     (void)faults;
     workers_delay(scene, part->style.recompressed ? WORKER_DELAY_NS : 0);
+    if (scene->replicas > scene->replicas_min && one_in(scene, 3)) {
+        sim_at(scene->world, sim_between(scene->world, CUT_OFF_LEAST_NS, CUT_OFF_MOST_NS), coordinator_cut_off, scene);
+    }
 }
 
 static void transactions_rest(struct scene *scene, void *state)
 {
-    (void)state;
+    ((struct transactions_part *)state)->calm = true;
     workers_delay(scene, 0);
 }
 

@@ -20,6 +20,7 @@
 #define OVERDUE_MS 300
 /* The first version of InitProducerId that names the producer's present id and epoch (KIP-360). */
 #define BUMPING_VERSION 3
+#define DEPOSED_ONE_IN 4
 
 static struct string transactional_id(const struct transactor_run *run)
 {
@@ -177,6 +178,24 @@ struct rpc_client *transactor_coordinator(struct transactor_run *run, enum coord
     if (rpc == NULL && transactor_chance(run, 8)) {
         address->port = 0;
     }
+    return rpc;
+}
+
+struct rpc_client *transactor_any_coordinator(struct transactor_run *run, enum coordinator_type type)
+{
+    const struct string key = type == COORDINATOR_OF_GROUP ? string_of(run->group) : transactional_id(run);
+    const char *host = run->transfers->deposed(run->transfers->ended_context, (int8_t)type, key);
+    struct rpc_client *rpc = NULL;
+
+    if (host != NULL && transactor_chance(run, DEPOSED_ONE_IN)) {
+        rpc = agent_reach(&run->agent, string_of(host), run->transactor->options.port);
+    }
+    if (rpc == NULL) {
+        return transactor_coordinator(run, type);
+    }
+    run->asked = type;
+    sim_reached(run->agent.world, type == COORDINATOR_OF_GROUP ? "stable offset asked of a deposed coordinator"
+                                                               : "EndTxn sent to a deposed coordinator");
     return rpc;
 }
 
@@ -475,7 +494,7 @@ static void transactor_end(struct transactor_run *run)
         transfers_count(run->transfers, TRANSFERS_ABANDONED);
         sim_process_exit(run->process);
     }
-    rpc = transactor_coordinator(run, COORDINATOR_OF_TRANSACTION);
+    rpc = transactor_any_coordinator(run, COORDINATOR_OF_TRANSACTION);
     if (rpc == NULL) {
         return;
     }

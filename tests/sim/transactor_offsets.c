@@ -55,9 +55,7 @@ static void offset_fetched(struct rpc_call *call)
     if (error == ERROR_UNSTABLE_OFFSET_COMMIT) {
         transfers_count(run->transfers, TRANSFERS_UNSTABLE);
     }
-    if (error == ERROR_NONE && run->misled) {
-        run->coordinators[COORDINATOR_OF_GROUP].port = 0;
-    } else if (!transactor_refused(run, error)) {
+    if (!transactor_refused(run, error)) {
         transactor_take_offset(run, response->topics[0].partitions[0].committed_offset);
     }
     rpc_call_deinit(call);
@@ -65,7 +63,7 @@ static void offset_fetched(struct rpc_call *call)
 
 void transactor_fetch_offset(struct transactor_run *run)
 {
-    struct rpc_client *rpc = transactor_coordinator(run, COORDINATOR_OF_GROUP);
+    struct rpc_client *rpc = transactor_any_coordinator(run, COORDINATOR_OF_GROUP);
     int32_t partition = transactor_transfer(run)->input;
     struct offset_fetch_request_topics topic = {
         .name = STRING(TRANSFERS_TOPIC), .partition_indexes = &partition, .partition_indexes_count = 1};
@@ -79,7 +77,6 @@ void transactor_fetch_offset(struct transactor_run *run)
     request.topics = &topic;
     request.topics_count = 1;
     request.require_stable = true;
-    run->misled = run->transfers->deposed(run->transfers->ended_context, run->coordinators[COORDINATOR_OF_GROUP].host);
     transactor_send(run, rpc, offset_fetched, API_OFFSET_FETCH, STABLE_FETCH_VERSION, &request);
 }
 

@@ -59,7 +59,6 @@ struct transactor_run {
     uint64_t asked_ns;
     bool invalid;        /* the present request must be refused */
     bool outdone;        /* somebody had begun after this one when the present request was sent */
-    bool misled;         /* the present OffsetFetch went to a deposed coordinator */
     int64_t producer_id; /* -1: none yet */
     int16_t producer_epoch;
     uint64_t granted_ns; /* when it got the producer id */
@@ -94,6 +93,8 @@ static inline bool transactor_chance(const struct transactor_run *run, unsigned 
 int16_t transactor_version(const struct transactor_run *run, int16_t first, int16_t last);
 /* The connection to that coordinator, or NULL: it is being made, or the coordinator is being looked for. */
 struct rpc_client *transactor_coordinator(struct transactor_run *run, enum coordinator_type type);
+/* The same, but sometimes the connection to a deposed coordinator, which names itself to clients that ask it. */
+struct rpc_client *transactor_any_coordinator(struct transactor_run *run, enum coordinator_type type);
 void transactor_send(struct transactor_run *run, struct rpc_client *rpc, void (*done)(struct rpc_call *call),
                      int16_t key, int16_t version, const void *request);
 /* Handles the result of the present phase's request. True: it has failed, and the phase may be another one now. */

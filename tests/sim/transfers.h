@@ -125,9 +125,9 @@ struct transfers {
     /* A number that changes when a transaction coordinator moves; takes `ended_context`. -1: a producer may be fenced
      * at any time, because a deposed coordinator is still running or a wall clock has jumped. */
     int64_t (*era)(void *context);
-    /* Whether the node on `host` still coordinates groups that another node has taken over; takes `ended_context`. Such
-     * a node returns stale offsets, as in Kafka, so T8 holds only for producers that do not resume from them. */
-    bool (*deposed)(void *context, const char *host);
+    /* The host of a node that still takes itself for the coordinator of `key` although it has been replaced, or NULL.
+     * `key_type` is that of FindCoordinator. Takes `ended_context`. */
+    const char *(*deposed)(void *context, int8_t key_type, struct string key);
     /* Called when an end was answered, with the partition's leader, as far as is known: he has the marker, or gets it
      * now. May be NULL. */
     void (*ended)(void *context, int32_t leader);

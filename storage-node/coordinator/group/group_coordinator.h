@@ -158,6 +158,9 @@ void group_coordinator_end_transaction(struct group_coordinator *groups, const s
  * UNSTABLE_OFFSET_COMMIT (KIP-447). */
 void group_coordinator_mark_unstable(const struct group_coordinator *groups,
                                      struct offset_fetch_response_groups *response);
+/* Confirms that this coordinator has not been replaced; see coordinator_confirm. `wait->response` points to an int16_t,
+ * which receives the error code. */
+void group_coordinator_confirm(struct group_coordinator *groups, struct group_wait *wait);
 /* The classic protocol's Heartbeat, which writes nothing and never waits. Returns the error code. */
 int16_t group_coordinator_heartbeat(struct group_coordinator *groups, const struct heartbeat_request *request);
 /* OffsetFetch for one group; the response is allocated in `arena`. The caller has resolved both the name and the id of

@@ -330,6 +330,29 @@ void group_coordinator_fetch(struct group_coordinator *groups, const struct offs
     }
 }
 
+struct fetch_confirmation {
+    struct confirm_wait confirm;
+    struct group_service *service;
+    struct group_wait *wait;
+};
+
+static void fetch_confirmed(struct confirm_wait *confirm, int16_t error)
+{
+    const struct fetch_confirmation *confirmation = CONTAINER_OF(confirm, struct fetch_confirmation, confirm);
+
+    *(int16_t *)confirmation->wait->response = error;
+    group_respond(confirmation->service, confirmation->wait);
+}
+
+void group_coordinator_confirm(struct group_coordinator *groups, struct group_wait *wait)
+{
+    struct fetch_confirmation *confirmation = arena_need(wait->arena, 1, sizeof(*confirmation));
+
+    *confirmation =
+        (struct fetch_confirmation){.confirm.done = fetch_confirmed, .service = groups->service, .wait = wait};
+    coordinator_confirm(groups->coordinator, &confirmation->confirm);
+}
+
 void group_coordinator_mark_unstable(const struct group_coordinator *groups,
                                      struct offset_fetch_response_groups *response)
 {

@@ -17,7 +17,7 @@ struct coordinator_write {
     struct append_wait wait;
     struct batch_builder builder;
     struct space batch;
-    uint8_t marker[TRANSACTION_MARKER_SIZE]; /* the batch, if this writes a transaction marker */
+    uint8_t marker[TRANSACTION_MARKER_SIZE]; /* the batch, if this writes a marker */
     uint64_t deadline_ns;
     int16_t error;                              /* why the batch was not appended */
     void (*done)(void *context, int16_t error); /* NULL: already called, for example on timeout */
@@ -103,6 +103,7 @@ static void coordinator_end(struct coordinator *coordinator)
     list_remove(&coordinator->role.link);
     env_timer_stop(set->env, &coordinator->timer);
     coordinator->state = COORDINATOR_LEFT;
+    coordinator_confirm_end(coordinator);
     if (served) {
         set->kind->leave(coordinator->machine);
     }
@@ -189,6 +190,7 @@ static void coordinators_try_load(struct coordinators *set, struct uuid topic_id
     list_init(&coordinator->failed);
     env_hook_init(&coordinator->failed_hook, coordinator_fail_writes, coordinator);
     env_timer_init(&coordinator->timer, coordinator_time, coordinator);
+    coordinator_confirm_init(coordinator);
     map_insert(&set->by_partition, topic_partition_hash(topic_id, index), coordinator);
     coordinator_watch(coordinator, INT64_MAX);
     coordinator_load(coordinator);
@@ -288,14 +290,30 @@ struct coordinator_write *coordinator_write_begin_in(struct coordinator *coordin
     return write_create(coordinator, &options);
 }
 
-void coordinator_write_marker(struct coordinator *coordinator, const struct transaction_marker *marker,
-                              void (*done)(void *context, int16_t error), void *context)
+/* A write whose batch is `marker`, which the caller fills. */
+static struct coordinator_write *write_create_marker(struct coordinator *coordinator)
 {
     const struct batch_options options = batch_options_default();
     struct coordinator_write *write = write_create(coordinator, &options);
 
-    transaction_marker_write(marker, write->marker);
     write->batch = (struct space){write->marker, sizeof(write->marker)};
+    return write;
+}
+
+void coordinator_write_marker(struct coordinator *coordinator, const struct transaction_marker *marker,
+                              void (*done)(void *context, int16_t error), void *context)
+{
+    struct coordinator_write *write = write_create_marker(coordinator);
+
+    transaction_marker_write(marker, write->marker);
+    coordinator_write_commit(write, done, context);
+}
+
+void coordinator_write_noop(struct coordinator *coordinator, void (*done)(void *context, int16_t error), void *context)
+{
+    struct coordinator_write *write = write_create_marker(coordinator);
+
+    noop_marker_write(env_wall_ms(coordinator->set->env), write->marker);
     coordinator_write_commit(write, done, context);
 }
 

@@ -8,6 +8,9 @@
  * leader, and of each batch when it is committed. A new leader therefore has everything that the previous one
  * acknowledged. Other state, such as waiting requests, is lost with the leadership, and those requests fail.
  *
+ * A coordinator that is cut off from the cluster does not know that it has been replaced. It cannot commit a write, but
+ * it can read its old state. A response that must not be stale and writes nothing waits for coordinator_confirm.
+ *
  * Workers replay the log in parts, so loading never blocks the loop, however large the log is.
  *
  * To add a kind of coordinator, define another struct coordinator_kind. */
@@ -90,6 +93,18 @@ void coordinator_write_commit(struct coordinator_write *write, void (*done)(void
                               void *context);
 
 void coordinator_write_drop(struct coordinator_write *write);
+
+/* Waits for coordinator_confirm. Embedded in its owner, which sets `done`. */
+struct confirm_wait {
+    struct list link;
+    void (*done)(struct confirm_wait *wait, int16_t error);
+};
+
+/* Confirms that no other node had taken over the partition at the time of this call, so that the machine's state at
+ * that time held everything that any coordinator had acknowledged. All waiters share one write, which the machine does
+ * not notice. `done` is called once, possibly inside this call: with 0, NOT_COORDINATOR or, after at most six seconds,
+ * COORDINATOR_NOT_AVAILABLE. The coordinator must be serving. */
+void coordinator_confirm(struct coordinator *coordinator, struct confirm_wait *wait);
 
 /* Moves the log start up to `offset`, which must be committed, for a kind whose topic is not compacted. Does nothing if
  * that is not possible now. Do not call from a callback of the runtime. */

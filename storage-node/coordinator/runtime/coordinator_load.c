@@ -33,7 +33,7 @@ static void replay_marker(const struct coordinator_kind *kind, void *machine, co
 {
     struct control_record control;
 
-    if (kind->replay_end != NULL && control_record_read(record, &control) == STATUS_OK &&
+    if (kind->replay_end != NULL && batch_has_producer(header) && control_record_read(record, &control) == STATUS_OK &&
         (control.type == CONTROL_COMMIT || control.type == CONTROL_ABORT)) {
         kind->replay_end(machine, header->producer_id, control.type == CONTROL_COMMIT);
     }

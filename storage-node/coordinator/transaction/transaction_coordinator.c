@@ -236,7 +236,16 @@ static void change_write(struct transaction_coordinator *transactions, struct tr
     writer_deinit(&value);
 }
 
-/* Writes the step's state change if it has one, else responds at once. */
+static void wait_confirmed(struct confirm_wait *confirm, int16_t error)
+{
+    struct transaction_wait *wait = CONTAINER_OF(confirm, struct transaction_wait, confirm);
+
+    wait_answer(wait, error, wait->producer);
+}
+
+/* Writes the step's state change if it has one. A success without one says that the request was carried out before,
+ * which needs a confirmed leadership: with transaction version 1, a replaced coordinator would take the EndTxn of a
+ * transaction that it has never seen for a retry of the previous one, and acknowledge a commit that nobody stores. */
 static void step_carry_out(struct transaction_coordinator *transactions, struct transaction *transaction,
                            const struct transaction_step *step, struct transaction_wait *wait, int16_t error)
 {
@@ -246,9 +255,14 @@ static void step_carry_out(struct transaction_coordinator *transactions, struct 
         return;
     }
     wait->lacks_id = step->lacks_id;
-    wait_answer(wait, error,
-                transaction != NULL ? transaction_next_producer(&transaction->view.value)
-                                    : (struct transaction_producer){.id = -1, .epoch = -1});
+    wait->producer = transaction != NULL ? transaction_next_producer(&transaction->view.value)
+                                         : (struct transaction_producer){.id = -1, .epoch = -1};
+    if (error != ERROR_NONE || step->lacks_id) {
+        wait_answer(wait, error, wait->producer);
+        return;
+    }
+    wait->confirm.done = wait_confirmed;
+    coordinator_confirm(transactions->coordinator, &wait->confirm);
 }
 
 /* --- requests --- */

@@ -46,6 +46,7 @@ struct transaction_wait {
     bool lacks_id; /* nothing was decided: repeat the call with `fresh_id` set */
     int16_t error;
     struct transaction_producer producer; /* the id and epoch that the client must use next */
+    struct confirm_wait confirm;          /* private */
 };
 
 /* InitProducerId. `producer` is the client's current id and epoch, or -1 if it has none. */

@@ -1,14 +1,26 @@
-/* OffsetFetch: one group up to version 7, several from then on; topics by name, from version 10 on by id. */
+/* OffsetFetch: one group up to version 7, several from then on; topics by name, from version 10 on by id.
+ *
+ * With require_stable, the offsets are returned only after their coordinator has confirmed its leadership. A consumer
+ * that resumed from the offsets of a replaced coordinator would process committed input a second time. */
 #include "common/wire/error.h"
 #include "storage-node/server/group/group_handlers.h"
 #include "storage-node/server/shard/describe.h"
 #include "storage-node/server/shard/group_request.h"
+
+/* The outcome of confirming the coordinator of one partition of __consumer_offsets, which holds for all its groups in
+ * the request. */
+struct confirmed_partition {
+    struct confirmed_partition *next;
+    int32_t index;
+    int16_t error;
+};
 
 /* The request and its results in the multi-group form, in the request's arena. */
 struct offset_fetch {
     int32_t group_count;
     struct offset_fetch_request_groups *groups;
     struct offset_fetch_response_groups *answers;
+    struct confirmed_partition *confirmed; /* the latest first */
 };
 
 /* Version 1 has no error code for the group, so each requested partition carries it. */
@@ -120,16 +132,58 @@ static void fetch_hide_denied(const struct rpc_request *request, bool named,
     answer->topics_count = kept;
 }
 
+/* Withdraws the current group's offsets if the confirmation has failed, and goes on to the next group. */
+static void fetch_end_group(struct group_request *visit, const struct confirmed_partition *confirmed)
+{
+    const struct offset_fetch *fetch = visit->context;
+    struct offset_fetch_response_groups *answer = &fetch->answers[visit->number];
+
+    if (confirmed->error != ERROR_NONE) {
+        answer->error_code = confirmed->error;
+        answer->topics_count = 0;
+    }
+    group_request_next(visit);
+}
+
+static void fetch_confirmed(struct group_wait *wait)
+{
+    struct group_request *visit = CONTAINER_OF(wait, struct group_request, wait);
+
+    fetch_end_group(visit, ((const struct offset_fetch *)visit->context)->confirmed);
+}
+
+static void fetch_confirm(struct group_request *visit)
+{
+    struct offset_fetch *fetch = visit->context;
+    const int32_t index = visit->locations[visit->number].partition;
+    struct confirmed_partition *confirmed = fetch->confirmed;
+
+    while (confirmed != NULL && confirmed->index != index) {
+        confirmed = confirmed->next;
+    }
+    if (confirmed != NULL) {
+        fetch_end_group(visit, confirmed);
+        return;
+    }
+    confirmed = arena_need(&visit->request->arena, 1, sizeof(*confirmed));
+    *confirmed = (struct confirmed_partition){.next = fetch->confirmed, .index = index};
+    fetch->confirmed = confirmed;
+    visit->wait.response = &confirmed->error;
+    visit->wait.answered = fetch_confirmed;
+    group_coordinator_confirm(visit->coordinator, &visit->wait);
+}
+
 static void fetch_each(struct group_request *visit, int16_t error)
 {
     const struct offset_fetch *fetch = visit->context;
+    const bool stable = ((const struct offset_fetch_request *)visit->request->body)->require_stable;
     const struct offset_fetch_request_groups *wanted = &fetch->groups[visit->number];
     struct offset_fetch_response_groups *answer = &fetch->answers[visit->number];
 
     answer->error_code = error;
     if (error == ERROR_NONE) {
         group_coordinator_fetch(visit->coordinator, wanted, answer, &visit->request->arena);
-        if (((const struct offset_fetch_request *)visit->request->body)->require_stable) {
+        if (stable) {
             group_coordinator_mark_unstable(visit->coordinator, answer);
         }
         if (wanted->topics_count >= 0 && visit->request->version >= 10) {
@@ -137,7 +191,11 @@ static void fetch_each(struct group_request *visit, int16_t error)
         }
         fetch_hide_denied(visit->request, wanted->topics_count >= 0, answer);
     }
-    group_request_next(visit);
+    if (stable && answer->error_code == ERROR_NONE) {
+        fetch_confirm(visit);
+    } else {
+        group_request_next(visit);
+    }
 }
 
 /* Converts a request before version 8 to the multi-group form. */
@@ -186,8 +244,7 @@ void handle_offset_fetch(struct rpc_request *request)
     struct string *ids;
 
     describe_hold_image(image, request);
-    fetch->groups = body->groups;
-    fetch->group_count = body->groups_count;
+    *fetch = (struct offset_fetch){.groups = body->groups, .group_count = body->groups_count};
     if (request->version < 8) {
         fetch_read_old(request, fetch);
     }

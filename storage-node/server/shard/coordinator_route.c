@@ -37,6 +37,7 @@ struct coordinator_location coordinator_location_find(const struct image *image,
     location.partition = group_partition(key, topic_image_partition_count(topic));
     if (topic_image_partition(topic, location.partition, &row) && row.leader >= 0) {
         location.leader = row.leader;
+        location.leader_epoch = row.leader_epoch;
         location.error = ERROR_NONE;
     }
     return location;

@@ -22,6 +22,7 @@ struct coordinator_location {
     struct uuid topic_id;
     int32_t partition;
     int32_t leader;
+    int32_t leader_epoch; /* the coordinator epoch */
     int16_t error; /* COORDINATOR_NOT_AVAILABLE: the topic does not exist, or the partition has no leader */
 };
 

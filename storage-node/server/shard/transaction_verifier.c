@@ -29,6 +29,7 @@ struct inquiry {
     int32_t partition;
     int64_t producer_id;
     uint64_t since_ns;
+    bool outdated; /* the metadata names a coordinator that has been replaced, which must not be asked */
 };
 
 static bool inquiry_is(const void *value, const void *key)
@@ -97,7 +98,7 @@ static void inquiry_send(struct transaction_verifier *verifier, struct inquiry *
     const struct coordinator_location location = coordinator_location_find(
         *verifier->image, COORDINATOR_KEY_TRANSACTION, inquiry_first(inquiry)->transactional_id);
 
-    if (verifier->stopping ||
+    if (verifier->stopping || inquiry->outdated ||
         (location.error != ERROR_NONE && env_now_ns(verifier->env) - inquiry->since_ns >= TIMEOUT_NS)) {
         inquiry_complete(verifier, inquiry, ERROR_NOT_ENOUGH_REPLICAS);
     } else if (location.error != ERROR_NONE) {
@@ -257,6 +258,23 @@ bool transaction_verifier_is_open(const struct transaction_verifier *verifier, c
            partition_log_in_transaction(partition->log, producer_id, producer_epoch);
 }
 
+/* Whether the partition has a marker of the producer from a later coordinator than the metadata names. The earlier one
+ * may be cut off and still take the ended transaction for ongoing. It would verify a late batch, whose transaction
+ * nobody would end. A join needs no such check, because the coordinator commits a write or confirms its leadership. */
+static bool coordinator_is_outdated(const struct transaction_verifier *verifier, const struct partition *partition,
+                                    const struct verification *write)
+{
+    const struct coordinator_location location =
+        coordinator_location_find(*verifier->image, COORDINATOR_KEY_TRANSACTION, write->transactional_id);
+    const struct transaction_marker marker = {.producer_id = write->producer_id,
+                                              .producer_epoch = write->producer_epoch,
+                                              .coordinator_epoch = location.leader_epoch};
+
+    return !write->joins && partition_log_check_marker(partition->log, &marker,
+                                                       (struct marker_origin){.decision_offset = -1}) ==
+                                MARKER_STALE_COORDINATOR;
+}
+
 void transaction_verifier_enter(struct transaction_verifier *verifier, const struct partition *partition,
                                 struct verification *write)
 {
@@ -278,8 +296,9 @@ void transaction_verifier_enter(struct transaction_verifier *verifier, const str
     inquiry->partition = partition->index;
     inquiry->producer_id = write->producer_id;
     inquiry->since_ns = env_now_ns(verifier->env);
+    inquiry->outdated = coordinator_is_outdated(verifier, partition, write);
     map_insert(&verifier->inquiries, inquiry_hash(inquiry), inquiry);
-    if (verifier->stopping) {
+    if (verifier->stopping || inquiry->outdated) {
         inquiry_retry_later(verifier, inquiry); /* `passed` must not be called inside this call */
     } else {
         inquiry_send(verifier, inquiry);

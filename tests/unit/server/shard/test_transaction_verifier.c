@@ -198,6 +198,23 @@ static void who_only_asks_is_too_late_behind_a_marker(void **state)
     assert_int_equal(next->error, ERROR_NOT_ENOUGH_REPLICAS); /* it may belong to the next transaction */
 }
 
+static void a_coordinator_older_than_the_last_marker_is_not_asked(void **state)
+{
+    const struct transaction_marker abort = {.producer_id = PRODUCER, .producer_epoch = 4, .coordinator_epoch = 1000};
+    uint8_t marker[TRANSACTION_MARKER_SIZE];
+    struct append_result result;
+    struct visitor *visitor;
+
+    (void)state;
+    transaction_marker_write(&abort, marker);
+    assert_int_equal(
+        partition_append(partition_of(gate.fixture, 1), (struct space){marker, sizeof(marker)}, NULL, &result),
+        APPEND_OK);
+    visitor = enter(0, 4, false);
+    world_sleep(&gate.fixture->world, 10 * NS_PER_MS);
+    assert_int_equal(visitor->error, ERROR_NOT_ENOUGH_REPLICAS);
+}
+
 static void nobody_waits_where_the_gate_closes(void **state)
 {
     struct visitor *visitor = enter(0, 4, true);
@@ -218,6 +235,7 @@ int main(void)
         PASSES(the_end_of_the_transaction_before_is_waited_for),
         PASSES(it_is_not_waited_for_without_end),
         PASSES(who_only_asks_is_too_late_behind_a_marker),
+        PASSES(a_coordinator_older_than_the_last_marker_is_not_asked),
         PASSES(nobody_waits_where_the_gate_closes),
     };
 
