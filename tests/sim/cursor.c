@@ -20,6 +20,11 @@ static bool cursor_take_records(struct cursor *cursor, const struct batch_header
     struct record_iterator iterator;
     struct record record;
 
+    if (cursor->topic->compacts && header->control && !batch_has_producer(header)) {
+        /* A no-op marker: a truncation had ended the leader's log in a gap. */
+        cursor->offset = header->base_offset >= cursor->offset ? header->base_offset + 1 : cursor->offset;
+        return true;
+    }
     record_iterator_init(&iterator, header, records);
     while (record_next(&iterator, &record) == STATUS_OK) {
         if (record.offset < cursor->offset) {
