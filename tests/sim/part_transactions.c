@@ -1,5 +1,6 @@
 /* Part `transactions`: transactional producers (transactor.h), a read_committed consumer (auditor.h) and an
- * administrator (transaction_admin.h). Each seed draws what its transactions are like. */
+ * administrator (transaction_admin.h). Each seed draws what its transactions are like. In some a coordinator is cut
+ * off from the other servers, while the producers and a reader of stable offsets (stable_reader.h) still reach it. */
 #include "common/wire/error.h"
 #include "storage-node/node/node_private.h"
 #include "storage-node/server/shard/coordinator_route.h"
@@ -7,6 +8,7 @@
 #include "tests/sim/peek.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/stable_reader.h"
 #include "tests/sim/transaction_admin.h"
 #include "tests/sim/transactor.h"
 
@@ -17,8 +19,8 @@
 #define DEATH_SPREAD_NS (24 * NS_PER_SECOND)
 #define WORKER_DELAY_NS (150 * NS_PER_MS)
 /* When a coordinator is cut off, in the time of the storm, and for how long. */
-#define CUT_OFF_LEAST_NS (2 * NS_PER_SECOND)
-#define CUT_OFF_MOST_NS (5 * NS_PER_SECOND)
+#define CUT_OFF_LEAST_NS (1 * NS_PER_SECOND)
+#define CUT_OFF_MOST_NS (4 * NS_PER_SECOND)
 #define CUT_OFF_RETRY_NS (300 * NS_PER_MS)
 #define CUT_OFF_NS (25 * NS_PER_SECOND)
 /* In a calm cluster every transaction has ended within this time, that of a dead producer too: the timeout, and one
@@ -44,9 +46,10 @@ struct transactions_part {
     struct transactor transactors[TRANSACTORS];
     struct auditor auditor;
     struct transaction_admin admin;
+    struct stable_reader reader;
     uint64_t committed_before_expiry;
     int64_t era; /* the highest so far: a deposed controller may show an older one */
-    bool calm;   /* the storm is over */
+    bool cuts_off; /* a coordinator is cut off in the storm, and `reader` runs */
 };
 
 static bool one_in(const struct scene *scene, uint64_t count)
@@ -145,32 +148,28 @@ static const char *transactions_deposed(void *context, int8_t key_type, struct s
     return NULL;
 }
 
-/* Cuts the coordinator of the first producer's transactions, or of its input's group, off from the other servers for
- * long enough that its successor commits transactions. Clients still reach it. */
+/* Cuts the coordinator of the stable reader's group, or of the first producer's transactions, off from the other
+ * servers for long enough that its successor takes commits. Clients still reach it. */
 static void coordinator_cut_off(void *context)
 {
     struct scene *scene = context;
-    const struct transactions_part *part = scene_state(scene, "transactions");
+    struct transactions_part *part = scene_state(scene, "transactions");
     const struct image *image = peek_image(scene->cluster);
     struct coordinator_location location = {.error = ERROR_COORDINATOR_NOT_AVAILABLE};
-    char group[TRANSFERS_GROUP_SIZE];
-    uint64_t number = 0;
+    unsigned node;
 
-    if (part->calm) {
+    if (part->reader.resting) {
         return;
     }
-    while (number < part->transfers.count && part->transfers.rows[number].kind != TRANSFER_INPUT) {
-        number++;
+    if (image != NULL && part->reader.acknowledged > 0) {
+        location = one_in(scene, 4)
+                       ? coordinator_location_find(image, COORDINATOR_KEY_TRANSACTION, transfers_transactional_id(0))
+                       : coordinator_location_find(image, COORDINATOR_KEY_GROUP, STRING(STABLE_READER_GROUP));
     }
-    if (image != NULL && number < part->transfers.count && !one_in(scene, 3)) {
-        location =
-            coordinator_location_find(image, COORDINATOR_KEY_GROUP, transfers_group(&part->transfers, number, group));
-    } else if (image != NULL && part->transfers.count > 0) {
-        location = coordinator_location_find(image, COORDINATOR_KEY_TRANSACTION, transfers_transactional_id(0));
-    }
+    node = (unsigned)(location.leader - CLUSTER_NODE_ID_FIRST);
     if (location.error == ERROR_NONE &&
-        nemesis_hold(scene->nemesis, cluster_node(scene->cluster, (unsigned)(location.leader - CLUSTER_NODE_ID_FIRST)),
-                     NEMESIS_CUT_OFF, CUT_OFF_NS)) {
+        nemesis_hold(scene->nemesis, cluster_node(scene->cluster, node), NEMESIS_CUT_OFF, CUT_OFF_NS)) {
+        part->reader.avoided = scene->hosts[node];
         sim_reached(scene->world, "coordinator cut off");
     } else {
         sim_at(scene->world, CUT_OFF_RETRY_NS, coordinator_cut_off, scene);
@@ -208,6 +207,10 @@ static void transactions_open(struct scene *scene, void *state)
     scene_add_client(scene, "auditor", 1, &part->auditor.program);
     transaction_admin_init(&part->admin, &part->transfers, &scene->ledger, scene->hosts, CLUSTER_NODE_PORT);
     scene_add_client(scene, "transaction-admin", 1, &part->admin.program);
+    part->cuts_off = part->style.offsets && scene->replicas > scene->replicas_min && one_in(scene, 2);
+    if (part->cuts_off) {
+        stable_reader_add(&part->reader, scene, &part->transfers);
+    }
 }
 
 static void workers_delay(const struct scene *scene, uint64_t most_ns)
@@ -224,14 +227,14 @@ static void transactions_storm(struct scene *scene, void *state, struct nemesis_
 
     (void)faults;
     workers_delay(scene, part->style.recompressed ? WORKER_DELAY_NS : 0);
-    if (scene->replicas > scene->replicas_min && one_in(scene, 3)) {
+    if (part->cuts_off) {
         sim_at(scene->world, sim_between(scene->world, CUT_OFF_LEAST_NS, CUT_OFF_MOST_NS), coordinator_cut_off, scene);
     }
 }
 
 static void transactions_rest(struct scene *scene, void *state)
 {
-    ((struct transactions_part *)state)->calm = true;
+    ((struct transactions_part *)state)->reader.resting = true;
     workers_delay(scene, 0);
 }
 

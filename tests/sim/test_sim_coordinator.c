@@ -65,8 +65,8 @@ static struct rig *rig_create(unsigned nodes)
     sim_process_start(rig->caller.process);
     assert_true(scene_wait(scene, cluster_ready, scene->cluster, "the cluster is ready"));
     assert_true(caller_take_over(&rig->caller));
-    for (int8_t type = COORDINATOR_KEY_GROUP; type <= COORDINATOR_KEY_TRANSACTION; type++) {
-        const struct find_coordinator_request request = {.key = STRING(ID), .key_type = type};
+    for (int type = COORDINATOR_KEY_GROUP; type <= COORDINATOR_KEY_TRANSACTION; type++) {
+        const struct find_coordinator_request request = {.key = STRING(ID), .key_type = (int8_t)type};
 
         (void)ask(rig, 0, API_FIND_COORDINATOR, 3, &request); /* creates the internal topic */
     }

@@ -12,6 +12,7 @@
  *         group's offset is the end of the last one
  *     T9  an offset counts if and only if its transaction commits, and then stays until it is deleted or expires
  *     T10 a producer that has its transactional id to itself is not fenced early in a transaction
+ *     T11 a stable offset is not older than the last acknowledged commit, whichever node returns it
  *
  * Where disks rot none of this holds: Kafka's index of aborted transactions has no checksum. */
 #ifndef SIM_TRANSFERS_H
