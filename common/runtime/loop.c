@@ -27,9 +27,13 @@
 /* libuv sleeps in whole milliseconds; closer deadlines are waited for with ppoll. */
 #define FINE_SLEEP_NS (2 * NS_PER_MS)
 
+/* Before the loop runs there are no turns to refresh the time. A server may block there for minutes, as for a replay,
+ * and that must not count against the timers that it starts afterwards. */
 static uint64_t loop_now_ns(struct env *env)
 {
-    return loop_of_env(env)->now_ns;
+    const struct runtime_loop *loop = loop_of_env(env);
+
+    return loop->running ? loop->now_ns : uv_hrtime();
 }
 
 /* Asked for once with each batch, read once in a turn. */

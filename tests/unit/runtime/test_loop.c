@@ -69,6 +69,20 @@ static void timers_fire_in_order_and_not_early(void **state)
     assert_true(alarms[2].fired_ns - start_ns >= 5 * NS_PER_MS);
 }
 
+static void a_timer_does_not_count_what_blocked_before_the_loop_runs(void **state)
+{
+    struct world *world = *state;
+    const uint64_t start_ns = env_now_ns(world->env);
+    struct alarm alarm;
+    char log[16] = "";
+
+    usleep(20000);
+    alarm_start(&alarm, world, log, 'a', 10 * NS_PER_MS);
+    alarm.stop = true;
+    assert_true(env_next_deadline(world->env) - start_ns >= 30 * NS_PER_MS);
+    world_run(world);
+}
+
 static void a_timer_can_be_restarted_also_from_its_callback(void **state)
 {
     struct world *world = *state;
@@ -864,6 +878,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(timers_fire_in_order_and_not_early, world_open, world_close),
         cmocka_unit_test_setup_teardown(a_timer_can_be_restarted_also_from_its_callback, world_open, world_close),
+        cmocka_unit_test_setup_teardown(a_timer_does_not_count_what_blocked_before_the_loop_runs, world_open,
+                                        world_close),
         cmocka_unit_test_setup_teardown(short_sleeps_are_precise, world_open, world_close),
         cmocka_unit_test_setup_teardown(hooks_queued_by_hooks_run_in_the_same_turn, world_open, world_close),
         cmocka_unit_test_setup_teardown(steps_have_a_turn_each_in_the_order_in_which_they_came, world_open,
