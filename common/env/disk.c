@@ -67,6 +67,23 @@ void file_warm(struct file *file, uint64_t offset, uint64_t size)
     memory_free(scratch);
 }
 
+enum status disk_file_system(struct disk *disk, const char *path, struct file_system *found)
+{
+    *found = (struct file_system){.name = "memory", .sync_below = SYNC_BELOW_WORKS};
+    return disk->ops->file_system != NULL ? disk->ops->file_system(disk, path, found) : STATUS_OK;
+}
+
+enum status disk_hold(struct disk *disk, const char *path, struct file **directory)
+{
+    struct file_system file_system;
+    const enum status status = disk_file_system(disk, path, &file_system);
+
+    if (status != STATUS_OK) {
+        return status;
+    }
+    return file_system.sync_below == SYNC_BELOW_WORKS ? disk->ops->hold(disk, path, directory) : STATUS_UNSUPPORTED;
+}
+
 enum status disk_read_file(struct disk *disk, const char *path, size_t size_max, uint8_t **data, size_t *size)
 {
     struct file *file;

@@ -45,6 +45,18 @@ struct disk_space {
     uint64_t usable; /* bytes that this process may still write */
 };
 
+/* What is known of file_sync_below on a file system. */
+enum sync_below {
+    SYNC_BELOW_UNKNOWN,      /* it may succeed without syncing, or after a failed write */
+    SYNC_BELOW_HIDES_ERRORS, /* it syncs, but this kernel does not report failed writes to it */
+    SYNC_BELOW_WORKS,
+};
+
+struct file_system {
+    char name[16]; /* of its type, such as "ext4" */
+    enum sync_below sync_below;
+};
+
 struct disk_ops {
     enum status (*open)(struct disk *disk, const char *path, unsigned flags, struct file **file);
     enum status (*rename)(struct disk *disk, const char *from, const char *to);
@@ -59,6 +71,7 @@ struct disk_ops {
     enum status (*space)(struct disk *disk, const char *path, struct disk_space *space);
     enum status (*lock)(struct disk *disk, const char *path, struct file **file);
     enum status (*hold)(struct disk *disk, const char *path, struct file **directory);
+    enum status (*file_system)(struct disk *disk, const char *path, struct file_system *found); /* NULL: memory */
     enum status (*life)(struct disk *disk, const char *path, char text[DISK_LIFE_MAX]);
     uint64_t (*clock_ns)(struct disk *disk); /* NULL: no call ever waits */
     uint64_t (*sleeps)(struct disk *disk);   /* NULL: nobody counts */
@@ -161,11 +174,11 @@ MUST_USE static inline enum status disk_lock(struct disk *disk, const char *path
     return disk->ops->lock(disk, path, file);
 }
 
-/* Opens the directory `path` for file_sync_below, and for nothing else. */
-MUST_USE static inline enum status disk_hold(struct disk *disk, const char *path, struct file **directory)
-{
-    return disk->ops->hold(disk, path, directory);
-}
+/* Describes the file system that holds `path`. */
+MUST_USE enum status disk_file_system(struct disk *disk, const char *path, struct file_system *found);
+/* Opens the directory `path` for file_sync_below, and for nothing else. STATUS_UNSUPPORTED unless that call is known to
+ * work there: the caller must then sync each file. */
+MUST_USE enum status disk_hold(struct disk *disk, const char *path, struct file **directory);
 
 /* Names the time between two losses of what was written but not synced: while the text is the same, every byte and
  * every name that any process wrote below `path` is still there. Printable, without blanks. */
@@ -238,7 +251,8 @@ MUST_USE enum status file_read_cached(struct file *file, uint64_t offset, void *
 /* On a worker: reads what is there of the range, so that it is in memory. Whoever reads it then sees what failed. */
 void file_warm(struct file *file, uint64_t offset, uint64_t size);
 
-/* Makes everything written so far durable, the file's size included (fdatasync). */
+/* Makes everything written so far durable, the file's size included (fdatasync). It reports a failed writeback for
+ * certain only if `file` was open at the time. After a failure every later sync through `file` fails, on any thread. */
 MUST_USE static inline enum status file_sync(struct file *file)
 {
     return file->ops->sync(file);
@@ -254,8 +268,8 @@ static inline void file_start_writeback(struct file *file, uint64_t end)
 }
 
 /* Makes everything durable that was written below a directory, and all names in it: one call for thousands of files.
- * It may sync more of the same file system, and take its time. A failure is as final as that of file_sync; it may be
- * one of any time since disk_hold, so whoever relies on this holds the directory before the first write. */
+ * It may sync more of the same file system, and take its time. It reports each failed write since disk_hold once, so
+ * hold the directory before the first write. The failure may also be an older one, or that of any other file there. */
 MUST_USE static inline enum status file_sync_below(struct file *directory)
 {
     return directory->ops->sync_below(directory);

@@ -9,7 +9,10 @@
  *
  * The active segment's permit (wal/wal_format.h) is created with a write that needs a sync job anyway, which makes its
  * name durable. It is revoked before the segment's bytes can change: by a truncation, and by the job that settles the
- * sealed segment, which compaction waits for. A deleted partition's permit goes with its directory. */
+ * sealed segment, which compaction waits for. A deleted partition's permit goes with its directory.
+ *
+ * Revoking the permit gives up the entries, so the sync before it must not miss a failed writeback. The segment
+ * therefore stays pinned while `unsynced` is set (wal/wal_pins.h). */
 #include "storage-node/log/log_state.h"
 
 #include "common/base/assert.h"
@@ -34,9 +37,17 @@ static void log_wal_logged(struct wal_client *client, int64_t end, enum status s
     log_sync_after_logging(log);
 }
 
+static void log_wal_released(struct wal_pin_owner *owner)
+{
+    struct partition_log *log = CONTAINER_OF(owner, struct partition_log, wal.client.pin);
+
+    log->wal.unsynced = false;
+    log_unpin(log, log->sync.durable_end);
+}
+
 void log_wal_init(struct partition_log *log)
 {
-    wal_client_init(&log->wal.client, log_wal_logged);
+    wal_client_init(&log->wal.client, log_wal_logged, log_wal_released);
 }
 
 void partition_log_share_wal(struct partition_log *log, struct shared_wal *wal)
@@ -72,7 +83,8 @@ static bool log_may_share(struct partition_log *log, uint32_t size)
 {
     if (log->wal.shared == NULL || log->config.durability != DURABILITY_FSYNC ||
         log->wal.bytes > WAL_BYTES_PER_SYNC_MAX || log->wal.bytes_before > WAL_BYTES_PER_SYNC_MAX ||
-        log->sync.settled_end < log_active(log)->base_offset || !shared_wal_accepts(log->wal.shared, size)) {
+        log->sync.settled_end < log_active(log)->base_offset ||
+        !shared_wal_accepts(log->wal.shared, &log->wal.client, log_active(log)->pinned, size)) {
         return false;
     }
     if (log->wal.permit.id == 0) {
@@ -114,7 +126,8 @@ void log_wal_note_write(struct partition_log *log, const struct bytes *parts, si
     entry.partition = string_of(slash != NULL ? slash + 1 : log->files.directory);
     entry.permit = log->wal.permit;
     ASSERT(entry.permit.segment == log_active(log)->base_offset);
-    shared_wal_add(log->wal.shared, &log->wal.client, end, &entry, parts, count);
+    shared_wal_add(log->wal.shared, &log->wal.client, log_active(log)->pinned, end, &entry, parts, count);
+    log->wal.unsynced = true;
     log_note_dirty(log, &entry);
 }
 
@@ -140,11 +153,22 @@ enum status log_remove_permit(const struct log_files *files, struct wal_permit p
     return status == STATUS_OK ? log_sync_names(files) : status;
 }
 
+enum status partition_log_sync_logged(struct partition_log *log)
+{
+    const struct segment *segment = log->segments[log_segment_at(log, log->wal.permit.segment)];
+
+    /* Retention may have deleted the permit's segment. */
+    return log->wal.unsynced && segment->pinned != NULL ? segment_sync_file(segment->pinned) : STATUS_OK;
+}
+
 enum status log_revoke_permit(struct partition_log *log)
 {
-    const enum status status = log->wal.permit.id != 0 ? log_remove_permit(&log->files, log->wal.permit) : STATUS_OK;
+    enum status status = partition_log_sync_logged(log);
 
     ASSERT(log->wal.shared == NULL);
+    if (status == STATUS_OK && log->wal.permit.id != 0) {
+        status = log_remove_permit(&log->files, log->wal.permit);
+    }
     if (status == STATUS_OK) {
         log_set_permit(log, (struct wal_permit){0});
     }
@@ -154,6 +178,8 @@ enum status log_revoke_permit(struct partition_log *log)
 void log_set_permit(struct partition_log *log, struct wal_permit permit)
 {
     log->wal.permit = permit;
+    log->wal.unsynced = false;
+    wal_pin_drop(&log->wal.client.pin);
 }
 
 bool partition_log_may_lack_records(const struct partition_log *log)

@@ -79,6 +79,9 @@ void partition_log_share_room(struct partition_log *log, struct producer_room *r
 /* From now on, until the log is detached or closed, small writes of class fsync become durable through `wal`, which
  * must be that of the log's loop and log directory. The log cannot be truncated or restarted meanwhile. */
 void partition_log_share_wal(struct partition_log *log, struct shared_wal *wal);
+/* Syncs the bytes that are durable only in the write-ahead log. Call before a detached log is closed to be opened
+ * again, since new descriptors could miss a failed writeback. Blocks. IO: the directory must go offline. */
+MUST_USE enum status partition_log_sync_logged(struct partition_log *log);
 /* Whether all that is written becomes durable through that write-ahead log, without a sync of the log's own. */
 bool partition_log_is_logged(const struct partition_log *log);
 /* A stop is near: retention ends with the segment that it is at, the next start goes on with those behind it. */

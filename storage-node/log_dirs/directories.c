@@ -656,8 +656,8 @@ enum status directories_begin(struct directories *directories)
     for (size_t i = 0; i < directories->count; i++) {
         struct directory *directory = &directories->items[i];
 
-        directory->wal = directory_recover_wal(directories->disk, directory->path, directories->paths, directory->clean,
-                                               directory->kept);
+        directory->wal =
+            directory_recover_wal(directories->disk, directory->path, directories->paths, directory->clean);
         if (directory->wal != STATUS_OK) {
             continue;
         }

@@ -72,7 +72,7 @@ bool directories_intact(const struct directories *directories, int64_t broker_ep
 /* The node is registered in this epoch. */
 void directories_set_epoch(struct directories *directories, int64_t broker_epoch);
 /* Removes the marks of the clean stop, from now on a crash is a crash, and log journals that no partition will be
- * opened with. Replays the write-ahead log of each directory that may have lost its page cache. */
+ * opened with. Replays the write-ahead log of each directory that was not shut down cleanly. */
 MUST_USE enum status directories_begin(struct directories *directories);
 /* Not OK: that replay has failed, and the directory must be taken out of service before a partition is placed. */
 enum status directories_wal_status(const struct directories *directories, size_t index);

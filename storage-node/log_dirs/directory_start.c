@@ -38,14 +38,13 @@ static enum status remove_marks(struct disk *disk, const char *directory)
     return status == STATUS_OK ? log_directory_clean_remove(disk, directory) : status;
 }
 
-enum status directory_recover_wal(struct disk *disk, const char *directory, const char *const *others, bool clean,
-                                  bool kept)
+enum status directory_recover_wal(struct disk *disk, const char *directory, const char *const *others, bool clean)
 {
     struct wal_replay_result result = {0};
     enum status status;
 
-    if (clean || kept) {
-        return clean ? wal_discard(disk, directory) : STATUS_OK;
+    if (clean) {
+        return wal_discard(disk, directory);
     }
     status = remove_marks(disk, directory);
     if (status == STATUS_OK) {

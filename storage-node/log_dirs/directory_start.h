@@ -11,10 +11,10 @@ MUST_USE enum status directory_lock(struct disk *disk, const char *directory, st
  * has left a write-ahead log without a replay. The directory then counts as neither clean nor kept. */
 bool directory_wal_was_ignored(struct disk *disk, const char *directory, int64_t clean_epoch);
 /* Deals with the write-ahead log of the previous process, and logs what it found. After a `clean` shutdown the log is
- * discarded. If the page cache was `kept`, it has every write, and the log stays until a checkpoint. Otherwise it is
- * replayed; `others` are as for wal_replay. After a failure the directory must not be used. */
+ * discarded. Otherwise it is replayed, even after a kill: a writeback may have failed while no descriptor was open to
+ * learn of it. `others` are as for wal_replay. After a failure the directory must not be used. */
 MUST_USE enum status directory_recover_wal(struct disk *disk, const char *directory, const char *const *others,
-                                           bool clean, bool kept);
+                                           bool clean);
 /* The topic whose records lie in the partition directory `name`. Kafka's checkpoints name no topic id, so their offsets
  * are taken to be this topic's, and not a later one's of the same name. False: the directory does not say. */
 bool partition_owner_read(struct disk *disk, const char *directory, const char *name, struct uuid *owner);

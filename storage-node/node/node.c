@@ -27,6 +27,7 @@
 #include "storage-node/log/directory/space_reserve.h"
 #include "storage-node/node/components.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/node/sync_method.h"
 #include "storage-node/server/admin/features.h"
 #include "storage-node/server/produce/produce_relay.h"
 #include "storage-node/server/request_order.h"
@@ -665,7 +666,7 @@ static void node_begin_wals(struct node *node)
         const enum status status = directories_wal_status(node->service.directories, i);
 
         if (status == STATUS_OK) {
-            shared_wal_inherit(first->replicas.wals[i]);
+            sync_method_log(node, i);
         } else {
             shard_directory_failed(first, (uint16_t)i, status);
         }

@@ -4,6 +4,7 @@
 #define NODE_NODE_PRIVATE_H
 
 #include "common/config/addresses.h"
+#include "common/env/disk.h"
 #include "common/metrics/histogram.h"
 #include "storage-node/cluster/controller_link.h"
 #include "storage-node/cluster/incarnation.h"
@@ -46,6 +47,7 @@ struct node {
     struct audit_log *audit;   /* NULL: none */
     int32_t id;
     struct incarnation incarnation;
+    struct file_system file_systems[DIRECTORIES_MAX]; /* of the log directories; sync_method.c */
     enum node_state state;
     struct service service;
     struct controller_link_options link_options;

@@ -6,6 +6,7 @@
 #include "common/rpc/server/self_report.h"
 #include "common/security/keystore.h"
 #include "storage-node/node/node_private.h"
+#include "storage-node/node/sync_method.h"
 #include "storage-node/server/admin/features.h"
 
 static void check_controllers(const struct node *node, struct problems *problems)
@@ -112,4 +113,5 @@ void node_report_self(struct service *service, struct rpc_request *request)
     };
 
     rpc_report_self(request, &facts);
+    sync_method_report(node, request);
 }

@@ -10,14 +10,24 @@ static void wal_failed(void *context, uint16_t drive, enum status status)
     set->options.directory_failed(set->options.context, (uint16_t)(drive - replica_drive(0)), status);
 }
 
+static void wal_saw_foreign_error(void *context, uint16_t drive)
+{
+    (void)context;
+    trace_warn("file_system_write_error", T_UINT("directory", (uint16_t)(drive - replica_drive(0))),
+               T_TEXT("why", "a write to some file of this file system has failed; the segments in the write-ahead "
+                             "log were synced one by one and are intact"));
+}
+
 void replica_set_add_wal(struct replica_set *set, uint16_t directory, const char *path, uint64_t file_bytes)
 {
     set->wals[directory] = shared_wal_create(&(struct shared_wal_options){.env = set->env,
                                                                           .directory = path,
                                                                           .drive = replica_drive(directory),
                                                                           .file_bytes = file_bytes,
+                                                                          .files = set->files,
                                                                           .counts = &set->tally.wal,
                                                                           .failed = wal_failed,
+                                                                          .foreign_error = wal_saw_foreign_error,
                                                                           .context = set});
 }
 

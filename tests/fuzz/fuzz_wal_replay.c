@@ -55,6 +55,12 @@ static enum status segment_write(struct file *file, uint64_t offset, const struc
     return STATUS_OK;
 }
 
+static enum status segment_sync_nothing(struct file *file)
+{
+    (void)file;
+    return STATUS_OK;
+}
+
 /* Asserts that `path` is DIRECTORY/TOPIC-N/NAME, and returns NAME. */
 static const char *name_in_partition(const char *path)
 {
@@ -135,7 +141,7 @@ static void make_files(struct world *world, struct bytes input, bool damaged_hea
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct file_ops segment_ops = {.write = segment_write};
+    static const struct file_ops segment_ops = {.write = segment_write, .sync = segment_sync_nothing};
     struct bytes input = bytes_of(data, size);
     const bool damaged_header = (fuzz_byte(&input) & 1U) != 0;
     struct world world = {.segment = {.ops = &segment_ops, .references = 1}};

@@ -17,6 +17,9 @@ struct memory_inode {
     struct buffer synced;
     struct buffer warm; /* a byte for each page: it was read */
     int64_t written_ms;
+    unsigned errors;   /* failed writebacks */
+    size_t lost_start; /* the range that they have dropped, which no sync writes */
+    size_t lost_end;
     bool locked;
 };
 
@@ -25,6 +28,7 @@ struct memory_file {
     struct memory_disk *disk;
     struct memory_inode *inode;
     uint64_t generation;
+    unsigned errors; /* of the inode at the open */
     bool lock;
 };
 
@@ -150,6 +154,9 @@ static enum status memory_write(struct file *base, uint64_t offset, const struct
         if (parts[i].size > 0) {
             memcpy(file->inode->data.data + offset, parts[i].data, parts[i].size);
         }
+        if (offset <= file->inode->lost_start && offset + parts[i].size > file->inode->lost_start) {
+            file->inode->lost_start = (size_t)offset + parts[i].size;
+        }
         offset += parts[i].size;
     }
     return STATUS_OK;
@@ -199,6 +206,9 @@ static void inode_sync(struct memory_inode *inode)
 {
     buffer_clear(&inode->synced);
     buffer_append(&inode->synced, inode->data.data, inode->data.size);
+    for (size_t at = inode->lost_start; at < inode->lost_end && at < inode->synced.size; at++) {
+        inode->synced.data[at] = 0;
+    }
 }
 
 static enum status memory_sync(struct file *base)
@@ -213,7 +223,7 @@ static enum status memory_sync(struct file *base)
     }
     file->disk->syncs++;
     inode_sync(file->inode);
-    return STATUS_OK;
+    return file->errors == file->inode->errors ? STATUS_OK : STATUS_IO;
 }
 
 static enum status memory_truncate(struct file *base, uint64_t size)
@@ -290,6 +300,7 @@ static struct memory_file *file_create(struct memory_disk *disk, struct memory_i
     file->disk = disk;
     file->inode = inode;
     file->generation = disk->generation;
+    file->errors = inode->errors;
     inode->references++;
     return file;
 }
@@ -499,9 +510,12 @@ static enum status memory_sync_below(struct file *base)
     struct memory_hold *hold = CONTAINER_OF(base, struct memory_hold, file);
     struct memory_disk *disk = hold->disk;
     const size_t size = strlen(hold->path);
-    /* Names of all directories are one to this disk. */
-    enum status status = memory_sync_directory(&disk->disk, hold->path);
+    enum status status;
 
+    if (disk->ignores_sync_below) {
+        return STATUS_OK;
+    }
+    status = memory_sync_directory(&disk->disk, hold->path); /* names of all directories are one to this disk */
     for (size_t i = 0; i < disk->now.count && status == STATUS_OK; i++) {
         struct memory_name *name = &disk->now.names[i];
 
@@ -539,6 +553,25 @@ static enum status memory_hold(struct disk *base, const char *path, struct file 
     return STATUS_OK;
 }
 
+static enum status memory_file_system(struct disk *base, const char *path, struct file_system *found)
+{
+    const struct memory_disk *disk = CONTAINER_OF(base, struct memory_disk, disk);
+
+    (void)path;
+    *found = (struct file_system){"memory", disk->ignores_sync_below ? SYNC_BELOW_UNKNOWN : SYNC_BELOW_WORKS};
+    return STATUS_OK;
+}
+
+void memory_disk_fail_writeback(struct memory_disk *disk, const char *path)
+{
+    struct memory_inode *inode = names_find(&disk->now, path)->inode;
+
+    inode->lost_start = inode->synced.size;
+    inode->lost_end = inode->data.size;
+    inode->errors++;
+    disk->losses++;
+}
+
 static enum status memory_life(struct disk *base, const char *path, char text[DISK_LIFE_MAX])
 {
     const struct memory_disk *disk = CONTAINER_OF(base, struct memory_disk, disk);
@@ -561,6 +594,7 @@ static const struct disk_ops memory_disk_ops = {
     .space = memory_space,
     .lock = memory_lock,
     .hold = memory_hold,
+    .file_system = memory_file_system,
     .life = memory_life,
 };
 

@@ -47,12 +47,16 @@ struct memory_disk {
     uint64_t syncs;
     uint64_t power_cuts;
     uint64_t losses;            /* times that the system could not write back, and somebody else was told */
+    bool ignores_sync_below;    /* like FUSE: that call succeeds and does nothing, which disk_file_system admits */
 };
 
 void memory_disk_init(struct memory_disk *disk, uint64_t seed);
 void memory_disk_deinit(struct memory_disk *disk);
 /* Power cut: open files become useless, faults are cleared. */
 void memory_disk_crash(struct memory_disk *disk, enum memory_crash how);
+/* The writeback of what was appended to the file since its last sync fails, and another program is told. Only files and
+ * directories that are open now learn of it. After a power cut the bytes are zeros, unless they were written again. */
+void memory_disk_fail_writeback(struct memory_disk *disk, const char *path);
 /* The bytes of a file as they are now, to look at or to damage; NULL if there is none. */
 struct buffer *memory_disk_contents(struct memory_disk *disk, const char *path);
 

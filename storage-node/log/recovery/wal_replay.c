@@ -7,15 +7,18 @@
 #include "storage-node/log/log_state.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
-/* Segments that are kept open, in slots by permit. */
-#define SLOTS THRESHOLD("wal.replay_slots", 256U, 1, 3)
+/* Entries are gathered up to this size and sorted, so that each segment is opened and written once for all of them. */
+#define PENDING_BYTES THRESHOLD("wal.replay_pending_bytes", (size_t)32 << 20, 1, 20000)
 #define READ_SIZE THRESHOLD("wal.replay_bytes", (size_t)1 << 20, 1, 20000)
+/* A sync of the file system also waits for all unrelated files, so it is not worth it for so few segments. */
+#define SINGLE_SYNCS THRESHOLD("wal.replay_single_syncs", 16U, 0, 2)
 
-struct slot {
-    struct wal_permit permit; /* zero: the slot is empty */
-    struct file *file;        /* NULL: the permit or its segment is gone */
-    bool moved;               /* to another log directory, which the sync of this one does not cover */
+/* Borrows from `pending`. */
+struct item {
+    struct wal_entry entry;
+    struct bytes data;
 };
 
 struct replay {
@@ -23,10 +26,13 @@ struct replay {
     const char *directory;
     const char *const *others;
     struct wal_replay_result *result;
-    struct buffer names; /* of the log's files, each with its zero byte */
-    struct slot *slots;
-    struct file *file;    /* that is being read */
-    struct buffer window; /* its bytes from `window_start` on */
+    struct buffer names;   /* of the log's files, each with its zero byte */
+    struct buffer pending; /* well-formed entries that are not written yet */
+    size_t pending_count;
+    uint64_t single_syncs; /* so many more segments are synced as they are written */
+    bool unsynced;         /* others were written */
+    struct file *file;     /* that is being read */
+    struct buffer window;  /* its bytes from `window_start` on */
     uint64_t window_start;
     enum status status; /* of a listing's callback */
 };
@@ -63,57 +69,122 @@ static enum status permitted_segment(struct disk *disk, const char *log_director
     return status;
 }
 
-/* Returns `status`, or the failure of the slot's sync. */
-static enum status slot_close(struct slot *slot, enum status status)
-{
-    if (status == STATUS_OK && slot->moved && slot->file != NULL) {
-        status = file_sync(slot->file);
-    }
-    file_unref(slot->file);
-    *slot = (struct slot){0};
-    return status;
-}
-
-static enum status slot_open(const struct replay *replay, struct slot *slot, const struct wal_entry *entry)
+/* Opens the entry's segment; *file is NULL if it or its permit is gone. `moved`: it is in another log directory. */
+static enum status segment_open_permitted(const struct replay *replay, const struct wal_entry *entry,
+                                          struct file **file, bool *moved)
 {
     char path[DISK_PATH_MAX];
-    enum status status = slot_close(slot, STATUS_OK);
+    enum status status = permitted_segment(replay->disk, replay->directory, entry, path);
 
-    slot->permit = entry->permit;
-    status = status == STATUS_OK ? permitted_segment(replay->disk, replay->directory, entry, path) : status;
+    *file = NULL;
+    *moved = false;
     /* Another directory's failed disk must not take this one offline. */
     for (const char *const *other = replay->others; status == STATUS_NOT_FOUND && other != NULL && *other != NULL;
          other++) {
-        slot->moved =
+        *moved =
             strcmp(*other, replay->directory) != 0 && permitted_segment(replay->disk, *other, entry, path) == STATUS_OK;
-        status = slot->moved ? STATUS_OK : status;
+        status = *moved ? STATUS_OK : status;
     }
-    if (status == STATUS_OK) {
-        status = disk_open(replay->disk, path, FILE_WRITE, &slot->file);
+    if (status != STATUS_OK) {
+        return status == STATUS_NOT_FOUND ? STATUS_OK : status;
     }
-    return status == STATUS_NOT_FOUND ? STATUS_OK : status;
+    status = disk_open(replay->disk, path, FILE_WRITE, file);
+    /* A killed process may have deleted the segment. A power failure must not bring it back with bytes missing. */
+    return status == STATUS_NOT_FOUND ? disk_sync_parent(replay->disk, path) : status;
 }
 
-/* The bytes are written even if the segment seems to have them: after a failed sync only the page cache does. */
-static enum status replay_entries(struct replay *replay, struct bytes entries)
+/* Writes each run of adjacent items with one call. */
+static enum status write_items(struct replay *replay, struct file *file, const struct item *items, size_t count)
 {
+    struct bytes *parts = memory_alloc_zero(count, sizeof(*parts));
     enum status status = STATUS_OK;
-    struct wal_entry entry;
-    struct bytes data;
+    size_t first = 0;
 
-    while (status == STATUS_OK && wal_entry_take(&entries, &entry, &data)) {
-        struct slot *slot = &replay->slots[(entry.permit.id >> 1) % SLOTS];
-
-        if (slot->permit.id != entry.permit.id || slot->permit.segment != entry.permit.segment) {
-            status = slot_open(replay, slot, &entry);
-        }
-        if (status == STATUS_OK && slot->file != NULL) {
-            status = file_write(slot->file, entry.position, &data, 1);
-            replay->result->bytes += data.size;
+    for (size_t i = 0; i < count && status == STATUS_OK; i++) {
+        parts[i] = items[i].data;
+        replay->result->bytes += parts[i].size;
+        if (i + 1 == count || items[i + 1].entry.position != items[i].entry.position + items[i].entry.size) {
+            status = file_write(file, items[first].entry.position, parts + first, i + 1 - first);
+            first = i + 1;
         }
     }
-    replay->result->damaged |= status == STATUS_OK && entries.size > 0;
+    memory_free(parts);
     return status;
+}
+
+/* The bytes are written even if the segment seems to have them: after a failed writeback only the page cache does. */
+static enum status replay_segment(struct replay *replay, const struct item *items, size_t count)
+{
+    struct file *file;
+    bool moved;
+    enum status status = segment_open_permitted(replay, &items->entry, &file, &moved);
+
+    if (status != STATUS_OK || file == NULL) {
+        return status;
+    }
+    status = write_items(replay, file, items, count);
+    if (replay->single_syncs > 0 || moved) {
+        replay->single_syncs -= moved ? 0 : 1;
+        status = status == STATUS_OK ? file_sync(file) : status;
+    } else {
+        replay->unsynced = true;
+    }
+    file_unref(file);
+    return status;
+}
+
+static int compare_permits(const struct wal_permit *a, const struct wal_permit *b)
+{
+    if (a->id != b->id) {
+        return a->id < b->id ? -1 : 1;
+    }
+    return (a->segment > b->segment) - (a->segment < b->segment);
+}
+
+static int compare_items(const void *left, const void *right)
+{
+    const struct wal_entry *a = &((const struct item *)left)->entry;
+    const struct wal_entry *b = &((const struct item *)right)->entry;
+    const int order = compare_permits(&a->permit, &b->permit);
+
+    return order != 0 ? order : (a->position > b->position) - (a->position < b->position);
+}
+
+static enum status replay_pending(struct replay *replay)
+{
+    struct item *items = memory_alloc_zero(replay->pending_count + 1, sizeof(*items));
+    struct bytes entries = buffer_bytes(&replay->pending);
+    enum status status = STATUS_OK;
+    size_t count = 0;
+    size_t first = 0;
+
+    while (wal_entry_take(&entries, &items[count].entry, &items[count].data)) {
+        count++;
+    }
+    qsort(items, count, sizeof(*items), compare_items);
+    for (size_t end = 1; end <= count && status == STATUS_OK; end++) {
+        if (end == count || compare_permits(&items[first].entry.permit, &items[end].entry.permit) != 0) {
+            status = replay_segment(replay, items + first, end - first);
+            first = end;
+        }
+    }
+    memory_free(items);
+    buffer_clear(&replay->pending);
+    replay->pending_count = 0;
+    return status;
+}
+
+static enum status replay_entries(struct replay *replay, struct bytes entries)
+{
+    struct bytes rest = entries;
+    struct item item;
+
+    while (wal_entry_take(&rest, &item.entry, &item.data)) {
+        replay->pending_count++;
+    }
+    buffer_append(&replay->pending, entries.data, entries.size - rest.size);
+    replay->result->damaged |= rest.size > 0;
+    return replay->pending.size >= PENDING_BYTES ? replay_pending(replay) : STATUS_OK;
 }
 
 /* Points *bytes at `size` bytes of the file, until the next call. Positions must not decrease. END: the file is
@@ -293,28 +364,49 @@ static enum status remove_all(struct replay *replay)
     return status == STATUS_OK ? disk_sync_directory(replay->disk, replay->directory) : status;
 }
 
-static enum status replay_all(struct replay *replay)
+/* Writes the entries of all files, and syncs the first `single_syncs` segments. */
+static enum status replay_pass(struct replay *replay, uint64_t single_syncs)
+{
+    enum status status;
+
+    *replay->result = (struct wal_replay_result){.damaged = replay->result->damaged};
+    replay->single_syncs = single_syncs;
+    replay->unsynced = false;
+    status = each_file(replay, replay_file);
+    return status == STATUS_OK ? replay_pending(replay) : status;
+}
+
+/* One sync of the file system serves many segments, where it is known to work. If it fails, the error may be that of
+ * any file, and a descriptor that is opened afterwards may not learn whether it was a segment's. So everything is
+ * written again, and each segment synced through the descriptor that has written it. */
+static enum status replay_durably(struct replay *replay)
 {
     struct file *held;
-    enum status status = disk_hold(replay->disk, replay->directory, &held);
+    enum status status;
 
-    if (status != STATUS_OK) {
-        return status;
+    if (disk_hold(replay->disk, replay->directory, &held) != STATUS_OK) {
+        return replay_pass(replay, UINT64_MAX);
     }
-    replay->slots = memory_alloc_zero(SLOTS, sizeof(*replay->slots));
-    status = each_file(replay, replay_file);
-    for (unsigned i = 0; i < SLOTS; i++) {
-        status = slot_close(&replay->slots[i], status);
+    status = replay_pass(replay, SINGLE_SYNCS);
+    if (status == STATUS_OK && replay->unsynced && file_sync_below(held) != STATUS_OK) {
+        status = replay_pass(replay, UINT64_MAX);
     }
-    memory_free(replay->slots);
+    file_unref(held);
+    return status;
+}
+
+static enum status replay_all(struct replay *replay)
+{
+    /* Entries of a partition that a killed process has deleted are skipped, so its deletion must be durable. */
+    enum status status = disk_sync_directory(replay->disk, replay->directory);
+
+    if (status == STATUS_OK) {
+        status = replay_durably(replay);
+    }
     if (status == STATUS_OK && replay->result->damaged) {
         status = log_directory_list(replay->disk, replay->directory, distrust_partition, replay);
         status = status == STATUS_OK ? replay->status : status;
     }
-    if (status == STATUS_OK) {
-        status = file_sync_below(held);
-    }
-    file_unref(held);
     return status == STATUS_OK ? remove_all(replay) : status;
 }
 
@@ -323,12 +415,14 @@ static enum status with_files(struct replay replay, enum status (*action)(struct
     enum status status;
 
     buffer_init(&replay.names);
+    buffer_init(&replay.pending);
     buffer_init(&replay.window);
     status = disk_list(replay.disk, replay.directory, note_file, &replay.names);
     if (status == STATUS_OK && replay.names.size > 0) {
         status = action(&replay);
     }
     buffer_deinit(&replay.names);
+    buffer_deinit(&replay.pending);
     buffer_deinit(&replay.window);
     return status;
 }

@@ -1,4 +1,5 @@
-/* Replays the write-ahead log of a log directory after a power failure, before any of its partitions is opened. */
+/* Replays the write-ahead log of a log directory after a crash, before any of its partitions is opened. It works on
+ * any file system, also on one where the log is not used any more. */
 #ifndef LOG_WAL_REPLAY_H
 #define LOG_WAL_REPLAY_H
 

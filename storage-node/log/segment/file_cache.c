@@ -13,6 +13,7 @@ struct file_cache {
     struct disk *disk;
     size_t open_max;
     size_t open_count;
+    size_t reserved;
     uint64_t opened; /* since the start */
     struct list slots; /* of struct file_slot, least recently used first */
 };
@@ -25,6 +26,29 @@ struct file_cache *file_cache_create(struct disk *disk, size_t open_max)
     cache->open_max = open_max < FILE_CACHE_OPEN_MIN ? FILE_CACHE_OPEN_MIN : open_max;
     list_init(&cache->slots);
     return cache;
+}
+
+bool file_cache_can_reserve(const struct file_cache *cache)
+{
+    return cache->reserved < cache->open_max - cache->open_max / 4;
+}
+
+void file_cache_reserve(struct file_cache *cache)
+{
+    cache->reserved++;
+}
+
+void file_cache_unreserve(struct file_cache *cache)
+{
+    ASSERT(cache->reserved > 0);
+    cache->reserved--;
+}
+
+static size_t file_cache_limit(const struct file_cache *cache)
+{
+    const size_t left = cache->open_max - cache->reserved;
+
+    return left < FILE_CACHE_OPEN_MIN ? FILE_CACHE_OPEN_MIN : left;
 }
 
 /* Drops the `count` least recently used. */
@@ -73,8 +97,8 @@ enum status file_cache_use(struct file_cache *cache, struct file_slot *slot, uin
         return STATUS_OK;
     }
     file_cache_drop(cache, slot);
-    if (cache->open_count >= cache->open_max) {
-        file_cache_shrink(cache, cache->open_count - cache->open_max + 1);
+    if (cache->open_count >= file_cache_limit(cache)) {
+        file_cache_shrink(cache, cache->open_count - file_cache_limit(cache) + 1);
     }
     status = disk_open(cache->disk, path, flags, &slot->file);
     while (status == STATUS_NO_DESCRIPTORS && cache->open_count > 0) {

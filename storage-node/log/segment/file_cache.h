@@ -32,6 +32,11 @@ MUST_USE enum status file_cache_use(struct file_cache *cache, struct file_slot *
 /* The same without a path, which takes longer to write than a descriptor takes to find: false if the slot's file is not
  * open for what `flags` say. */
 bool file_cache_find(struct file_cache *cache, struct file_slot *slot, unsigned flags, struct file **file);
+/* Descriptors that are kept open outside the cache can be charged to its limit, up to three quarters of it. The cache
+ * gives them up when it next opens a file. Reserve one only if that is possible; unreserve all before the end. */
+bool file_cache_can_reserve(const struct file_cache *cache);
+void file_cache_reserve(struct file_cache *cache);
+void file_cache_unreserve(struct file_cache *cache);
 /* How many files it has opened so far: by far the dearest part of a look-up. */
 uint64_t file_cache_opened(const struct file_cache *cache);
 /* Closes the slot's file if open. */

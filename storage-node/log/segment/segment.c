@@ -47,6 +47,10 @@ enum status segment_open(struct log_files *files, struct segment *segment, unsig
     if (file_cache_find(files->cache, &segment->slot, flags, file)) {
         return STATUS_OK;
     }
+    if (segment->pinned != NULL) {
+        *file = segment->pinned;
+        return STATUS_OK;
+    }
     segment_path(files, segment->base_offset, SEGMENT_LOG, "", path);
     return file_cache_use(files->cache, &segment->slot, files->drive, path, flags, file);
 }
@@ -223,8 +227,8 @@ enum status segment_sync_file(struct file *file)
 
 enum status segment_sync(struct log_files *files, struct segment *segment)
 {
-    struct file *file;
-    enum status status = segment_open(files, segment, FILE_READ, &file);
+    struct file *file = segment->pinned;
+    enum status status = file != NULL ? STATUS_OK : segment_open(files, segment, FILE_READ, &file);
 
     if (status == STATUS_OK) {
         status = segment_sync_file(file);

@@ -1,10 +1,9 @@
-/* See shared_wal.h. The one rule: a frame is overwritten or removed only after a sync of the file system that began
- * after the frame was written has succeeded. Its entries were in their segments before they were added, so that sync
- * covers them, wherever their partitions are by then. */
+/* See shared_wal.h. The one rule: a frame is overwritten or removed only after a checkpoint that began after the frame
+ * was written has succeeded. Its entries were in their segments before they were added, and those are pinned, so that
+ * checkpoint covers them, wherever their partitions are by then. */
 #include "storage-node/log/wal/shared_wal.h"
 
 #include "common/base/assert.h"
-#include "common/base/buffer.h"
 #include "common/base/hash.h"
 #include "common/base/memory.h"
 
@@ -51,6 +50,7 @@ struct checkpoint {
     struct wal_file *file; /* NULL: none is in flight */
     uint64_t salt;         /* for the file's next use; 0: remove it */
     enum status status;
+    bool foreign_error;
 };
 
 struct writeback {
@@ -63,10 +63,10 @@ struct writeback {
 struct shared_wal {
     struct shared_wal_options options;
     char *directory;
-    struct file *held; /* the directory; NULL: it could not be opened, and no entry is accepted */
+    struct file *held; /* the directory; NULL: disk_hold has failed, and no entry is accepted */
     struct wal_file files[2];
     unsigned current;
-    struct buffer inherited; /* uint64_t ids of files; belongs to the checkpoint in flight */
+    struct wal_pins pins;
     struct frame next;
     struct list waiting; /* of struct wal_wait, for `next` */
     struct flush flush;
@@ -101,20 +101,15 @@ static enum status wal_path(const struct shared_wal *wal, uint64_t id, char path
 }
 
 /* A file that remains does no harm (wal_format.h), unless an earlier release uses the directory next. */
-static void wal_remove(const struct shared_wal *wal, uint64_t id)
+static void file_remove(const struct shared_wal *wal, struct wal_file *file)
 {
     char path[DISK_PATH_MAX];
 
-    if (wal_path(wal, id, path) == STATUS_OK && disk_remove(wal->options.env->disk, path) == STATUS_OK) {
-        (void)!disk_sync_directory(wal->options.env->disk, wal->directory);
-    }
-}
-
-static void file_remove(const struct shared_wal *wal, struct wal_file *file)
-{
     if (file->file != NULL) {
         file_unref(file->file);
-        wal_remove(wal, file->id);
+        if (wal_path(wal, file->id, path) == STATUS_OK && disk_remove(wal->options.env->disk, path) == STATUS_OK) {
+            (void)!disk_sync_directory(wal->options.env->disk, wal->directory);
+        }
     }
     *file = (struct wal_file){0};
 }
@@ -179,29 +174,13 @@ static void flush_work(struct env_job *job)
     }
 }
 
-/* Syncs the file system if `needed` or if there are inherited files, and removes those. */
-static enum status wal_sync_segments(struct shared_wal *wal, bool needed)
-{
-    if ((needed || wal->inherited.size > 0) && file_sync_below(wal->held) != STATUS_OK) {
-        return STATUS_IO;
-    }
-    for (size_t at = 0; at < wal->inherited.size; at += sizeof(uint64_t)) {
-        uint64_t id;
-
-        memcpy(&id, wal->inherited.data + at, sizeof(id));
-        wal_remove(wal, id);
-    }
-    buffer_clear(&wal->inherited);
-    return STATUS_OK;
-}
-
 static void checkpoint_work(struct env_job *job)
 {
     struct shared_wal *wal = CONTAINER_OF(job, struct shared_wal, checkpoint.job);
     struct checkpoint *checkpoint = &wal->checkpoint;
     struct wal_file *file = checkpoint->file;
 
-    checkpoint->status = wal_sync_segments(wal, file_has_frames(file));
+    checkpoint->status = wal_pins_sync(&wal->pins, wal->held, &checkpoint->foreign_error);
     if (checkpoint->status != STATUS_OK) {
         return;
     }
@@ -263,6 +242,7 @@ static void wal_start_timer(struct shared_wal *wal)
 static void wal_fail(struct shared_wal *wal, enum status status)
 {
     wal->failure = status;
+    wal_pins_clear(&wal->pins); /* no checkpoint follows, and the other directories need the descriptors */
     wal->options.failed(wal->options.context, wal->options.drive, status);
 }
 
@@ -333,8 +313,14 @@ static void checkpoint_done(struct env_job *job)
 
     if (wal->checkpoint.status != STATUS_OK) {
         wal_fail(wal, wal->checkpoint.status);
-    } else if (wal->checkpoint.file->file != NULL) {
-        wal_start_timer(wal);
+    } else {
+        wal_pins_end_checkpoint(&wal->pins);
+        if (wal->checkpoint.file->file != NULL || !list_empty(&wal->pins.all)) {
+            wal_start_timer(wal);
+        }
+    }
+    if (wal->checkpoint.foreign_error && wal->options.foreign_error != NULL) {
+        wal->options.foreign_error(wal->options.context, wal->options.drive);
     }
     wal->checkpoint.file = NULL;
     env_at_turn_end(wal->options.env, &wal->hook);
@@ -359,6 +345,7 @@ static void checkpoint_start(struct shared_wal *wal)
         frame_release(&wal->next);
         frame_release(&wal->flush.frame);
     }
+    wal_pins_begin_checkpoint(&wal->pins);
     env_submit_to(wal->options.env, ENV_LANE_BACKGROUND, wal->options.drive, &wal->checkpoint.job);
 }
 
@@ -400,7 +387,7 @@ struct shared_wal *shared_wal_create(const struct shared_wal_options *options)
     }
     wal->flush.job = (struct env_job){.work = flush_work, .done = flush_done};
     wal->checkpoint.job = (struct env_job){.work = checkpoint_work, .done = checkpoint_done};
-    buffer_init(&wal->inherited);
+    wal_pins_init(&wal->pins, options->files);
     list_init(&wal->waiting);
     list_init(&wal->flush.clients);
     env_hook_init(&wal->hook, wal_run, wal);
@@ -418,7 +405,7 @@ void shared_wal_destroy(struct shared_wal *wal)
     file_unref(wal->held);
     frame_release(&wal->next);
     frame_release(&wal->flush.frame);
-    buffer_deinit(&wal->inherited);
+    wal_pins_deinit(&wal->pins);
     memory_free(wal->directory);
     memory_free(wal);
 }
@@ -431,30 +418,17 @@ void shared_wal_enable(struct shared_wal *wal, bool enabled)
     wal->enabled = enabled && wal->held != NULL && wal->options.file_bytes > 0;
 }
 
-static void wal_note_name(void *context, const char *name, enum disk_kind kind)
+bool shared_wal_available(const struct shared_wal *wal)
 {
-    uint64_t id;
-
-    if (kind == DISK_FILE && wal_file_name_parse(name, &id)) {
-        buffer_append(context, &id, sizeof(id));
-    }
+    return wal->held != NULL;
 }
 
-void shared_wal_inherit(struct shared_wal *wal)
-{
-    /* Files that are not found now stay until the next start. */
-    if (wal->held != NULL) {
-        (void)!disk_list(wal->options.env->disk, wal->directory, wal_note_name, &wal->inherited);
-    }
-    if (wal->inherited.size > 0) {
-        checkpoint_start(wal);
-    }
-}
-
-void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status))
+void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status),
+                     void (*released)(struct wal_pin_owner *))
 {
     list_init(&client->next.link);
     list_init(&client->in_flight.link);
+    client->pin = (struct wal_pin_owner){.released = released};
     client->logged = logged;
 }
 
@@ -467,16 +441,19 @@ void wal_client_cancel(struct wal_client *client)
 {
     list_remove(&client->next.link);
     list_remove(&client->in_flight.link);
+    wal_pin_disown(&client->pin);
 }
 
-bool shared_wal_accepts(const struct shared_wal *wal, size_t size)
+bool shared_wal_accepts(const struct shared_wal *wal, const struct wal_client *client, const struct file *segment,
+                        size_t size)
 {
     return wal->enabled && !wal->paused && !wal->overdue && wal->failure == STATUS_OK &&
-           wal->next.size + ENTRY_OVERHEAD_MAX + size <= FRAME_SIZE_MAX;
+           wal->next.size + ENTRY_OVERHEAD_MAX + size <= FRAME_SIZE_MAX &&
+           wal_pins_accept(&wal->pins, &client->pin, segment);
 }
 
-void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t end, const struct wal_entry *entry,
-                    const struct bytes *parts, size_t count)
+void shared_wal_add(struct shared_wal *wal, struct wal_client *client, struct file *segment, int64_t end,
+                    const struct wal_entry *entry, const struct bytes *parts, size_t count)
 {
     const size_t size = WAL_ENTRY_HEADER_SIZE + entry->partition.size + entry->size;
     uint8_t *at = wal_entry_write(frame_extend(&wal->next, size), entry);
@@ -487,6 +464,7 @@ void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t e
         at += parts[i].size;
     }
     ASSERT(at == wal->next.data + WAL_FRAME_HEADER_SIZE + wal->next.size);
+    wal_pins_add(&wal->pins, &client->pin, segment);
     wal->options.counts->entries++;
     wal->options.counts->bytes += size;
     client->next.end = end;
@@ -538,9 +516,11 @@ bool shared_wal_idle(const struct shared_wal *wal)
 enum status shared_wal_shutdown(struct shared_wal *wal)
 {
     enum status status = wal->failure;
+    bool foreign_error;
 
     if (status == STATUS_OK) {
-        status = wal_sync_segments(wal, file_has_frames(&wal->files[wal->current]));
+        wal_pins_begin_checkpoint(&wal->pins);
+        status = wal_pins_sync(&wal->pins, wal->held, &foreign_error);
     }
     if (status == STATUS_OK) {
         file_remove(wal, &wal->files[0]);

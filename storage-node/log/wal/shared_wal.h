@@ -5,7 +5,7 @@
  *
  * Two files take turns. When the current one has reached its size limit, and every half minute, frames go to the other
  * one, and a checkpoint syncs the directory's file system. The first file is then free to be written over. An idle log
- * removes its files.
+ * removes its files. Until then the segments stay open (wal_pins.h).
  *
  * The log may refuse any entry, and its caller then syncs the segment itself. Unless a comment says otherwise, all
  * functions belong to the loop. wal_format.h has the layout, recovery/wal_replay.h the replay. */
@@ -14,6 +14,7 @@
 
 #include "common/env/env.h"
 #include "storage-node/log/wal/wal_format.h"
+#include "storage-node/log/wal/wal_pins.h"
 
 struct shared_wal;
 
@@ -27,6 +28,7 @@ struct wal_wait {
 struct wal_client {
     struct wal_wait next;
     struct wal_wait in_flight;
+    struct wal_pin_owner pin;
     /* Its entries up to `end` are durable, or with another status are not. After STATUS_NO_SPACE and
      * STATUS_NO_DESCRIPTORS the disk is still usable. */
     void (*logged)(struct wal_client *client, int64_t end, enum status status);
@@ -45,33 +47,39 @@ struct shared_wal_options {
     const char *directory; /* the log directory; copied */
     uint16_t drive;        /* for env_submit_to */
     uint64_t file_bytes;   /* log.wal.file.bytes; a file may reach twice that while a checkpoint is slow */
+    struct file_cache *files; /* borrowed; that of the loop, to which the pinned segments are charged */
     struct shared_wal_counts *counts; /* borrowed; the logs of a loop may add to the same */
     /* A sync or a write has failed, so the directory must go offline. The files stay, for the next start to replay. */
     void (*failed)(void *context, uint16_t drive, enum status status);
+    /* A checkpoint has succeeded although the file system reported a failed write: it was not that of a segment with
+     * entries. May be NULL. */
+    void (*foreign_error)(void *context, uint16_t drive);
     void *context;
 };
 
 /* Call before the first write to the directory, since checkpoints learn of failed writes only from then on. May be
- * called before the loop runs. The log refuses entries until shared_wal_enable. */
+ * called before the loop runs. The log refuses entries until shared_wal_enable, and for ever unless it is available. */
 struct shared_wal *shared_wal_create(const struct shared_wal_options *options);
 /* It must be idle, and have no clients that wait. */
 void shared_wal_destroy(struct shared_wal *wal);
+/* False: the directory's file system is not known to support checkpoints, or the directory could not be opened. The
+ * result never changes, so any thread may ask. */
+bool shared_wal_available(const struct shared_wal *wal);
 /* Disabling it starts a checkpoint. */
 void shared_wal_enable(struct shared_wal *wal, bool enabled);
-/* Takes over the files that a killed process has left in the directory: a checkpoint starts now, and removes them. Call
- * for one log of the directory, before any has an entry. Blocks to list the directory. */
-void shared_wal_inherit(struct shared_wal *wal);
 
-void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status));
+void wal_client_init(struct wal_client *client, void (*logged)(struct wal_client *, int64_t, enum status),
+                     void (*released)(struct wal_pin_owner *));
 bool wal_client_waits(const struct wal_client *client);
 /* The client is not called for the entries that it has added. */
 void wal_client_cancel(struct wal_client *client);
 
-/* Whether an entry with `size` bytes of data would be accepted now. */
-bool shared_wal_accepts(const struct shared_wal *wal, size_t size);
-/* Copies an entry that is accepted, with its data in `parts`, which are in the segment already. */
-void shared_wal_add(struct shared_wal *wal, struct wal_client *client, int64_t end, const struct wal_entry *entry,
-                    const struct bytes *parts, size_t count);
+/* Whether an entry with `size` bytes of data for this segment would be accepted now. */
+bool shared_wal_accepts(const struct shared_wal *wal, const struct wal_client *client, const struct file *segment,
+                        size_t size);
+/* Copies an entry that is accepted, with its data in `parts`, which were written through `segment` already. */
+void shared_wal_add(struct shared_wal *wal, struct wal_client *client, struct file *segment, int64_t end,
+                    const struct wal_entry *entry, const struct bytes *parts, size_t count);
 /* Has a worker start the writeback of a segment's first `size` bytes, which the next checkpoint would otherwise do for
  * all segments at once, while the log's syncs wait. False: try again later, because it allows one for each frame. */
 bool shared_wal_write_back(struct shared_wal *wal, struct file *segment, uint64_t size);
@@ -79,7 +87,7 @@ bool shared_wal_write_back(struct shared_wal *wal, struct file *segment, uint64_
 /* For a clean shutdown, in this order: no further checkpoint starts; wait until it is idle; ... */
 void shared_wal_stop(struct shared_wal *wal);
 bool shared_wal_idle(const struct shared_wal *wal);
-/* ... run the last checkpoint and remove the files. Blocks; may run on a worker. Fails as file_sync_below does. */
+/* ... run the last checkpoint and remove the files. Blocks; may run on a worker. IO: a segment is not durable. */
 MUST_USE enum status shared_wal_shutdown(struct shared_wal *wal);
 
 #endif

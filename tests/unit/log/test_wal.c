@@ -248,7 +248,7 @@ static void a_checkpoint_that_learns_of_a_lost_write_keeps_the_files(void **stat
 
     (void)state;
     append_rounds(node, 2);
-    node->world->memory.losses++;
+    memory_disk_fail_writeback(&node->world->memory, SEGMENT);
     for (int i = 0; i < 4; i++) {
         wait_for_checkpoint(node);
     }
@@ -308,22 +308,192 @@ static void a_clean_shutdown_leaves_no_file(void **state)
     finish(node);
 }
 
-static void files_of_a_killed_process_stay_until_a_checkpoint(void **state)
+static void files_of_a_killed_process_are_replayed(void **state)
 {
-    (void)state;
-    for (int checkpointed = 0; checkpointed < 2; checkpointed++) {
-        struct wal_world *node = start_one();
+    struct wal_world *node = start_one();
 
-        append_rounds(node, 3);
-        wal_checkpoint_recovery_point(&node->partitions[0]); /* so the start does not sync the segment */
-        wal_world_crash(node, MEMORY_CRASH_KILLS);
-        assert_true(wal_world_start(node));
-        if (checkpointed != 0) {
-            wal_world_work(node);
-        }
-        assert_int_equal(wal_files(node), 1 - checkpointed);
-        finish(node);
+    (void)state;
+    append_rounds(node, 3);
+    wal_checkpoint_recovery_point(&node->partitions[0]); /* so the start does not sync the segment */
+    wal_world_crash(node, MEMORY_CRASH_KILLS);
+    memory_disk_fail_writeback(&node->world->memory, SEGMENT); /* no descriptor is open to learn of it */
+    assert_true(wal_world_start(node));
+    assert_int_equal(wal_files(node), 0);
+    wait_for_checkpoint(node);
+    finish(node);
+}
+
+/* --- file systems --- */
+
+static void it_is_not_used_where_the_sync_of_a_file_system_is_not_known_to_work(void **state)
+{
+    struct wal_world *node = wal_world_create(1, 1 << 20);
+
+    (void)state;
+    node->world->memory.ignores_sync_below = true;
+    assert_true(wal_world_start(node));
+    append_rounds(node, 5);
+    wait_for_checkpoint(node);
+    assert_false(shared_wal_available(node->wals[0]));
+    finish(node);
+}
+
+/* More partitions than a replay syncs one by one have entries. */
+static struct wal_world *crash_with_many_partitions(int rounds)
+{
+    struct wal_world *node = start(WAL_PARTITIONS_MAX, 1 << 20, 1 << 20);
+
+    append_rounds(node, rounds);
+    wal_world_crash(node, MEMORY_CRASH_LOSES);
+    return node;
+}
+
+static void replay_and_cut_power(struct wal_world *node)
+{
+    struct wal_replay_result result;
+
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, NULL, &result), STATUS_OK);
+    assert_int_equal(result.files, 1);
+    assert_int_equal(wal_files(node), 0);
+    finish(node);
+}
+
+static void it_is_replayed_where_it_is_not_used_any_more(void **state)
+{
+    struct wal_world *node = crash_with_many_partitions(2);
+
+    (void)state;
+    node->world->memory.ignores_sync_below = true;
+    replay_and_cut_power(node);
+}
+
+static void a_replay_survives_a_failed_sync_of_the_file_system(void **state)
+{
+    struct wal_world *node = crash_with_many_partitions(2);
+    const uint64_t before = node->world->faults.calls;
+    struct wal_replay_result result;
+
+    (void)state;
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, NULL, &result), STATUS_OK);
+    const uint64_t calls = node->world->faults.calls - before;
+
+    wal_world_destroy(node);
+    node = crash_with_many_partitions(2);
+    fail_call(node, calls - 2, STATUS_IO); /* only the file's removal and the sync of the directory follow */
+    replay_and_cut_power(node);
+}
+
+static void a_replay_opens_and_writes_each_segment_once(void **state)
+{
+    struct wal_world *node = crash_with_many_partitions(20);
+    const struct fault_disk before = node->world->faults;
+    struct wal_replay_result result;
+
+    (void)state;
+    assert_int_equal(wal_replay(&node->world->faults.disk, DATA, NULL, &result), STATUS_OK);
+    assert_int_equal(node->world->faults.opened_to_write - before.opened_to_write, WAL_PARTITIONS_MAX);
+    assert_int_equal(node->world->faults.writes - before.writes, WAL_PARTITIONS_MAX);
+    finish(node);
+}
+
+/* --- failed writebacks --- */
+
+/* Offsets 1 to 3 are only in the write-ahead log, and the cache has closed the segment. */
+static struct wal_world *start_with_failed_writeback(void)
+{
+    struct wal_world *node = start(1, 1500, 1 << 20);
+
+    append_rounds(node, 3);
+    wal_world_wait(node, CHECKPOINT_MS - 1000);
+    memory_disk_fail_writeback(&node->world->memory, SEGMENT);
+    return node;
+}
+
+static void a_roll_after_a_failed_writeback_keeps_the_permit(void **state)
+{
+    struct wal_world *node = start_with_failed_writeback();
+
+    (void)state;
+    wal_append(node, &node->partitions[0], 1400);
+    wal_world_work(node);
+    assert_int_equal(partition_log_failure(node->partitions[0].log), STATUS_IO);
+    wait_for_checkpoint(node); /* the roll has heard of the error first, through the same descriptor */
+    assert_int_equal(node->failures, 1);
+    finish(node);
+}
+
+static void a_truncation_after_a_failed_writeback_keeps_the_permit(void **state)
+{
+    struct wal_world *node = start_with_failed_writeback();
+
+    (void)state;
+    wal_truncate(node, &node->partitions[0], 3);
+    assert_int_equal(permits(node), 1);
+    wait_for_checkpoint(node);
+    finish(node);
+}
+
+static void a_shutdown_after_a_failed_writeback_keeps_the_files(void **state)
+{
+    struct wal_world *node = start_with_failed_writeback();
+
+    (void)state;
+    wal_world_stop(node);
+    assert_false(node->clean);
+    finish(node);
+}
+
+static void the_error_of_another_file_is_no_failure(void **state)
+{
+    struct wal_world *node = start(3, 1 << 20, 1 << 20);
+
+    (void)state;
+    append_rounds(node, 2);
+    wal_recreate(node, &node->partitions[1]);
+    node->world->memory.losses++;
+    wait_for_checkpoint(node);
+    assert_int_equal(node->foreign_errors, 1);
+    assert_int_equal(node->failures, 0);
+    append_rounds(node, 2);
+    node->world->memory.losses++;
+    wal_world_stop(node);
+    assert_true(node->clean);
+    finish(node);
+}
+
+static void an_idle_log_of_class_memory_learns_of_a_failed_writeback(void **state)
+{
+    struct wal_world *node = wal_world_create(1, 1500);
+    struct wal_partition *partition = &node->partitions[0];
+
+    (void)state;
+    partition->config.durability = DURABILITY_MEMORY;
+    assert_true(wal_world_start(node));
+    wal_append(node, partition, SMALL);
+    wait_for_checkpoint(node);
+    memory_disk_fail_writeback(&node->world->memory, SEGMENT);
+    wal_append(node, partition, 1400);
+    wait_for_checkpoint(node);
+    assert_int_equal(partition_log_failure(partition->log), STATUS_IO);
+    wal_world_destroy(node);
+}
+
+static void pinned_segments_are_limited_and_closed_after_a_checkpoint(void **state)
+{
+    struct wal_world *node = wal_world_create(WAL_PARTITIONS_MAX, 1 << 20);
+
+    (void)state;
+    file_cache_destroy(node->world->cache);
+    node->world->cache = file_cache_create(&node->world->faults.disk, 40);
+    assert_true(wal_world_start(node));
+    append_rounds(node, 2);
+    assert_int_equal(node->counts.entries, 30);
+    assert_in_range(node->world->faults.open_files, 30, 40 + WAL_DIRECTORIES + 1);
+    for (int i = 0; i < 3; i++) {
+        wait_for_checkpoint(node);
     }
+    assert_int_equal(node->world->faults.open_files, WAL_DIRECTORIES);
+    finish(node);
 }
 
 /* --- permits --- */
@@ -532,22 +702,21 @@ static void damage_to_padding_costs_nothing(void **state)
 
 static void a_replay_that_fails_keeps_the_files(void **state)
 {
-    struct wal_world *node = start_one();
-    struct wal_replay_result result;
-    uint64_t at = 1;
+    uint64_t at = 0;
 
     (void)state;
-    append_rounds(node, 4);
-    wal_world_crash(node, MEMORY_CRASH_LOSES);
-    for (; wal_files(node) > 0; at++) {
-        enum status status;
+    for (bool failed = true; failed;) {
+        struct wal_world *node = crash_with_four_frames();
+        struct wal_replay_result result;
 
-        fail_call(node, at, STATUS_NO_SPACE);
-        status = wal_replay(&node->world->faults.disk, DATA, NULL, &result);
+        fail_call(node, ++at, STATUS_NO_SPACE);
+        const enum status status = wal_replay(&node->world->faults.disk, DATA, NULL, &result);
+
         assert_true(status == STATUS_NO_SPACE || wal_files(node) == 0);
+        failed = node->world->faults.failed;
+        finish(node);
     }
     assert_true(at > 10);
-    finish(node);
 }
 
 int main(void)
@@ -565,7 +734,17 @@ int main(void)
         cmocka_unit_test(two_files_take_turns),
         cmocka_unit_test(an_idle_log_removes_its_files),
         cmocka_unit_test(a_clean_shutdown_leaves_no_file),
-        cmocka_unit_test(files_of_a_killed_process_stay_until_a_checkpoint),
+        cmocka_unit_test(files_of_a_killed_process_are_replayed),
+        cmocka_unit_test(it_is_not_used_where_the_sync_of_a_file_system_is_not_known_to_work),
+        cmocka_unit_test(it_is_replayed_where_it_is_not_used_any_more),
+        cmocka_unit_test(a_replay_survives_a_failed_sync_of_the_file_system),
+        cmocka_unit_test(a_replay_opens_and_writes_each_segment_once),
+        cmocka_unit_test(a_roll_after_a_failed_writeback_keeps_the_permit),
+        cmocka_unit_test(a_truncation_after_a_failed_writeback_keeps_the_permit),
+        cmocka_unit_test(a_shutdown_after_a_failed_writeback_keeps_the_files),
+        cmocka_unit_test(the_error_of_another_file_is_no_failure),
+        cmocka_unit_test(an_idle_log_of_class_memory_learns_of_a_failed_writeback),
+        cmocka_unit_test(pinned_segments_are_limited_and_closed_after_a_checkpoint),
         cmocka_unit_test(truncated_records_are_not_replayed),
         cmocka_unit_test(a_log_is_written_to_after_a_failed_move),
         cmocka_unit_test(a_segment_that_is_compacted_after_a_failed_move_is_not_replayed),

@@ -237,6 +237,14 @@ static void on_wal_failed(void *context, uint16_t drive, enum status status)
     node->failures++;
 }
 
+static void on_foreign_error(void *context, uint16_t drive)
+{
+    struct wal_world *node = context;
+
+    (void)drive;
+    node->foreign_errors++;
+}
+
 static void attach(struct wal_world *node, struct wal_partition *partition)
 {
     partition_log_attach(partition->log, &node->world->env, node->world->cache, NULL, NULL);
@@ -340,19 +348,19 @@ bool wal_world_start(struct wal_world *node)
                                                                        .directory = WAL_DIRECTORY_PATHS[i],
                                                                        .drive = i,
                                                                        .file_bytes = node->file_bytes,
+                                                                       .files = world->cache,
                                                                        .counts = &node->counts,
                                                                        .failed = on_wal_failed,
+                                                                       .foreign_error = on_foreign_error,
                                                                        .context = node});
         const char *const others[] = {WAL_DIRECTORY_PATHS[i ^ 1U], NULL};
 
-        good = good &&
-               (node->kept || wal_replay(&world->faults.disk, WAL_DIRECTORY_PATHS[i], others, &result) == STATUS_OK);
+        good = good && wal_replay(&world->faults.disk, WAL_DIRECTORY_PATHS[i], others, &result) == STATUS_OK;
         node->replayed.files += result.files;
         node->replayed.bytes += result.bytes;
         node->replayed.damaged |= result.damaged;
     }
     for (size_t i = 0; i < WAL_DIRECTORIES && good; i++) {
-        shared_wal_inherit(node->wals[i]);
         shared_wal_enable(node->wals[i], true);
     }
     for (size_t i = 0; i < node->count && good; i++) {

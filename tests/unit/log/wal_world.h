@@ -42,6 +42,7 @@ struct wal_world {
     struct wal_replay_result replayed; /* the sums of the last start */
     uint64_t file_bytes;               /* for the next start */
     unsigned failures;                 /* that the write-ahead logs have reported */
+    unsigned foreign_errors;           /* likewise */
     bool kept;                         /* a start has completed since the last power failure */
     bool clean;                        /* the last stop was */
     int64_t appends;
@@ -55,7 +56,7 @@ extern const char *const WAL_DIRECTORY_PATHS[WAL_DIRECTORIES];
 /* All partitions begin in the first directory. Nothing runs until wal_world_start. */
 struct wal_world *wal_world_create(size_t count, uint32_t segment_bytes);
 void wal_world_destroy(struct wal_world *node);
-/* Replays or inherits the write-ahead logs, opens all partitions and checks them. False: the disk has failed. */
+/* Replays the write-ahead logs, opens all partitions and checks them. False: the disk has failed. */
 bool wal_world_start(struct wal_world *node);
 void wal_world_crash(struct wal_world *node, enum memory_crash how);
 /* A clean shutdown, unless the disk fails. */

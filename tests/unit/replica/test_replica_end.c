@@ -699,6 +699,42 @@ static void a_stop_hears_of_what_was_lost_before_it(void **state)
     assert_false(replica_set_left_clean(&fixture->set, 0));
 }
 
+/* Writes to many partitions, stops after `losses` errors of other files, and cuts the power. */
+static void expect_clean_stop_of_many(struct fixture *fixture, uint64_t losses)
+{
+    struct wait waits[MANY];
+
+    for (int32_t i = 0; i < MANY; i++) {
+        append(fixture, open_one_of_many(fixture, i), &waits[i], (size_t)i, true, NULL);
+    }
+    world_run(&fixture->world);
+    fixture->disk.losses += losses;
+    stop_set(fixture);
+    assert_true(replica_set_left_clean(&fixture->set, 0));
+    memory_disk_crash(&fixture->disk, MEMORY_CRASH_LOSES);
+    start_set(fixture);
+    for (int32_t i = 0; i < MANY; i++) {
+        assert_int_equal(partition_log_end_offset(open_one_of_many(fixture, i)->log), 2);
+    }
+}
+
+static void a_stop_syncs_each_log_where_the_file_system_cannot_be_synced(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->disk.ignores_sync_below = true;
+    fixture->log.durability = DURABILITY_MEMORY;
+    expect_clean_stop_of_many(fixture, 0);
+}
+
+static void a_stop_of_class_fsync_is_clean_after_the_error_of_another_file(void **state)
+{
+    struct fixture *fixture = *state;
+
+    fixture->log.durability = DURABILITY_FSYNC;
+    expect_clean_stop_of_many(fixture, 1);
+}
+
 static enum append_verdict append_as(struct partition *partition, int64_t producer_id)
 {
     struct space batch = batch_make(&(struct batch_recipe){.records = 1, .producer_id = producer_id});
@@ -796,6 +832,8 @@ int main(void)
         TEST(a_stop_syncs_what_lies_beside_a_partition_that_could_not_be_opened),
         TEST(a_stop_on_a_full_disk_syncs_what_is_written),
         TEST(a_stop_hears_of_what_was_lost_before_it),
+        TEST(a_stop_syncs_each_log_where_the_file_system_cannot_be_synced),
+        TEST(a_stop_of_class_fsync_is_clean_after_the_error_of_another_file),
         TEST(a_stop_ends_although_its_last_syncs_find_no_room),
     };
 

@@ -9,3 +9,5 @@ target_link_options(test_runtime_disk PRIVATE LINKER:--wrap=fsync,--wrap=mincore
 target_link_options(test_runtime_lookup PRIVATE LINKER:--wrap=getaddrinfo)
 target_link_options(test_runtime_loop PRIVATE LINKER:--wrap=write)
 millrace_test(test_make_directories SOURCES test_make_directories.c LINK env)
+millrace_test(test_runtime_file_system SOURCES test_file_system.c LINK runtime)
+target_link_options(test_runtime_file_system PRIVATE LINKER:--wrap=fdatasync)

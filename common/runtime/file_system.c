@@ -1,0 +1,64 @@
+/* See file_system.h. */
+#include "common/runtime/file_system.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/utsname.h>
+#include <sys/vfs.h>
+
+#define ERRORS_SINCE_MAJOR 5
+#define ERRORS_SINCE_MINOR 8
+
+/* The other entries only give a name to the operator. */
+static const struct {
+    const char *name;
+    uint32_t type;
+    bool syncs_below;
+} TYPES[] = {
+    {"ext4", 0xef53, true},       {"xfs", 0x58465342, true},    {"btrfs", 0x9123683e, false},
+    {"zfs", 0x2fc12fc1, false},   {"f2fs", 0xf2f52010, false},  {"tmpfs", 0x01021994, false},
+    {"fuse", 0x65735546, false},  {"overlay", 0x794c7630, false}, {"nfs", 0x6969, false},
+    {"cifs", 0xff534d42, false},  {"smb2", 0xfe534d42, false},  {"ceph", 0x00c36400, false},
+    {"9p", 0x01021997, false},
+};
+
+static bool kernel_reports_errors(const char *release)
+{
+    char *rest;
+    const long major = strtol(release, &rest, 10);
+    const long minor = *rest == '.' ? strtol(rest + 1, NULL, 10) : 0;
+
+    return major > ERRORS_SINCE_MAJOR || (major == ERRORS_SINCE_MAJOR && minor >= ERRORS_SINCE_MINOR);
+}
+
+struct file_system file_system_classify(uint32_t type, const char *release)
+{
+    struct file_system found = {.sync_below = SYNC_BELOW_UNKNOWN};
+
+    (void)snprintf(found.name, sizeof(found.name), "0x%" PRIx32, type);
+    for (size_t i = 0; i < ARRAY_COUNT(TYPES); i++) {
+        if (TYPES[i].type != type) {
+            continue;
+        }
+        (void)snprintf(found.name, sizeof(found.name), "%s", TYPES[i].name);
+        if (TYPES[i].syncs_below) {
+            found.sync_below = kernel_reports_errors(release) ? SYNC_BELOW_WORKS : SYNC_BELOW_HIDES_ERRORS;
+        }
+    }
+    return found;
+}
+
+enum status file_system_of_path(struct disk *disk, const char *path, struct file_system *file_system)
+{
+    struct statfs facts;
+    struct utsname kernel;
+
+    (void)disk;
+    if (statfs(path, &facts) != 0 || uname(&kernel) != 0) {
+        return status_from_errno(errno);
+    }
+    *file_system = file_system_classify((uint32_t)facts.f_type, kernel.release);
+    return STATUS_OK;
+}

@@ -1,0 +1,14 @@
+/* Which file systems can be synced as a whole. syncfs succeeds on all of them, but FUSE does not pass it on, overlayfs
+ * drops the write errors of its upper layer, and no file system reports them before Linux 5.8. So only those that are
+ * known to work are listed. */
+#ifndef RUNTIME_FILE_SYSTEM_H
+#define RUNTIME_FILE_SYSTEM_H
+
+#include "common/env/disk.h"
+
+/* `type` is the f_type of statfs, and `release` the kernel's, as in "6.1.0-18-amd64". */
+struct file_system file_system_classify(uint32_t type, const char *release);
+/* The runtime's disk_file_system. */
+MUST_USE enum status file_system_of_path(struct disk *disk, const char *path, struct file_system *file_system);
+
+#endif

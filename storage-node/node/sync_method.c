@@ -1,0 +1,73 @@
+/* See sync_method.h. */
+#include "storage-node/node/sync_method.h"
+
+#include "common/metadata/features.h"
+#include "common/rpc/server/authorizer.h"
+#include "common/trace/trace.h"
+#include "storage-node/node/node_private.h"
+
+#include "wire/describe_cluster.h"
+
+#define REASON_USED "syncfs is known to work there"
+
+/* Why the directory cannot use the write-ahead log until the next start; NULL: it can. */
+static const char *obstacle(const struct node *node, size_t directory)
+{
+    const enum sync_below sync_below = node->file_systems[directory].sync_below;
+
+    if (config_int64(node->options.config, "log.wal.file.bytes") == 0) {
+        return "log.wal.file.bytes is 0";
+    }
+    if (sync_below == SYNC_BELOW_UNKNOWN) {
+        return "syncfs is known to sync and to report errors only on ext4 and XFS";
+    }
+    if (sync_below == SYNC_BELOW_HIDES_ERRORS) {
+        return "syncfs reports no write errors before Linux 5.8";
+    }
+    return shared_wal_available(node->service.shards[0].replicas.wals[directory])
+               ? NULL
+               : "the directory could not be opened at the start";
+}
+
+void sync_method_log(struct node *node, size_t directory)
+{
+    const char *path = directories_path(node->service.directories, directory);
+    struct file_system *file_system = &node->file_systems[directory];
+
+    if (disk_file_system(node->env->disk, path, file_system) != STATUS_OK) {
+        *file_system = (struct file_system){.name = "unknown", .sync_below = SYNC_BELOW_UNKNOWN};
+    }
+    const char *reason = obstacle(node, directory);
+
+    trace_info("sync_method", T_TEXT("path", path), T_TEXT("file_system", file_system->name),
+               T_TEXT("method", reason == NULL ? "write_ahead_log" : "each_segment"),
+               T_TEXT("why", reason == NULL ? REASON_USED "; the log is used from metadata.version 33 on" : reason));
+}
+
+void sync_method_report(const struct node *node, struct rpc_request *request)
+{
+    const struct directories *directories = node->service.directories;
+    const struct describe_cluster_response *response = request->response;
+    const bool upgraded = image_feature(node->image, STRING(FEATURE_METADATA_VERSION)) >= METADATA_VERSION_WITH_WAL;
+    struct describe_cluster_response_self *self = response->self;
+
+    if (response->self_count == 0 || !rpc_is_allowed(request, ACL_DESCRIBE, ACL_CLUSTER, ACL_CLUSTER_NAME)) {
+        return;
+    }
+    self->log_dirs = arena_need(&request->arena, directories_count(directories), sizeof(*self->log_dirs));
+    for (size_t i = 0; i < directories_count(directories); i++) {
+        if (directories_failed(directories, i)) {
+            continue;
+        }
+        const char *reason = obstacle(node, i);
+
+        if (reason == NULL && !upgraded) {
+            reason = "the log needs metadata.version 33 (millrace upgrade)";
+        }
+        self->log_dirs[self->log_dirs_count++] = (struct describe_cluster_response_self_log_dirs){
+            .path = string_of(directories_path(directories, i)),
+            .file_system = string_of(node->file_systems[i].name),
+            .write_ahead_log = reason == NULL,
+            .reason = string_of(reason != NULL ? reason : REASON_USED)};
+    }
+}
