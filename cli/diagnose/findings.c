@@ -194,6 +194,16 @@ void judge_self(struct findings *findings, const struct describe_cluster_respons
     }
     judge_clock(findings, (double)self->now_ms, (double)sent_ms, (double)received_ms);
     judge_limits(findings, self);
+    for (int32_t i = 0; i < self->log_dirs_count; i++) {
+        const struct describe_cluster_response_self_log_dirs *directory = &self->log_dirs[i];
+
+        /* Both methods are safe, so neither is a warning. */
+        findings_add(findings, SEVERITY_OK, "sync_method", NULL, "%.*s (%.*s) %s: %.*s", STRING_ARGS(directory->path),
+                     STRING_ARGS(directory->file_system),
+                     directory->write_ahead_log ? "uses the write-ahead log"
+                                                : "syncs each partition separately, without the write-ahead log",
+                     STRING_ARGS(directory->reason));
+    }
 }
 
 void judge_directory(struct findings *findings, const struct describe_log_dirs_response_results *directory)

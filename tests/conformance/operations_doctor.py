@@ -66,13 +66,15 @@ def warns_of_limits_and_expiry(cluster):
     done = cluster.run('doctor', '--timeout', str(HANG_SECONDS))
     expect(f'exit code with {done.stdout}', 0, done.returncode)
     expect_in('the findings', 'what to do: raise it to 100000', done.stdout)
+    expect_in('the findings', 'the write-ahead log: syncfs', done.stdout)  # used or not, as the file system allows
     cluster.issue('visitor')
     code, findings = doctor(f'127.0.0.1:{cluster.port(NODE, 2)}', *cluster.tls_properties('visitor'))
     expect(f'exit code with {findings}', 0, code)
     expect_finding(findings, 'warning', 'certificate', 'expires in')  # openssl's default is 30 days
     expect_finding(findings, 'ok', 'clock', 'agrees')
     expect_finding(findings, 'unchecked', 'access', 'Describe')
-    expect('limits shown without Describe', [], [found for found in findings if found['check'] == 'open_files'])
+    expect('limits and directories shown without Describe', [],
+           [found for found in findings if found['check'] in ('open_files', 'sync_method')])
 
 
 class Impostor(socketserver.BaseRequestHandler):
