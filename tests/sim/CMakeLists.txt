@@ -1,5 +1,6 @@
 millrace_library(sim SOURCES cable.c chatter.c clock.c content.c disk.c inode.c lane.c listener.c loop.c names.c narration.c nemesis.c
     ownership.c process.c rot.c socket.c stream.c world.c LINK env trace base)
+target_sources(sim PRIVATE file_system.c)
 
 foreach(part disk loop net)
     millrace_test(test_sim_${part} SOURCES test_sim_${part}.c LINK sim LABEL sim)

@@ -39,6 +39,7 @@ struct sim_inode {
     struct list durable_names; /* of struct sim_name */
     struct sim_handle *locker;
     bool error_unreported; /* a sync of the whole file system has dropped writes: the file's next sync fails too */
+    unsigned errors;       /* failed writebacks; of a directory: below it. Open descriptors compare with their count */
     void *index;           /* a checker's notes on the durable contents, from malloc; freed with the inode */
 };
 

@@ -17,6 +17,7 @@ PART(access)
 PART(late)
 PART(refill)
 PART(full_disk)
+PART(file_system)
 
 /* Logs and their clients. */
 PART(bulk)
