@@ -1,7 +1,11 @@
 /* See file_system.h. */
 #include "tests/sim/file_system.h"
 
+#include "tests/sim/disk.h"
 #include "tests/sim/names.h"
+#include "tests/sim/process.h"
+
+#define CHECKPOINT_STALL_NS (300 * NS_PER_MS)
 
 uint64_t file_system_sync_tree(struct list *pending, struct sim_inode *inode)
 {
@@ -37,6 +41,32 @@ void file_system_fail_writeback(struct sim_inode *directory, struct sim_inode *f
         file->errors++;
         inode_fail_sync(file, prng);
     }
+}
+
+static void cut_power(void *context)
+{
+    struct sim_process *process = context;
+    struct sim_file_system *file_system = disk_file_system_of(process->disk);
+
+    if (file_system->cut_due && process->state == PROCESS_RUNNING) {
+        sim_process_crash(process, SIM_POWER_CUT);
+    }
+    file_system->cut_due = false;
+}
+
+enum status file_system_fail_frame(struct sim_process *process, enum status failure)
+{
+    struct sim_file_system *file_system = disk_file_system_of(process->disk);
+
+    if (file_system->frame_failure != failure) {
+        return STATUS_OK;
+    }
+    sim_reached(process->world, failure == STATUS_NO_SPACE ? "frame without space" : "frame without descriptors");
+    file_system->frame_failure = STATUS_OK;
+    file_system->cut_due = true;
+    process->lanes[ENV_LANE_BACKGROUND].stall_ns = CHECKPOINT_STALL_NS;
+    sim_at(process->world, sim_between(process->world, 0, 2 * CHECKPOINT_STALL_NS), cut_power, process);
+    return failure;
 }
 
 void file_system_describe(const struct sim_file_system *file_system, struct file_system *found)

@@ -9,8 +9,9 @@ struct sim_file_system {
     bool ignores_syncfs; /* like FUSE: file_sync_below succeeds and does nothing. disk_file_system admits it */
     bool changes;        /* each power cut draws `ignores_syncfs` again, as if the operator had moved the data */
     /* The next frame of a write-ahead log fails with this: NO_SPACE at its write, NO_DESCRIPTORS at the creation of its
-     * file. The power then fails within a few calls. OK: none does. */
+     * file. OK: none does. */
     enum status frame_failure;
+    bool cut_due; /* a frame has failed, and the power is about to */
 };
 
 /* Makes all files and names below `inode` durable. `pending` has the disk's changes of names. Returns the bytes. */
@@ -20,6 +21,9 @@ void file_system_lose_tree(struct sim_inode *inode, struct prng *prng);
 /* A writeback fails, and another program's sync is told first. Only descriptors that are open now learn of it: those of
  * `file`, and those of the held `directory`. `file` is NULL for a file of another program. */
 void file_system_fail_writeback(struct sim_inode *directory, struct sim_inode *file, struct prng *prng);
+/* Returns `failure` if that is ordered for the next frame, and otherwise OK. The checkpoint that follows the failure is
+ * then slow, and the power fails at about the time when it takes effect. */
+MUST_USE enum status file_system_fail_frame(struct sim_process *process, enum status failure);
 void file_system_describe(const struct sim_file_system *file_system, struct file_system *found);
 
 #endif

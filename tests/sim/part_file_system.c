@@ -15,6 +15,7 @@
 #include "tests/sim/situations.h"
 
 #define FAULT_GAP_MOST_NS (2 * NS_PER_SECOND)
+#define LOOK_NS (20 * NS_PER_MS)
 
 SITUATIONS("file system that ignores syncfs", "file_system_write_error", "writeback error seen elsewhere",
            "frame without space", "frame without descriptors");
@@ -25,6 +26,7 @@ struct file_system_part {
     struct scene *scene;
     bool resting;
     bool may[FAULT_COUNT];
+    bool writeback_due; /* it fails on the next node that has logged segments */
 };
 
 static void file_system_open(struct scene *scene, void *state)
@@ -67,9 +69,11 @@ static struct sim_inode *logged_segment(const struct sim_inode *log_directory, c
                                                                                                         : NULL;
 }
 
-static void fail_writebacks(struct sim_world *world, const struct sim_process *process, const struct node *node)
+/* False: no segment qualifies now. */
+static bool fail_writebacks(struct sim_world *world, const struct sim_process *process, const struct node *node)
 {
     const struct shard *shard = &node->service.shards[prng_below(sim_prng(world), node->service.shard_count)];
+    bool failed = false;
 
     LIST_EACH(link, &shard->replicas.all) {
         const struct partition *partition = LIST_ENTRY(link, struct partition, set_link);
@@ -78,11 +82,30 @@ static void fail_writebacks(struct sim_world *world, const struct sim_process *p
         struct sim_inode *segment =
             partition->state == PARTITION_ONLINE ? logged_segment(directory, partition->log) : NULL;
 
-        if (segment != NULL && prng_below(sim_prng(world), 2) == 0) {
+        if (segment != NULL) {
             sim_say(world, "%s: the writeback of %s fails", sim_process_name(process), partition->log->files.directory);
             sim_reached(world, "writeback error seen elsewhere");
             file_system_fail_writeback(directory, segment, sim_prng(world));
+            failed = true;
         }
+    }
+    return failed;
+}
+
+static void file_system_look(void *context)
+{
+    struct file_system_part *part = context;
+    const struct scene *scene = part->scene;
+    const unsigned index = (unsigned)prng_below(sim_prng(scene->world), scene->shape.nodes);
+    const struct node *node = cluster_node_running(scene->cluster, index);
+
+    if (part->resting) {
+        return;
+    }
+    if (node != NULL && fail_writebacks(scene->world, cluster_node(scene->cluster, index), node)) {
+        part->writeback_due = false;
+    } else {
+        sim_at(scene->world, LOOK_NS, file_system_look, part);
     }
 }
 
@@ -108,7 +131,10 @@ static void file_system_strike(void *context)
         file_system_fail_writeback(log_directory_of(process, directories_path(node->service.directories, 0)), NULL,
                                    prng);
     } else if (fault == FAULT_WRITEBACK) {
-        fail_writebacks(world, process, node);
+        if (!part->writeback_due) {
+            part->writeback_due = true;
+            file_system_look(part);
+        }
     } else {
         disk_file_system_of(process->disk)->frame_failure =
             prng_below(prng, 2) == 0 ? STATUS_NO_SPACE : STATUS_NO_DESCRIPTORS;
@@ -138,6 +164,7 @@ static void file_system_rest(struct scene *scene, void *state)
         struct sim_process *process = cluster_node(scene->cluster, i);
 
         disk_file_system_of(process->disk)->frame_failure = STATUS_OK;
+        disk_file_system_of(process->disk)->cut_due = false;
         if (part->may[FAULT_WRITEBACK] && sim_process_running(process)) {
             sim_process_crash(process, SIM_KILL); /* the nemesis starts it again */
         }
@@ -145,7 +172,7 @@ static void file_system_rest(struct scene *scene, void *state)
 }
 
 const struct scene_part part_file_system = {.name = "file_system",
-                                            .percent = 20,
+                                            .percent = 25,
                                             .size = sizeof(struct file_system_part),
                                             .open = file_system_open,
                                             .storm = file_system_storm,
