@@ -74,6 +74,11 @@ struct controller_options {
  * options. */
 MUST_USE enum status controller_options_read(const struct config *config, struct arena *arena,
                                              struct controller_options *options, struct config_problem *problem);
+/* A controller whose file gives it no address uses the one in its log. STATUS_INVALID, with `problem`, if its directory
+ * is new and so cannot have one. */
+struct disk;
+MUST_USE enum status controller_options_check_address(const struct controller_options *options, struct disk *disk,
+                                                      struct config_problem *problem);
 
 /* The quorum's options, without credentials. `directory`, of DISK_PATH_MAX bytes, gets its path, and is borrowed.
  * `identity` is settled, and borrowed until the quorum has opened its directory. */

@@ -241,7 +241,8 @@ static int start(struct program *program, const struct arguments *arguments)
         return EXIT_FAILURE;
     }
     arena_init(&arena, SIZE_MAX / 2);
-    if (controller_options_read(program->config, &arena, &options, &problem) != STATUS_OK) {
+    if (controller_options_read(program->config, &arena, &options, &problem) != STATUS_OK ||
+        controller_options_check_address(&options, inputs.disk, &problem) != STATUS_OK) {
         code = complain(problem.text, EXIT_FAILURE);
     } else if (arguments->check) {
         code = check_config(program->config);

@@ -76,6 +76,25 @@ static enum status read_listeners(const struct config *config, struct arena *are
     return STATUS_OK;
 }
 
+static enum status refuse_address(const struct controller_options *options, struct config_problem *problem)
+{
+    return config_invalid(problem, "advertised.listeners: without controller.quorum.voters, %s needs a host and a "
+                                   "port at which the other servers reach this controller", options->listener_name);
+}
+
+enum status controller_options_check_address(const struct controller_options *options, struct disk *disk,
+                                             struct config_problem *problem)
+{
+    char path[DISK_PATH_MAX];
+    uint64_t size;
+
+    if (options->voter_count > 0 || options->self.host[0] != '\0') {
+        return STATUS_OK;
+    }
+    snprintf(path, sizeof(path), "%.4000s/meta.properties", options->directory);
+    return disk_file_size(disk, path, &size) == STATUS_NOT_FOUND ? refuse_address(options, problem) : STATUS_OK;
+}
+
 /* Without a list of voters: where this controller is, and where it looks for the others. */
 static enum status read_bootstrap(const struct config *config, struct arena *arena, struct controller_options *options,
                                   struct config_problem *problem)
@@ -88,9 +107,8 @@ static enum status read_bootstrap(const struct config *config, struct arena *are
         own = string_is(listeners[i].name, options->listener_name) ? listeners[i].address : own;
     }
     options->self.port = own.port;
-    if (own.host.size == 0 || own.port == 0 || !copy_text(options->self.host, sizeof(options->self.host), own.host)) {
-        return config_invalid(problem, "advertised.listeners: without controller.quorum.voters, %s needs a host and a "
-                                       "port at which the other servers reach this controller", options->listener_name);
+    if (own.port == 0 || !copy_text(options->self.host, sizeof(options->self.host), own.host)) {
+        return refuse_address(options, problem);
     }
     const struct config_address *addresses = server_config_controllers(config, arena, &count);
 

@@ -3,6 +3,8 @@
 
 #include "common/base/crc32c.h"
 #include "common/base/endian.h"
+#include "common/batch/record.h"
+#include "common/metadata/records.h"
 #include "common/metadata/replay.h"
 
 #include <stdio.h>
@@ -56,16 +58,54 @@ enum status backup_decode(struct bytes file, struct backup *backup)
                                offset, load_i32(file.data + 40));
 }
 
+static int64_t number_of(struct string text)
+{
+    char digits[24];
+
+    snprintf(digits, sizeof(digits), "%.*s", STRING_ARGS(text));
+    return strtoll(digits, NULL, 10);
+}
+
 int64_t image_restored_offset(const struct image *image)
 {
     const struct string text = image_config(image, CONFIG_BROKER, STRING(RESTORE_RESOURCE), STRING(RESTORE_OFFSET));
-    char digits[24];
 
-    if (text.data == NULL) {
-        return -1;
+    return text.data != NULL ? number_of(text) : -1;
+}
+
+uint64_t image_history_id(const struct image *image)
+{
+    const struct string text = image_config(image, CONFIG_BROKER, STRING(HISTORY_RESOURCE), STRING(HISTORY_ID));
+
+    return text.data != NULL ? (uint64_t)number_of(text) : 0;
+}
+
+uint64_t batch_history_id(struct bytes batch)
+{
+    struct metadata_record decoded;
+    struct record_iterator records;
+    struct batch_header header;
+    struct record first;
+    struct arena arena;
+    uint64_t id = 0;
+
+    if (batch_header_read(batch, &header) != STATUS_OK) {
+        return 0;
     }
-    snprintf(digits, sizeof(digits), "%.*s", STRING_ARGS(text));
-    return strtoll(digits, NULL, 10);
+    record_iterator_init(&records, &header,
+                         bytes_of(batch.data + RECORD_BATCH_HEADER_SIZE, batch.size - RECORD_BATCH_HEADER_SIZE));
+    arena_init(&arena, SIZE_MAX / 2);
+    if (record_next(&records, &first) == STATUS_OK && first.value.data != NULL &&
+        metadata_record_read(first.value, &arena, &decoded) == STATUS_OK && decoded.type == METADATA_CONFIG_RECORD) {
+        const struct config_record *config = decoded.message;
+
+        if (config->resource_type == CONFIG_BROKER && string_is(config->resource_name, HISTORY_RESOURCE) &&
+            string_is(config->name, HISTORY_ID) && config->value.data != NULL) {
+            id = (uint64_t)number_of(config->value);
+        }
+    }
+    arena_deinit(&arena);
+    return id;
 }
 
 bool image_restore_is_pending(const struct image *image)

@@ -1,4 +1,5 @@
-/* Backups of the metadata, and what an image says about its restore (docs/decisions/0025-restoring-the-metadata.md).
+/* Backups of the metadata, and what an image says about its restore (docs/decisions/0025-restoring-the-metadata.md) and
+ * its history (0042-history-identity.md).
  *
  * A backup file, all numbers big-endian:
  *
@@ -16,6 +17,8 @@
 #define RESTORE_RESOURCE "restore"
 #define RESTORE_OFFSET "offset"   /* at which the history after the newest restore begins */
 #define RESTORE_PENDING "pending" /* set until the restored partitions have leaders */
+#define HISTORY_RESOURCE "history"
+#define HISTORY_ID "id" /* in decimal; a restore keeps it */
 /* The nodes' setting that a restore turns on for the whole cluster. */
 #define RESTORE_PAUSE_KEY "log.deletion.paused"
 
@@ -34,6 +37,10 @@ MUST_USE enum status backup_decode(struct bytes file, struct backup *backup);
 
 /* The offset of the newest restore; -1: the metadata was never restored. */
 int64_t image_restored_offset(const struct image *image);
+/* The id of the image's history; 0: no controller that writes one has led yet. */
+uint64_t image_history_id(const struct image *image);
+/* The history id that this batch of the metadata log sets, which only its first record can do; 0: none. */
+uint64_t batch_history_id(struct bytes batch);
 bool image_restore_is_pending(const struct image *image);
 /* Whether the partition has had no leader since a restore, so that nothing is known about its replicas. */
 bool image_partition_awaits_restore(const struct image *image, const struct partition_image *partition);

@@ -4,5 +4,5 @@ millrace_library(controller_api
         describe_configs.c describe_quorum.c describe_topic_partitions.c describe_user_scram_credentials.c fetch.c
         fetch_snapshot.c list_config_resources.c list_partition_reassignments.c node_session.c problems.c routes.c
         write.c write_table.c
-        change_quorum.c
+        change_quorum.c quorum_problems.c
     LINK controller_balancer controller_machine controller_state topic_config config rpc trace wire)

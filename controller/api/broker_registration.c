@@ -7,6 +7,17 @@
 #include "controller/state/broker_table.h"
 #include "wire/broker_registration.h"
 
+/* A refused node tries again within a few seconds. */
+#define FOREIGN_NODE_MEMORY_NS (10 * NS_PER_SECOND)
+
+/* Whether the node has followed another history. Only a newer restore, which is an operator's decision, moves a node to
+ * another one: the backup may be older than the id. */
+static bool node_is_foreign(const struct image *image, const struct broker_registration_request *request)
+{
+    return request->history_id != 0 && (uint64_t)request->history_id != image_history_id(image) &&
+           image_restored_offset(image) <= request->history_restored_offset;
+}
+
 /* Whether the node has replayed metadata that this quorum's log does not contain. A node that outlives the controllers'
  * volumes, or their restore from a backup, must not continue from the same offset of a different history, so it sends
  * the offset and the checksum of its last batch with each registration. Only on the active controller. False where the
@@ -19,6 +30,11 @@ static bool node_history_differs(struct machine *machine, const struct broker_re
     struct bytes batch;
     bool differs;
 
+    if (node_is_foreign(machine->image, request)) {
+        machine->foreign_node.id = request->broker_id;
+        machine->foreign_node.until_ns = env_now_ns(machine->env) + FOREIGN_NODE_MEMORY_NS;
+        return true;
+    }
     if (request->metadata_offset >= 0 && request->metadata_offset < restored_offset) {
         observers_note(&machine->outdated_nodes, request->broker_id, 0, 0, env_wall_ms(machine->env));
         return true;
@@ -65,6 +81,9 @@ void api_decide_registration(const struct decision *decision, struct rpc_request
     broker_table_register(decision, string_of(machine->options.cluster_id), &machine->heartbeats,
                           env_now_ns(machine->env), body, request->response);
     API_LIST_CONTROLLERS(request, response);
+    if (response->error_code == ERROR_NONE && body->broker_id == machine->foreign_node.id) {
+        machine->foreign_node.until_ns = 0;
+    }
     if (response->error_code == ERROR_NONE && decision->records->count == 0) {
         heard(machine, request, response->broker_epoch);
     }

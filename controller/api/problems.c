@@ -3,6 +3,7 @@
 #include "common/config/members.h"
 #include "common/metadata/restore.h"
 #include "controller/api/api.h"
+#include "controller/api/quorum_problems.h"
 
 static void check_quorum(const struct machine *machine, struct problems *problems)
 {
@@ -38,8 +39,8 @@ static void check_listed_voters(const struct machine *machine, struct problems *
     if (!same) {
         problems_add(problems, PROBLEM_NOTICE, "voters_outdated",
                      "the voters have changed, and with an empty disk the controller could form a second quorum: "
-                     "replace controller.quorum.voters by controller.quorum.bootstrap.servers in its file (this notice "
-                     "stays until its next start)");
+                     "replace controller.quorum.voters by controller.quorum.bootstrap.servers in its file, and set "
+                     "advertised.listeners (this notice stays until its next start)");
     }
 }
 
@@ -84,6 +85,7 @@ static void check_restore(const struct machine *machine, struct problems *proble
 
 void api_find_problems(const struct machine *machine, struct problems *problems)
 {
+    api_find_quorum_problems(machine, problems);
     check_quorum(machine, problems);
     check_listed_voters(machine, problems);
     check_restore(machine, problems);

@@ -4,8 +4,11 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/record_batch.h"
+#include "common/metadata/restore.h"
 #include "common/trace/trace.h"
 #include "controller/state/feature_table.h"
+
+#include <inttypes.h>
 
 static void machine_fail(struct machine *machine, const char *what, enum status why)
 {
@@ -196,15 +199,25 @@ static void features_written(struct machine_write *write, enum status status)
     }
 }
 
-/* The first batch of a cluster: the levels of its features. */
-static void write_features(struct machine *machine)
+/* The first batch of a cluster: the id of its history and the levels of its features. A cluster of an earlier release
+ * gets only the id. */
+static void write_first_records(struct machine *machine)
 {
     struct arena arena;
     struct record_list records;
     struct decision decision;
 
+    if (machine->feature_writing) {
+        return;
+    }
     arena_init(&arena, SIZE_MAX / 2);
     machine_begin(machine, &arena, &records, &decision);
+    if (image_history_id(decision.image) == 0) {
+        const uint64_t id = quorum_history_id(env_random(machine->env), image_offset(decision.image) < 0);
+
+        decision_set_config(&decision, CONFIG_BROKER, STRING(HISTORY_RESOURCE), STRING(HISTORY_ID),
+                            arena_format(&arena, "%" PRIu64, id));
+    }
     feature_table_bootstrap(&decision);
     if (records.count > 0) {
         machine->feature_writing = true;
@@ -222,9 +235,7 @@ static void lead(void *context)
         return;
     }
     sessions_restart(machine);
-    if (!machine->feature_writing) {
-        write_features(machine);
-    }
+    write_first_records(machine);
     elections_start(machine);
     upkeep_schedule(machine);
 }
@@ -259,6 +270,11 @@ static void on_role(void *context, bool leader, uint64_t term, int32_t leader_id
     if (leader) {
         env_at_turn_end(machine->env, &machine->lead_hook);
     }
+    /* A request may be decided before the end of the turn, and a first batch without an id marks a log as one of an
+     * earlier release. */
+    if (machine_is_active(machine) && machine->quorum != NULL && image_offset(machine_newest(machine)) < 0) {
+        write_first_records(machine);
+    }
     forwarder_aim(&machine->forwarder, leader ? QUORUM_ID_UNKNOWN : leader_id);
     if (leader_id != QUORUM_ID_UNKNOWN) {
         env_timer_stop(machine->env, &machine->orphan_timer);
@@ -277,6 +293,20 @@ static void on_fatal(void *context, const char *what, enum status why)
     machine_fail(context, what, why);
 }
 
+static bool on_is_empty(void *context)
+{
+    const struct machine *machine = context;
+
+    return image_offset(machine->image) < 0;
+}
+
+static uint64_t on_history(void *context)
+{
+    const struct machine *machine = context;
+
+    return image_history_id(machine->image);
+}
+
 static const struct quorum_handler QUORUM_HANDLER = {
     .apply = on_apply,
     .accept = on_accept,
@@ -286,6 +316,9 @@ static const struct quorum_handler QUORUM_HANDLER = {
     .release = on_release,
     .role = on_role,
     .fatal = on_fatal,
+    .is_empty = on_is_empty,
+    .history = on_history,
+    .history_in = batch_history_id,
 };
 
 static void machine_free(struct machine *machine)

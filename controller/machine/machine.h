@@ -101,7 +101,7 @@ struct machine {
     uint64_t losses;          /* times that something was decided which never came to be, or perhaps not */
     struct list deliberated;  /* controller/api's: writes that take long to decide; the first is being decided */
     struct env_hook refused_hook;
-    struct machine_write feature_write; /* the first batch of a cluster's life */
+    struct machine_write feature_write; /* a history's id, and in its first batch the levels of the features */
     bool feature_writing;
 
     struct heartbeat_table heartbeats;
@@ -130,6 +130,10 @@ struct machine {
     struct snapshot_cache snapshots;
     struct observers observers;
     struct observers outdated_nodes; /* refused because they run with the metadata from before a restore */
+    struct machine_foreign_node {    /* the last node that was refused because it has followed another history */
+        int32_t id;
+        uint64_t until_ns; /* it is reported until then */
+    } foreign_node;
     struct forwarder forwarder;
     struct list watches;      /* of struct machine_watch */
     struct env_hook watch_hook;

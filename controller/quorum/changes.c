@@ -3,6 +3,7 @@
  *     - a controller that greets it becomes an observer
  *     - an observer that is silent for long, or has lost its log, is dropped
  *     - a member's address and directory id become what its hello says
+ *     - a static quorum gets its addresses into the log when a voter runs without the list of voters
  *
  * One change is in the log at a time. A timer checks the conditions, so nothing here depends on further traffic. A
  * static quorum stays static until its first change. */
@@ -284,6 +285,9 @@ static const char *tend_peer(const struct quorum *quorum, const struct quorum_pe
     const struct quorum_member *member = members_find(next, peer->id);
     struct quorum_member said = peer->said;
 
+    if (guard_is_foreign(quorum, peer) && (member == NULL || member->votes)) {
+        return NULL;
+    }
     if (member == NULL) {
         if (!asks_to_join(quorum, peer) || next->count == QUORUM_MEMBERS_MAX) {
             return NULL;
@@ -303,11 +307,37 @@ static const char *tend_peer(const struct quorum *quorum, const struct quorum_pe
     return "address or directory updated";
 }
 
+/* In a static quorum only the files have addresses, and nodes learn none. A voter whose file has no list may have
+ * moved, so the log must take over. Returns such a voter, or QUORUM_ID_UNKNOWN. The log's addresses replace those of
+ * the files, so all of them must be known first. */
+static int32_t find_unlisted_voter(const struct quorum *quorum)
+{
+    int32_t found = quorum->options.voter_count == 0 ? quorum->options.id : QUORUM_ID_UNKNOWN;
+
+    for (int i = 0; i < quorum->members.count; i++) {
+        const struct quorum_member *member = &quorum->members.list[i];
+        const struct quorum_peer *peer = quorum_peer_of(quorum, member->id);
+
+        if (member->host[0] == '\0') {
+            return QUORUM_ID_UNKNOWN;
+        }
+        if (peer != NULL && peer->greeted_ns != 0 && peer->announcement.unlisted && !guard_is_foreign(quorum, peer)) {
+            found = member->id;
+        }
+    }
+    return found;
+}
+
 static void tend_members(struct quorum *quorum)
 {
     const struct quorum_member self = quorum_self(quorum);
     struct quorum_members next = quorum->members;
+    const int32_t unlisted = next.lineage == 0 ? find_unlisted_voter(quorum) : QUORUM_ID_UNKNOWN;
 
+    if (unlisted != QUORUM_ID_UNKNOWN) {
+        (void)submit(quorum, &next, "address or directory updated", unlisted);
+        return;
+    }
     if (next.lineage != 0 && is_outdated(members_find(&next, self.id), &self)) {
         members_put(&next, &self);
         (void)submit(quorum, &next, "address or directory updated", self.id);
@@ -337,6 +367,7 @@ void changes_tend(void *context)
     }
     peers_prune(quorum);
     peers_greet(quorum, true);
+    guard_tend(quorum);
     if (core_may_change(&quorum->core) && quorum_allows_changes(quorum)) {
         tend_members(quorum);
         quorum_perform(quorum);

@@ -10,6 +10,8 @@
  *        committed: the leader may die before it says so, and a fresh voter beside one that is not elects nobody.
  *     3. Rule 1 counts by the candidate's list of voters, which can be outdated once the members have changed. A fresh
  *        controller that knows of such changes therefore neither votes nor stands for election (core_abstains).
+ *     4. A majority of fresh voters elects a leader only to start a quorum, when no voter with a log is known
+ *        (struct core_founding).
  *
  * Whether it is fresh stands beside term and vote in the log, so there is no crash between formatting and marking. */
 #include "controller/quorum/core.h"
@@ -28,9 +30,12 @@ static bool core_ballot_counts(const struct core *core)
     const int granted = __builtin_popcount(core->ballot.granted);
     const int fresh = __builtin_popcount(core->ballot.fresh);
 
-    /* A majority of disks was not lost, so these never had anything: the first start of all. */
+    /* Either this is the first start of all, or a majority of disks was lost. A used log means the latter, unless the
+     * voters crashed between storing the first entries and their flag: then a majority has entries, and the election
+     * needs every voter, so that the best log wins. */
     if (fresh >= majority && core->members.lineage == 0) {
-        return true;
+        return core->founding.used ? granted == voters && core->founding.empty_voters < majority
+                                   : core->now_ms >= core->founding.not_before_ms;
     }
     /* Of any majority one is among them that is not fresh, or they are too few for the library anyway. */
     return granted - fresh > voters - majority;

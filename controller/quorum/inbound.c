@@ -69,6 +69,7 @@ static void quorum_inbound_forget(struct quorum_inbound *inbound)
     }
     peer->inbound = NULL;
     peer->greeted_ns = 0; /* its next process may be of an earlier release */
+    peer->announces = false;
     if (!quorum->failed) {
         peers_greet(quorum, false);
         quorum_enter(quorum);
@@ -92,6 +93,8 @@ static bool quorum_inbound_identify(struct quorum_inbound *inbound, int32_t send
         inbound->sender = sender;
         older = peer->inbound;
         peer->inbound = inbound;
+        peer->announces = false;
+        peers_greet(quorum, false);
         link_retry_now(&peer->link);
         if (older != NULL && quorum->options.rules.q11_one_connection) {
             quorum_inbound_shut(older);
@@ -115,6 +118,7 @@ static bool quorum_inbound_frame(struct quorum_inbound *inbound, struct bytes fr
 {
     struct quorum *quorum = inbound->quorum;
     struct core *core = &quorum->core;
+    struct history_announcement announcement;
     struct edge_message message;
     struct quorum_peer *peer;
     bool good;
@@ -127,8 +131,17 @@ static bool quorum_inbound_frame(struct quorum_inbound *inbound, struct bytes fr
     }
     message.dynamic = inbound->dynamic;
     peer = quorum_peer_of(quorum, message.sender);
-    peer->last_contact_ns = env_now_ns(quorum->env);
+    if (history_announcement_decode(&message, &announcement)) {
+        guard_hear(quorum, peer, announcement);
+        return !quorum->failed;
+    }
     link_heard(&peer->link);
+    /* The connection stays: each new one makes both sides reconnect at once, which would never end. */
+    if (!guard_admits(quorum, peer, &message)) {
+        edge_message_deinit(&message);
+        return true;
+    }
+    peer->last_contact_ns = env_now_ns(quorum->env);
     quorum_enter(quorum);
     good = core_receive(core, quorum_now_ms(quorum), &message);
     if (!good) {

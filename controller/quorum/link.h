@@ -24,7 +24,7 @@ struct link {
     struct edge_identity identity;
     struct quorum_voter voter;        /* where it connects */
     struct quorum_voter other;        /* where the voter may be instead; the two change places after a failure */
-    struct buffer hello;              /* the first frame of each connection; may be empty */
+    struct buffer hello;              /* the first frames of each connection; may be empty */
     void (*met)(void *context);       /* the voter has taken a connection */
     void *context;
     struct link_stream *stream;       /* NULL: waiting for the timer */

@@ -11,6 +11,8 @@
 #include "common/base/memory.h"
 #include "common/trace/trace.h"
 
+#include <stdio.h>
+
 /* In election timeouts. A controller that looks for the quorum repeats its hello once in each. */
 #define STRANGER_SILENCE 10
 
@@ -195,12 +197,11 @@ void peers_prune(struct quorum *quorum)
     describe_members(quorum); /* there may be room for another member's peer now */
 }
 
-static void greet(struct quorum *quorum, struct link *link, bool name_leader, bool again)
+static void encode_hello(const struct quorum *quorum, int32_t receiver, bool name_leader, struct buffer *into)
 {
     const struct quorum_member self = quorum_self(quorum);
     const struct quorum_voter *leader = name_leader ? quorum_reach(quorum, quorum->core.role_leader_id) : NULL;
-    struct edge_message message = {.kind = EDGE_HELLO, .term = 1, .receiver = link->voter.id};
-    struct buffer frame = {0};
+    struct edge_message message = {.kind = EDGE_HELLO, .term = 1, .receiver = receiver};
 
     message.hello = (struct edge_hello){.lineage = quorum->core.lineage,
                                         .dynamic = quorum->core.members.lineage != 0,
@@ -210,28 +211,41 @@ static void greet(struct quorum *quorum, struct link *link, bool name_leader, bo
                                         .leader_id = leader != NULL ? leader->id : QUORUM_ID_UNKNOWN,
                                         .leader_port = leader != NULL ? leader->port : 0,
                                         .leader_host = host_of(leader != NULL ? leader->host : "")};
-    edge_encode(quorum->core.options.identity, &message, &frame);
-    link_greet(link, buffer_bytes(&frame), again);
-    buffer_deinit(&frame);
+    edge_encode(quorum->core.options.identity, &message, into);
+}
+
+/* Releases 1 and 2 close the connection on a hello, so a peer gets one only if it is known to be newer. The exception:
+ * an empty controller greets a peer from which it has no connection. That peer may have been recovered as the only
+ * voter, and then knows no address to respond to. A peer of those releases connects when it has something to send. */
+static bool gets_hello(const struct quorum *quorum, const struct quorum_peer *peer)
+{
+    return quorum_allows_changes(quorum) || quorum->options.voter_count == 0 || peer->greeted_ns != 0 ||
+           (guard_history(quorum).stage == HISTORY_EMPTY && peer->inbound == NULL);
 }
 
 void peers_greet(struct quorum *quorum, bool again)
 {
-    const bool all = quorum_allows_changes(quorum) || quorum->options.voter_count == 0;
+    const struct history_announcement own = {guard_history(quorum), .unlisted = quorum->options.voter_count == 0};
+    struct buffer frames = {0};
 
     again = again && quorum->core.role_leader_id == QUORUM_ID_UNKNOWN;
     for (int i = 0; i < quorum->peer_count; i++) {
         struct quorum_peer *peer = quorum->peers[i];
+        const struct edge_message announcement = history_announcement_encode(own, peer->id);
 
-        if (all || peer->greeted_ns != 0) {
-            greet(quorum, &peer->link, members_find(&quorum->core.members, peer->id) == NULL, again);
-        } else {
-            link_greet(&peer->link, BYTES_NULL, false);
+        buffer_clear(&frames);
+        if (gets_hello(quorum, peer)) {
+            encode_hello(quorum, peer->id, members_find(&quorum->core.members, peer->id) == NULL, &frames);
         }
+        edge_encode(quorum->core.options.identity, &announcement, &frames);
+        link_greet(&peer->link, buffer_bytes(&frames), again);
     }
     for (int i = 0; quorum->seekers != NULL && i < quorum->options.bootstrap_count; i++) {
-        greet(quorum, &quorum->seekers[i], false, again);
+        buffer_clear(&frames);
+        encode_hello(quorum, QUORUM_ID_UNKNOWN, false, &frames);
+        link_greet(&quorum->seekers[i], buffer_bytes(&frames), again);
     }
+    buffer_deinit(&frames);
 }
 
 /* Fills in what a static quorum's log does not say about a member. False: its address is not known. */
@@ -245,7 +259,7 @@ static bool describe_static(const struct quorum *quorum, struct quorum_member *m
         *member = quorum_self(quorum);
         return true;
     }
-    if (listed != NULL) {
+    if (listed != NULL && !(said && peer->announcement.unlisted)) {
         *member = member_at(member->id, host_of(listed->host), listed->port);
     } else if (said) {
         *member = peer->said;
@@ -290,18 +304,10 @@ void peers_follow_members(struct quorum *quorum)
 
 bool peers_admit(struct quorum *quorum, int32_t id, uint64_t lineage)
 {
-    const uint64_t now_ns = env_now_ns(quorum->env);
-
     if (lineage == 0 || quorum->core.lineage == 0 || lineage == quorum->core.lineage) {
         return true;
     }
-    if (now_ns >= quorum->stranger_warn_ns) {
-        trace_warn("controller_history_differs", T_INT("controller", id),
-                   T_TEXT("why", "the metadata was restored, and only one of the two controllers has the result"),
-                   T_TEXT("to_do", "stop the controller that has the old metadata, and let it join with an empty "
-                                   "directory"));
-        quorum->stranger_warn_ns = now_ns + QUORUM_WARN_INTERVAL_NS;
-    }
+    guard_report_foreign(quorum, id);
     return false;
 }
 
@@ -324,6 +330,49 @@ static struct quorum_peer *peer_meet(struct quorum *quorum, const struct quorum_
 static bool same_address(const struct quorum_member *a, const struct quorum_member *b)
 {
     return a->port == b->port && strcmp(a->host, b->host) == 0;
+}
+
+int32_t peers_find_moved(const struct quorum *quorum)
+{
+    for (int i = 0; i < quorum->peer_count && quorum->members.lineage == 0; i++) {
+        const struct quorum_peer *peer = quorum->peers[i];
+        const struct quorum_voter *listed = listed_voter(quorum, peer->id);
+
+        if (listed != NULL && peer->greeted_ns != 0 &&
+            (listed->port != peer->said.port || strcmp(listed->host, peer->said.host) != 0)) {
+            return peer->id;
+        }
+    }
+    return QUORUM_ID_UNKNOWN;
+}
+
+enum status peers_find_own_address(struct quorum *quorum, const struct log *log)
+{
+    struct quorum_options *options = &quorum->options;
+    struct quorum_members members;
+    int kept = 0;
+
+    if (options->voter_count > 0 || options->self.host[0] != '\0') {
+        return STATUS_OK;
+    }
+    const bool stored = core_stored_members(log, quorum->snapshot != NULL ? &quorum->snapshot->about : NULL, &members);
+    const struct quorum_member *self = stored ? members_find(&members, options->id) : NULL;
+
+    if (self == NULL || self->host[0] == '\0') {
+        snprintf(quorum->error, sizeof(quorum->error),
+                 "the log holds no address of this controller: without controller.quorum.voters, set "
+                 "advertised.listeners to the host and port at which the other servers reach it");
+        return STATUS_INVALID;
+    }
+    memcpy(options->self.host, self->host, sizeof(options->self.host));
+    options->self.port = self->port;
+    for (int i = 0; i < options->bootstrap_count; i++) {
+        if (options->bootstrap[i].port != self->port || strcmp(options->bootstrap[i].host, self->host) != 0) {
+            options->bootstrap[kept++] = options->bootstrap[i];
+        }
+    }
+    options->bootstrap_count = kept;
+    return STATUS_OK;
 }
 
 /* A voter may get a new disk or a new address. An empty controller with both is another one that was given its id: the

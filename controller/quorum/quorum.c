@@ -83,12 +83,20 @@ static void quorum_save(struct quorum *quorum)
     }
 }
 
+static void quorum_check_history_stored(struct quorum *quorum, enum status status)
+{
+    if (status != STATUS_OK) {
+        quorum_fail(quorum, "writing the history id failed", status);
+    }
+}
+
 static void quorum_restore(struct quorum *quorum)
 {
     const struct snapshot *snapshot = quorum->snapshot;
 
     quorum->handler->restore(quorum->context, snapshot->about.index, snapshot->about.term,
                              buffer_bytes(&snapshot->data));
+    quorum_check_history_stored(quorum, guard_restored(quorum));
 }
 
 static void quorum_perform_send(struct quorum *quorum, struct core_effect *effect)
@@ -135,6 +143,7 @@ static void quorum_perform_one(struct quorum *quorum, struct core_effect *effect
         break;
     case CORE_APPEND:
         wal_entry(&quorum->wal, effect->ticket, effect->index, effect->term, effect->entry);
+        guard_appended(quorum, effect->index, effect->entry);
         break;
     case CORE_SEND:
     case CORE_SEND_SNAPSHOT:
@@ -149,6 +158,7 @@ static void quorum_perform_one(struct quorum *quorum, struct core_effect *effect
         break;
     case CORE_APPLY:
         quorum->handler->apply(quorum->context, effect->index, effect->term, log_entry_bytes(effect->entry));
+        quorum_check_history_stored(quorum, guard_applied(quorum));
         break;
     case CORE_DONE:
         effect->proposal->done(effect->proposal, effect->status);
@@ -283,7 +293,8 @@ static void quorum_warn_of_withheld_votes(struct quorum *quorum)
 {
     const uint64_t now_ns = env_now_ns(quorum->env);
 
-    if (core_ballot_withheld(&quorum->core) && quorum->core.hurry_end_ms == 0 && now_ns >= quorum->warn_ns) {
+    if (core_ballot_withheld(&quorum->core) && quorum->core.hurry_end_ms == 0 && now_ns >= quorum->warn_ns &&
+        !guard_delays_election(quorum)) {
         trace_warn("election_waits", T_TEXT("why", "a controller with a new volume has never caught up, so a majority "
                                                    "that includes it might lack committed metadata"),
                    T_TEXT("to_do", "start the controllers that are down, with their volumes; if there are none, "
@@ -472,6 +483,9 @@ static enum status quorum_load(struct quorum *quorum, struct wal_load *load)
     } else {
         status = quorum_check(quorum, load, damaged, &discard);
     }
+    if (status == STATUS_OK) {
+        status = peers_find_own_address(quorum, discard ? &(struct log){0} : &load->log);
+    }
     if (status == STATUS_OK && load->term == 0 && options->renew_directory_id != NULL) {
         status = quorum_renew_directory_id(quorum);
     }
@@ -574,8 +588,13 @@ void quorum_free(struct quorum *quorum)
 /* Everything but the start of the core: what has to be durable before. */
 static enum status quorum_prepare(struct quorum *quorum, struct wal_load *load)
 {
-    enum status status;
+    enum status status = guard_load(quorum, load);
 
+    if (status != STATUS_OK) {
+        log_deinit(&load->log);
+        wal_close(&quorum->wal);
+        return status;
+    }
     core_prepare(&quorum->core, load->term, load->vote, load->fresh, &load->log,
                  quorum->snapshot != NULL ? &quorum->snapshot->about : NULL);
     for (size_t i = 0; i < quorum->core.effect_count; i++) {
@@ -627,6 +646,7 @@ enum status quorum_create(struct env *env, const struct quorum_options *options,
     if (quorum->snapshot != NULL) {
         quorum_restore(quorum);
     }
+    guard_update(quorum);
     core_start(&quorum->core, quorum_now_ms(quorum), quorum->snapshot != NULL ? &quorum->snapshot->about : NULL);
     quorum_perform(quorum);
     quorum->created = true;

@@ -9,6 +9,7 @@
  *     wal.c       the log on disk;  snapshot.c: the snapshots next to it
  *     link.c      one outgoing connection per other controller;  peers.c: which controllers those are
  *     changes.c   what a leader changes about the members;  members.c: their encoding
+ *     history.c   the identity of a history;  history_guard.c: keeps this controller out of other histories
  *
  * Everything runs on the loop of the env that was given to quorum_create. Callbacks never come from inside a call of
  * this header, except those of quorum_create. */
@@ -92,7 +93,7 @@ struct quorum_options {
     struct quorum_voter bootstrap[QUORUM_BOOTSTRAP_MAX]; /* without `voters`: where to look for the quorum; no ids */
     int bootstrap_count;
     /* Where others reach this controller, unless `voters` says so, and the credentials for controllers that `voters`
-     * does not list. The id is not used. */
+     * does not list. The id is not used. With neither `voters` nor a host, the log must hold the address. */
     struct quorum_voter self;
     struct uuid directory_id;
     /* Called while the directory is opened, if it holds no log: stores a new directory id durably and sets *id. A
@@ -136,7 +137,16 @@ struct quorum_handler {
     /* The quorum cannot go on: the disk failed or an invariant is broken. The process must end; nothing is answered or
      * written from here on. `what` is a sentence for the operator. */
     void (*fatal)(void *context, const char *what, enum status why);
+    /* The history id (quorum_history_id) that the state has, and the one that a command sets; 0: none. A leader whose
+     * state has none must propose one. `is_empty`: no command has changed the state. All three are NULL if the state
+     * machine has no ids. They must not propose. */
+    bool (*is_empty)(void *context);
+    uint64_t (*history)(void *context);
+    uint64_t (*history_in)(struct bytes entry);
 };
+
+/* A new history id, above 0 and below 2^62. `first_command`: the state is empty, so the log's first command sets it. */
+uint64_t quorum_history_id(uint64_t random, bool first_command);
 
 /* An entry or a barrier on its way. Embedded in its owner, which keeps it until `done`. */
 struct quorum_proposal {
@@ -277,6 +287,15 @@ struct quorum_status {
 };
 
 void quorum_status_get(const struct quorum *quorum, struct quorum_status *status);
+
+/* Controllers that an operator must know about. Each id is QUORUM_ID_UNKNOWN if there is no such controller. */
+struct quorum_trouble {
+    int32_t foreign_id;  /* it runs with another history, and is ignored */
+    int32_t survivor_id; /* it has a log, while this controller has neither a log nor a leader */
+    int32_t moved_id;    /* a voter of a static quorum whose address is not the one in this controller's list */
+};
+
+struct quorum_trouble quorum_find_trouble(const struct quorum *quorum);
 
 /* Whether another voter is known by a certificate with this subject: one that it has shown where it is reached. */
 bool quorum_knows(const struct quorum *quorum, struct string subject);

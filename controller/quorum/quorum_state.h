@@ -1,4 +1,5 @@
-/* What the files of the wiring share: quorum.c, inbound.c, peers.c, changes.c, rebuild.c, quorum_check.c. */
+/* What the files of the wiring share: quorum.c, inbound.c, peers.c, changes.c, history_guard.c, rebuild.c,
+ * quorum_check.c. */
 #ifndef QUORUM_QUORUM_STATE_H
 #define QUORUM_QUORUM_STATE_H
 
@@ -6,6 +7,7 @@
 #include "common/base/list.h"
 #include "common/env/env.h"
 #include "controller/quorum/core.h"
+#include "controller/quorum/history.h"
 #include "controller/quorum/link.h"
 #include "controller/quorum/quorum.h"
 #include "controller/quorum/snapshot.h"
@@ -26,6 +28,21 @@ struct quorum_peer {
     uint64_t greeted_ns;       /* when its last hello came; 0: none on the present connection */
     bool applies;              /* it has greeted this controller since it was last unregistered */
     struct quorum_member said; /* what its last hello said; the id is QUORUM_ID_UNKNOWN before the first */
+    struct history_announcement announcement; /* its last one, which outlasts the connection */
+    bool history_known;        /* `announcement` is set */
+    bool announces;            /* an announcement came on the present connection; earlier releases send none */
+};
+
+/* history_guard.c */
+struct history_guard {
+    uint64_t committed_id;  /* as in the file; 0: none, and the next three count instead */
+    uint64_t command_index; /* of the log's first command; 0: it has none */
+    uint64_t logged_id;     /* the newest id in the log; 0: none */
+    uint64_t logged_index;
+    struct history announced;
+    uint64_t started_ms;
+    int32_t foreign_id; /* a controller of another history, which is reported until foreign_until_ns */
+    uint64_t foreign_until_ns;
 };
 
 struct quorum_inbound {
@@ -57,6 +74,7 @@ struct quorum {
     struct quorum_members members; /* core.members with the addresses and directory ids that are known here */
     uint64_t members_version;      /* and lineage: the core's, as the peers have last followed them */
     uint64_t lineage;
+    struct history_guard guard;
     struct env_timer tend_timer;
     bool changes_allowed;
     struct quorum_change *change;  /* in progress, or NULL */
@@ -112,6 +130,34 @@ bool peer_is_silent(const struct quorum *quorum, const struct quorum_peer *peer,
 /* Removes the peers that are silent and no members. Never inside a callback of a link or of an inbound connection. */
 void peers_prune(struct quorum *quorum);
 void peers_close(struct quorum *quorum);
+/* As quorum_trouble.moved_id. */
+int32_t peers_find_moved(const struct quorum *quorum);
+/* A controller whose options give no address for it takes the one in its log. STATUS_INVALID, with quorum->error: the
+ * log has none either. */
+MUST_USE enum status peers_find_own_address(struct quorum *quorum, const struct log *log);
+
+/* history_guard.c */
+/* Before the core starts. A failure is the disk's, and sets quorum->error. */
+MUST_USE enum status guard_load(struct quorum *quorum, const struct wal_load *load);
+struct history guard_history(const struct quorum *quorum);
+/* The log has a new entry. Announces any change ahead of the frames that carry the entry. */
+void guard_appended(struct quorum *quorum, uint64_t index, const struct log_entry *entry);
+/* The state machine has taken an entry, or a snapshot. Blocks on the disk if its id is new; a failure is fatal. */
+MUST_USE enum status guard_applied(struct quorum *quorum);
+MUST_USE enum status guard_restored(struct quorum *quorum);
+/* Sets core.founding from what the peers have announced. */
+void guard_update(struct quorum *quorum);
+/* Whether this controller has no log, and does not yet take part in a first election. */
+bool guard_delays_election(struct quorum *quorum);
+/* Takes a peer's announcement. May perform effects. */
+void guard_hear(struct quorum *quorum, struct quorum_peer *peer, struct history_announcement announcement);
+/* Whether the core may see this message of the peer. */
+bool guard_admits(struct quorum *quorum, struct quorum_peer *peer, const struct edge_message *message);
+bool guard_is_foreign(const struct quorum *quorum, const struct quorum_peer *peer);
+/* Logs that the controller has another history, and notes it for quorum_find_trouble. */
+void guard_report_foreign(struct quorum *quorum, int32_t id);
+/* Once in each election timeout: repeats the reports. */
+void guard_tend(struct quorum *quorum);
 
 /* changes.c: the callback of tend_timer. */
 void changes_tend(void *context);

@@ -13,6 +13,7 @@
 #include "common/trace/trace.h"
 #include "common/wire/error.h"
 #include "storage-node/cluster/controller_list.h"
+#include "storage-node/cluster/known_history.h"
 #include "storage-node/cluster/metadata_fetcher.h"
 #include "wire/broker_heartbeat.h"
 #include "wire/broker_registration.h"
@@ -69,7 +70,9 @@ struct controller_link {
     struct log_end_reports ends;
     struct broker_heartbeat_request_strays *strays; /* NULL: not known yet */
     int32_t stray_count;
+    struct known_history history;
     bool history_differs; /* the last active controller lacked metadata that we have */
+    bool history_matches; /* the controller of the open control connection is active, and has our metadata */
     bool fenced;
     bool want_stop;
     bool may_stop;
@@ -199,6 +202,7 @@ static void link_opened(void *context)
     struct controller_link *link = context;
 
     link->control_open = true;
+    link->history_matches = false;
     link->again = false;
     rpc_channel_connect(&link->forwarding);
     link_register(link);
@@ -329,9 +333,12 @@ static void link_follow(struct controller_link *link, int16_t error)
     if (differs && !link->history_differs) {
         trace_error("metadata_lost", T_INT("offset", image_offset(metadata_fetcher_image(link->feed))),
                     T_TEXT("why", "the controllers lack metadata that this node has, so the node does not follow them"),
-                    T_TEXT("to_do", "restore the controllers' volumes, or restart the node to accept the loss"));
+                    T_TEXT("to_do", "restore the controllers' volumes or the quorum; after a restore, restart the "
+                                    "node; to accept the loss, first delete " KNOWN_HISTORY_FILE " in its first log "
+                                    "directory"));
     }
     link->history_differs = differs;
+    link->history_matches = !differs;
     if (!differs) {
         metadata_fetcher_start(link->feed, &link->current, link->cluster_id);
     }
@@ -440,6 +447,8 @@ static void link_register(struct controller_link *link)
     if (request.restored_offset < link->options.restored_offset) {
         request.restored_offset = link->options.restored_offset;
     }
+    request.history_id = (int64_t)link->history.id;
+    request.history_restored_offset = link->history.restored_offset;
     request.rack = string_of(link->options.rack);
     request.listeners_count = (int32_t)link->options.listener_count;
     request.listeners = arena_need(&arena, link->options.listener_count, sizeof(*request.listeners));
@@ -583,6 +592,7 @@ static void link_image(void *context, struct image *image)
 {
     struct controller_link *link = context;
 
+    known_history_note(&link->history, image);
     link->handler->image(link->context, image);
     /* Caught up with our own registration: say so at once instead of with the next beat. */
     if (link->fenced) {
@@ -627,6 +637,7 @@ struct controller_link *controller_link_create(const struct controller_link_opti
                               options->controllers[i].port);
     }
     controller_list_load(&link->controllers, options->directory != NULL ? link->env->disk : NULL, options->directory);
+    known_history_load(&link->history, link->env->disk, options->directory);
     link->current = options->controllers[0];
     link_advance(link, (size_t)(env_random(link->env) >> 1));
     link_begin_alone(link);
@@ -699,7 +710,7 @@ void controller_link_tell_end(struct controller_link *link, const struct log_end
 
 struct rpc_client *controller_link_client(struct controller_link *link)
 {
-    return rpc_channel_is_open(&link->forwarding) ? link->forwarding.client : NULL;
+    return link->history_matches && rpc_channel_is_open(&link->forwarding) ? link->forwarding.client : NULL;
 }
 
 const struct controller_link_listener *controller_link_active(const struct controller_link *link)

@@ -48,7 +48,7 @@ struct controller_link_options {
     const struct config *config; /* the registration reports some of its settings; NULL: it reports none */
     const struct controller_link_listener *controllers; /* name unused */
     size_t controller_count;
-    const char *directory;    /* for the file of controller_list.h; NULL: there is none */
+    const char *directory;    /* for the files of controller_list.h and known_history.h; NULL: there are none */
     struct string cluster_id; /* null: learn it */
     struct uuid incarnation_id;
     const char *rack; /* NULL: none */
@@ -105,13 +105,13 @@ void controller_link_tell_strays(struct controller_link *link, struct broker_hea
 void controller_link_synced(struct controller_link *link, int64_t mark);
 /* Sends a heartbeat now, unless one is in flight. The node thereby learns whether its controller is still active. */
 void controller_link_hurry(struct controller_link *link);
-/* The open connection for requests on behalf of clients, or NULL. */
+/* The open connection for requests on behalf of clients; NULL until the controller has shown the node's history. */
 struct rpc_client *controller_link_client(struct controller_link *link);
 /* The controller that takes our heartbeats: the active one. NULL: none does now. */
 const struct controller_link_listener *controller_link_active(const struct controller_link *link);
 /* The env time at which a controller last accepted a heartbeat; 0: never. */
 uint64_t controller_link_heard_ns(const struct controller_link *link);
-/* True while the controllers refuse the node because it has replayed metadata that they have lost. */
+/* True while the controllers refuse the node because it has followed metadata that they do not have. */
 bool controller_link_history_differs(const struct controller_link *link);
 int64_t controller_link_broker_epoch(const struct controller_link *link);
 

@@ -13,8 +13,8 @@ static void check_controllers(const struct node *node, struct problems *problems
 {
     if (controller_link_history_differs(node->service.link)) {
         problems_add(problems, PROBLEM_UNHEALTHY, "metadata_lost",
-                     "the controllers have lost metadata that the node has, so it does not follow them: restore their "
-                     "volumes, or restart the node to accept the loss");
+                     "the controllers have lost metadata that the node has, or are a second quorum, so it does not "
+                     "follow them: restore their volumes, or restore the quorum and restart the node");
     } else if (controller_link_active(node->service.link) == NULL) {
         problems_add(problems, PROBLEM_UNHEALTHY, "no_controller",
                      "no active controller responds, so topics cannot be changed and leaders cannot be replaced");

@@ -2,7 +2,8 @@
  * partitions that the metadata does not know, and must keep them (docs/decisions/0014-delete-on-proof.md).
  *
  *     1. in half of the seeds the nodes run on for a while: every replica keeps a segment, whatever retention does
- *     2. the nodes restart and join the empty controllers: no segment changes */
+ *     2. the operator accepts the loss, and the nodes restart and join the empty controllers: no segment changes */
+#include "storage-node/cluster/known_history.h"
 #include "tests/sim/disk.h"
 #include "tests/sim/names.h"
 #include "tests/sim/process.h"
@@ -136,6 +137,17 @@ static void lost_metadata_replace_disks(struct scene *scene)
     }
 }
 
+/* In all log directories of the node, which is down. */
+static void forget_history(struct sim_process *node)
+{
+    LIST_EACH(link, &disk_root(node->disk)->cached_names) {
+        char path[DISK_PATH_MAX];
+
+        (void)snprintf(path, sizeof(path), "/%s/" KNOWN_HISTORY_FILE, LIST_ENTRY(link, struct sim_name, link)->text);
+        (void)!disk_remove(sim_disk(node), path);
+    }
+}
+
 static bool lost_metadata_check(const struct lost_metadata *part)
 {
     for (unsigned i = 0; i < part->count; i++) {
@@ -180,6 +192,7 @@ static bool lost_metadata_end(struct scene *scene, void *state)
         lost_metadata_replace_disks(scene);
     }
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
+        forget_history(cluster_node(scene->cluster, i));
         sim_process_start(cluster_node(scene->cluster, i));
     }
     if (!scene_wait(scene, cluster_ready, scene->cluster, "the nodes join controllers that have lost their disks")) {

@@ -3,6 +3,9 @@
 #include "common/base/memory.h"
 #include "common/env/disk.h"
 #include "common/rpc/problems.h"
+#include "controller/api/quorum_problems.h"
+#include "controller/controller.h"
+#include "storage-node/cluster/known_history.h"
 #include "storage-node/node/node_private.h"
 #include "tests/sim/stage.h"
 #include "tests/sim/test_world.h"
@@ -185,6 +188,28 @@ static void swap_log(struct stage *stage, const char *aside, const char *replace
     start(stage, the_controller(stage));
 }
 
+/* Starts the node so that it follows whatever history the controller has. */
+static void accept_loss(struct stage *stage)
+{
+    assert_int_equal(disk_remove(sim_disk(the_node(stage)), "/data/" KNOWN_HISTORY_FILE), STATUS_OK);
+    start(stage, the_node(stage));
+}
+
+/* Runs in the controller's process. */
+static void expect_second_quorum(void *controller)
+{
+    struct describe_cluster_response response;
+    struct arena arena;
+
+    arena_init(&arena, SIZE_MAX / 2);
+    describe_cluster_response_init(&response);
+    api_find_quorum_problems(controller_machine(controller),
+                             &(struct problems){.arena = &arena, .response = &response});
+    assert_int_equal(response.problems_count, 1);
+    assert_true(string_is(response.problems[0].name, "second_quorum"));
+    arena_deinit(&arena);
+}
+
 /* Takes the controller's log past any offset that the first node has seen, by restarts of the second. */
 static void grow_log(struct stage *stage)
 {
@@ -197,7 +222,7 @@ static void grow_log(struct stage *stage)
     }
 }
 
-static void a_node_keeps_partitions_that_empty_controllers_do_not_know(void **state)
+static void a_restarted_node_does_not_follow_a_second_history(void **state)
 {
     struct stage *stage = open_cluster(NULL);
 
@@ -206,12 +231,32 @@ static void a_node_keeps_partitions_that_empty_controllers_do_not_know(void **st
     stop(stage, the_node(stage));
     swap_log(stage, "/data/original", NULL);
     start(stage, the_node(stage));
+    assert_false(node_ready(cluster_node_running(stage_cluster(stage), 0)));
+    sim_process_run(the_controller(stage), 0, expect_second_quorum,
+                    cluster_controller_running(stage_cluster(stage), 0));
+
+    stop(stage, the_node(stage));
+    swap_log(stage, "/data/empty", "/data/original");
+    start(stage, the_node(stage));
+    assert_int_equal(request(stage, ERRAND_CONSUME, "ledger"), 3);
+    stage_destroy(stage);
+}
+
+static void a_node_keeps_partitions_that_empty_controllers_do_not_know(void **state)
+{
+    struct stage *stage = open_cluster(NULL);
+
+    (void)state;
+    write_ledger(stage);
+    stop(stage, the_node(stage));
+    swap_log(stage, "/data/original", NULL);
+    accept_loss(stage);
     assert_true(node_has(stage, SEGMENT));
     assert_problem(stage, "unknown_partitions");
 
     stop(stage, the_node(stage));
     swap_log(stage, "/data/empty", "/data/original");
-    start(stage, the_node(stage));
+    accept_loss(stage);
     assert_int_equal(request(stage, ERRAND_CONSUME, "ledger"), 3);
     assert_problem(stage, NULL);
     stage_destroy(stage);
@@ -225,7 +270,7 @@ static void the_problem_ends_when_the_operator_removes_the_directory(void **stat
     write_ledger(stage);
     stop(stage, the_node(stage));
     swap_log(stage, "/data/original", NULL);
-    start(stage, the_node(stage));
+    accept_loss(stage);
     assert_int_equal(disk_rename(sim_disk(the_node(stage)), "/data/ledger-0", "/elsewhere"), STATUS_OK);
     assert_problem(stage, NULL);
     write_ledger(stage);
@@ -242,7 +287,7 @@ static void a_new_topic_of_a_forgotten_name_sets_the_old_records_aside(void **st
     request(stage, ERRAND_PRODUCE, "ledger");
     stop(stage, the_node(stage));
     swap_log(stage, "/data/original", NULL);
-    start(stage, the_node(stage));
+    accept_loss(stage);
     write_ledger(stage);
     assert_int_equal(request(stage, ERRAND_CONSUME, "ledger"), 3);
     assert_problem(stage, "unknown_partitions");
@@ -279,14 +324,16 @@ static void a_running_node_does_not_follow_controllers_that_lost_metadata(void *
     }
 }
 
-/* The controller's log no longer reaches back to the node's offset, so nobody can tell that the histories differ. */
+/* The controller's log no longer reaches back to the node's offset, and an older copy of a log has the same history
+ * id, so nobody can tell that the two differ. */
 static void a_snapshot_without_the_topic_closes_it_and_keeps_its_files(void **state)
 {
     struct stage *stage = open_cluster(SNAPSHOT_OFTEN);
 
     (void)state;
+    back_up_controller(stage);
     write_ledger(stage);
-    swap_log(stage, "/data/original", NULL);
+    swap_log(stage, "/data/original", "/data/backup");
     grow_log(stage);
     stop(stage, the_controller(stage));
     start(stage, the_controller(stage));
@@ -317,6 +364,7 @@ static void a_topic_deleted_while_the_node_was_down_is_removed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_restarted_node_does_not_follow_a_second_history),
         cmocka_unit_test(a_node_keeps_partitions_that_empty_controllers_do_not_know),
         cmocka_unit_test(the_problem_ends_when_the_operator_removes_the_directory),
         cmocka_unit_test(a_new_topic_of_a_forgotten_name_sets_the_old_records_aside),

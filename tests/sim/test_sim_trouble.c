@@ -117,7 +117,7 @@ static void after_a_crash_of_that_leader_the_log_says_why_nobody_is_elected(void
     narration_ring_clear(&fixture.ring);
     run_seconds(&fixture, 20);
     assert_int_equal(active_controller(&fixture), -1);
-    assert_int_equal(lines_with(&fixture, "event=election_waits", "", ""), 1);
+    assert_int_equal(lines_with(&fixture, "event=election_waits", "", ""), 2); /* one on each */
     sim_heal(fixture.world);
     sim_process_start(leader);
     run_seconds(&fixture, 20);

@@ -113,6 +113,60 @@ static void a_quorum_stays_static_until_its_first_change(void **state)
     world_destroy(world);
 }
 
+/* Restarts the node with bootstrap addresses, and with `host` as its own. */
+static bool restart_at(struct world *world, int node, const char *host)
+{
+    if (world->nodes[node].quorum != NULL) {
+        world_crash(world, node, MEMORY_CRASH_KEEPS);
+    }
+    world->nodes[node].joins = true;
+    memcpy(world->options.voters[node].host, host, strlen(host) + 1);
+    return world_start(world, node);
+}
+
+static void a_voter_that_moves_gets_its_address_into_the_log(void **state)
+{
+    struct world *world = world_create(1, 3, 3);
+
+    (void)state;
+    assert_true(restart_at(world, 2, "moved"));
+    world_run(world, 5 * NS_PER_SECOND);
+    for (int node = 0; node < 3; node++) {
+        assert_int_not_equal(members_at(world, node)->lineage, 0);
+        assert_string_equal(members_find(members_at(world, node), 2)->host, "moved");
+    }
+    world_destroy(world);
+}
+
+static void a_voter_that_moves_only_in_its_own_list_is_reported(void **state)
+{
+    struct world *world = world_create(1, 3, 3);
+
+    (void)state;
+    assert_int_equal(quorum_find_trouble(world->nodes[0].quorum).moved_id, QUORUM_ID_UNKNOWN);
+    world_crash(world, 2, MEMORY_CRASH_KEEPS);
+    world->options.voters[2].host[0] = 'm';
+    assert_true(world_start(world, 2));
+    world_run(world, 5 * NS_PER_SECOND);
+    assert_int_equal(quorum_find_trouble(world->nodes[0].quorum).moved_id, 2);
+    world_destroy(world);
+}
+
+static void a_controller_without_an_address_uses_the_one_in_its_log(void **state)
+{
+    struct world *world = world_create(1, 3, 4);
+
+    (void)state;
+    assert_true(restart_at(world, 2, ""));
+    world_run(world, 5 * NS_PER_SECOND);
+    assert_string_equal(members_find(members_at(world, 0), 2)->host, "n");
+    world_crash(world, 2, MEMORY_CRASH_KEEPS);
+    world_replace_disk(world, 2);
+    assert_false(restart_at(world, 2, ""));
+    assert_non_null(strstr(world->nodes[2].fatal_text, "advertised.listeners"));
+    world_destroy(world);
+}
+
 static void one_voter_grows_to_five_and_all_of_the_first_ones_leave(void **state)
 {
     struct world *world = world_create(2, 1, NODES);
@@ -480,6 +534,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_quorum_stays_static_until_its_first_change),
+        cmocka_unit_test(a_voter_that_moves_gets_its_address_into_the_log),
+        cmocka_unit_test(a_voter_that_moves_only_in_its_own_list_is_reported),
+        cmocka_unit_test(a_controller_without_an_address_uses_the_one_in_its_log),
         cmocka_unit_test(one_voter_grows_to_five_and_all_of_the_first_ones_leave),
         cmocka_unit_test(no_change_leaves_the_quorum_without_a_running_majority),
         cmocka_unit_test(a_voter_that_has_just_died_is_not_counted),

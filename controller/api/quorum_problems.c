@@ -1,0 +1,35 @@
+/* See quorum_problems.h. */
+#include "controller/api/quorum_problems.h"
+
+void api_find_quorum_problems(const struct machine *machine, struct problems *problems)
+{
+    if (machine->quorum == NULL) {
+        return;
+    }
+    const struct quorum_trouble trouble = quorum_find_trouble(machine->quorum);
+
+    if (trouble.foreign_id != QUORUM_ID_UNKNOWN) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "second_quorum",
+                     "controller %d belongs to a second quorum, with another history of the metadata: stop the "
+                     "controllers that lack your topics and empty their directories, and if no majority remains, use "
+                     "--recover on a survivor",
+                     trouble.foreign_id);
+    } else if (env_now_ns(machine->env) < machine->foreign_node.until_ns) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "second_quorum",
+                     "the controller belongs to a second quorum, as node %d has followed another history of the "
+                     "metadata: restore the controllers' volumes, or the quorum from a survivor or a backup",
+                     machine->foreign_node.id);
+    }
+    if (trouble.survivor_id != QUORUM_ID_UNKNOWN && machine->orphaned) {
+        problems_add(problems, PROBLEM_UNHEALTHY, "controller_empty",
+                     "the controller's directory is empty and controller %d has the metadata: start the controllers "
+                     "that are down, or if half of the volumes or more are lost, use --recover on a survivor",
+                     trouble.survivor_id);
+    }
+    if (trouble.moved_id != QUORUM_ID_UNKNOWN) {
+        problems_add(problems, PROBLEM_NOTICE, "controller_moved",
+                     "controller %d gives another address than controller.quorum.voters lists, so nodes may not find "
+                     "it: correct that setting on all servers",
+                     trouble.moved_id);
+    }
+}
