@@ -1,6 +1,7 @@
 /* Part `voters`: a quorum of one or three is joined by further controllers, and a client adds and removes voters and
- * moves the leadership throughout the storm. The watch checks the quorum's promises meanwhile. At the end, the
- * controllers that the nodes' files list are replaced and go away, and the nodes must restart without them. */
+ * moves the leadership throughout the storm. The watch and the voter ledger check the quorum's promises, and some
+ * acknowledgements are followed at once by a power cut of all controllers. At the end, the controllers that the nodes'
+ * files list are replaced and go away, and the nodes must restart without them. */
 #include "common/base/memory.h"
 #include "common/wire/error.h"
 #include "controller/controller.h"
@@ -8,6 +9,7 @@
 #include "tests/sim/process.h"
 #include "tests/sim/scene.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/voter_ledger.h"
 #include "tests/sim/watch.h"
 #include "wire/add_raft_voter.h"
 #include "wire/remove_raft_voter.h"
@@ -16,15 +18,17 @@
 #define ALL_CONTROLLERS ((1U << CLUSTER_CONTROLLERS_MAX) - 1)
 #define PACE_MOST_NS NS_PER_SECOND
 #define ADD_TIMEOUT_MS 2000
+#define CHANGES_PER_POWER_CUT 5
 
 SITUATIONS("voter added", "voter removed", "active controller removed", "quorum leadership transferred",
-           "all first voters replaced");
+           "all first voters replaced", "power cut after a change of the voters");
 
 /* Sets of controllers have a bit for each index. */
 struct voters_part {
     struct sim_program program;
     struct scene *scene;
     struct sim_process *client;
+    struct voter_ledger ledger;
     bool storming;
     unsigned wanted; /* the voters that the client works towards; 0: it sends nothing */
 };
@@ -38,6 +42,8 @@ struct changer {
     bool due;
     int16_t key;
     const char *situation; /* of the request in flight, if it succeeds */
+    int target;            /* the index of the controller that it adds or removes; -1: it does neither */
+    uint64_t sent_index;   /* of the ledger when it was sent */
     unsigned leaving;      /* the set of the controller that was active when the client asked to remove it */
 };
 
@@ -46,17 +52,10 @@ static unsigned voters_now(const struct scene *scene, unsigned *leader)
 {
     for (*leader = 0; *leader < scene->shape.controllers; ++*leader) {
         const struct controller *controller = cluster_controller_running(scene->cluster, *leader);
-        unsigned voters = 0;
 
-        if (controller == NULL || !controller_is_active(controller)) {
-            continue;
+        if (controller != NULL && controller_is_active(controller)) {
+            return voter_set(quorum_current_members(controller_quorum(controller)));
         }
-        const struct quorum_members *members = quorum_current_members(controller_quorum(controller));
-
-        for (int i = 0; i < members->count; i++) {
-            voters |= (unsigned)members->list[i].votes << (members->list[i].id - 1);
-        }
-        return voters;
     }
     return 0;
 }
@@ -74,6 +73,34 @@ static void changer_pause(struct changer *changer)
     env_timer_start(changer->agent.env, &changer->timer, sim_between(changer->agent.world, NS_PER_MS, PACE_MOST_NS));
 }
 
+/* The nemesis starts them again. */
+static void cut_power(void *context)
+{
+    const struct voters_part *part = context;
+
+    if (part->storming) {
+        sim_reached(part->scene->world, "power cut after a change of the voters");
+        for (unsigned i = 0; i < part->scene->shape.controllers; i++) {
+            sim_process_crash(cluster_controller(part->scene->cluster, i), SIM_POWER_CUT);
+        }
+    }
+}
+
+static void changer_acknowledged(const struct changer *changer)
+{
+    struct voters_part *part = changer->part;
+
+    sim_reached(part->scene->world, changer->situation);
+    if (changer->target < 0) {
+        return;
+    }
+    voter_ledger_acknowledged(&part->ledger, (unsigned)changer->target, changer->key == API_ADD_RAFT_VOTER,
+                              changer->sent_index);
+    if (prng_below(sim_prng(part->scene->world), CHANGES_PER_POWER_CUT) == 0) {
+        sim_at(part->scene->world, 0, cut_power, part);
+    }
+}
+
 static void changer_answered(struct rpc_call *call)
 {
     struct changer *changer = call->context;
@@ -82,7 +109,7 @@ static void changer_answered(struct rpc_call *call)
 
     if (call->status == STATUS_OK && changer->situation != NULL &&
         (changer->key == API_ADD_RAFT_VOTER ? added->error_code : removed->error_code) == 0) {
-        sim_reached(changer->agent.world, changer->situation);
+        changer_acknowledged(changer);
     }
     if (call->status == STATUS_OK && changer->key == API_REMOVE_RAFT_VOTER &&
         removed->error_code != ERROR_NOT_CONTROLLER) {
@@ -119,6 +146,8 @@ static void changer_change(struct changer *changer, struct rpc_client *rpc, unsi
     }
     const int32_t id = (int32_t)index + 1;
 
+    changer->target = whim >= 2 ? (int)index : -1;
+    changer->sent_index = changer->part->ledger.index;
     if (whim == 0) {
         changer_send(changer, rpc, API_UNREGISTER_CONTROLLER, &(struct unregister_controller_request){id}, NULL);
     } else if (whim == 1 || (voters >> index & 1) == 0) {
@@ -211,6 +240,7 @@ static void voters_open(struct scene *scene, void *state)
 
     *part = (struct voters_part){.program = {.start = changer_start, .context = part}, .scene = scene};
     watch_voters_change(scene->watch);
+    voter_ledger_start(&part->ledger, scene->world, scene->cluster);
     part->client = scene_add_client(scene, "voters", 1, &part->program);
 }
 

@@ -10,6 +10,7 @@ PART(hot_keys) /* before lost_metadata, which ends the cluster */
 PART(lost_metadata)
 PART(voters)
 PART(restore)
+PART(second_history)
 PART(lossy)
 PART(access)
 
