@@ -254,8 +254,15 @@ static bool second_history_end(struct scene *scene, void *state)
 static bool second_history_configure(struct scene *scene, void *state)
 {
     (void)state;
-    return scene->shape.controllers >= 3 && scene->shape.first_voters == 0 &&
-           scene_state(scene, "lost_metadata") == NULL && scene_state(scene, "restore") == NULL;
+    if (scene->shape.controllers < 3 || scene->shape.first_voters > 0 || scene_state(scene, "lost_metadata") != NULL ||
+        scene_state(scene, "restore") != NULL) {
+        return false;
+    }
+    /* A snapshot tells a restarted survivor what is committed, and Raft alone then protects those entries. */
+    if (prng_below(sim_prng(scene->world), 2) == 0) {
+        scene_set(&scene->controller_settings, "metadata.log.max.record.bytes.between.snapshots=100000000");
+    }
+    return true;
 }
 
 const struct scene_part part_second_history = {.name = "second_history",
