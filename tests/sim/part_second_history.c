@@ -33,6 +33,7 @@ struct second_history {
     uint64_t last_index; /* and its last entry */
     uint64_t last_term;  /* 0: that entry is only in a snapshot */
     uint32_t last_crc;
+    bool reachable; /* the survivor runs when the empty controllers start */
     bool may_elect; /* the empty controllers have not met the survivor */
 };
 
@@ -245,21 +246,21 @@ static bool second_history_end(struct scene *scene, void *state)
     if (!scene_wait(scene, all_have_the_history, part, "all controllers have the metadata") || !lose_disks(part)) {
         return false;
     }
-    const bool reachable = prng_below(sim_prng(scene->world), 3) == 0;
-
-    return (reachable ? meet_the_survivor(part) : start_a_second_history(part)) && recover(part);
+    return (part->reachable ? meet_the_survivor(part) : start_a_second_history(part)) && recover(part);
 }
 
 /* The other endings of the quorum leave no static quorum with its first history. */
 static bool second_history_configure(struct scene *scene, void *state)
 {
-    (void)state;
+    struct second_history *part = state;
+
     if (scene->shape.controllers < 3 || scene->shape.first_voters > 0 || scene_state(scene, "lost_metadata") != NULL ||
         scene_state(scene, "restore") != NULL) {
         return false;
     }
+    part->reachable = prng_below(sim_prng(scene->world), 3) == 0;
     /* A snapshot tells a restarted survivor what is committed, and Raft alone then protects those entries. */
-    if (prng_below(sim_prng(scene->world), 2) == 0) {
+    if (!part->reachable && prng_below(sim_prng(scene->world), 8) != 0) {
         scene_set(&scene->controller_settings, "metadata.log.max.record.bytes.between.snapshots=100000000");
     }
     return true;
