@@ -13,7 +13,7 @@
 #include "common/base/assert.h"
 #include "common/base/memory.h"
 #include "common/batch/delivery.h"
-#include "storage-node/log/due/due_scan.h"
+#include "storage-node/log/due/due_index.h"
 #include "storage-node/log/log_state.h"
 
 #define TAIL_KEYS THRESHOLD("due.tail_keys", 4096U, 1, 6)
@@ -21,26 +21,8 @@
 #define WAITING_KEYS THRESHOLD("due.waiting_keys", 65536U, 1, 20)
 /* A search ends early when it has passed so many keys outside its offsets. */
 #define SKIPPED_KEYS THRESHOLD("due.skipped_keys", 65536U, 1, 4)
-#define RUNS_MAX 64
-
-struct due_index {
-    struct partition_log *log;
-    struct due_run *runs[RUNS_MAX]; /* in log order; those in files come first */
-    size_t run_count;
-    struct due_run *tail;        /* NULL: empty */
-    struct due_position indexed; /* the runs and the tail have all keys before this */
-    /* The segments' latest_due_ms are complete up to here. It is ahead of `indexed` only while the index is stuck: time
-     * retention must work on a full disk too. */
-    struct due_position dated;
-    int64_t wanted_end; /* committed */
-    struct due_scan_job *scan;
-    struct due_merge_job *merge;
-    struct list queries; /* of struct due_query, waiting or with a job */
-    /* After a failure that kind of job rests until the next query or log_due_maintain. */
-    enum status scan_failure;
-    enum status dating_failure;
-    enum status merge_failure;
-};
+/* A search that counts reads at most so many keys for that: 16 MB. */
+#define COUNTED_KEYS (1U << 20)
 
 struct due_scan_job {
     struct env_job job;
@@ -54,7 +36,7 @@ struct due_merge_job {
     struct env_job job;
     struct due_index *index; /* NULL: abandoned */
     struct due_merge merge;
-    struct due_run *runs[RUNS_MAX];
+    struct due_run *runs[DUE_RUNS_MAX];
     size_t first; /* of them in the index */
     bool cancelled;
     struct due_run *merged;
@@ -66,7 +48,7 @@ struct due_search_job {
     struct due_index *index;
     struct due_query *query; /* NULL: abandoned, and `index` is not valid */
     struct due_query copy;   /* for the worker */
-    struct due_run *runs[RUNS_MAX + 1];
+    struct due_run *runs[DUE_RUNS_MAX + 1];
     size_t run_count;
     struct buffer keys;
     struct due_result result;
@@ -106,6 +88,33 @@ static void query_fail(struct due_query *query, struct env *env, enum status sta
     env_at_turn_end(env, &query->failure_hook);
 }
 
+static bool query_covers(const struct due_query *query, int64_t offset)
+{
+    return offset >= query->offset_min && offset < query->offset_max;
+}
+
+/* Takes the keys outside the query's offsets off the result's `remaining`. */
+static enum status search_count(struct due_search_job *job)
+{
+    enum status status = STATUS_OK;
+
+    for (size_t i = 0, left = COUNTED_KEYS; i < job->run_count && status == STATUS_OK; i++) {
+        struct due_reader reader;
+        struct due_key key;
+
+        if (query_covers(&job->copy, job->runs[i]->offset_min) && query_covers(&job->copy, job->runs[i]->offset_max)) {
+            continue;
+        }
+        status = due_reader_open(&reader, &job->runs[i], 1, job->result.reached);
+        for (; status == STATUS_OK && left > 0 && (status = due_reader_next(&reader, &key)) == STATUS_OK; left--) {
+            job->result.remaining -= query_covers(&job->copy, key.offset) ? 0 : 1;
+        }
+        due_reader_close(&reader);
+        status = status == STATUS_END ? STATUS_OK : status;
+    }
+    return status;
+}
+
 static void search_work(struct env_job *base)
 {
     struct due_search_job *job = CONTAINER_OF(base, struct due_search_job, job);
@@ -121,7 +130,7 @@ static void search_work(struct env_job *base)
     while (status == STATUS_OK && (status = due_reader_next(&reader, &key)) == STATUS_OK &&
            key.due_ms <= query->until_ms && result->count < query->count_max && skipped < SKIPPED_KEYS) {
         result->reached = key;
-        if (key.offset >= query->offset_min && key.offset < query->offset_max) {
+        if (query_covers(query, key.offset)) {
             buffer_append(&job->keys, &key, sizeof(key));
             result->count++;
         } else {
@@ -135,6 +144,9 @@ static void search_work(struct env_job *base)
     result->next_due_ms = status == STATUS_OK ? key.due_ms : INT64_MAX;
     if ((status == STATUS_END || key.due_ms > query->until_ms) && due_key_before(result->reached, end)) {
         result->reached = end;
+    }
+    if (query->counts && result->status == STATUS_OK) {
+        result->status = search_count(job);
     }
 }
 
@@ -402,7 +414,7 @@ static enum status index_start_scan(struct due_index *index, bool collects)
 
 static bool index_has_room(const struct due_index *index)
 {
-    return index->run_count < RUNS_MAX && index_waiting_keys(index, NULL) < WAITING_KEYS;
+    return index->run_count < DUE_RUNS_MAX && index_waiting_keys(index, NULL) < WAITING_KEYS;
 }
 
 /* Why `indexed` cannot advance, or OK. */

@@ -26,7 +26,8 @@ struct due_result {
     /* No record of the offset range after `reached` is due before this time; INT64_MAX: there is none. A time up to
      * `until_ms` means that the search stopped early, perhaps without any key: ask again from `reached`. */
     int64_t next_due_ms;
-    /* For statistics: at least the number of those records. It may include others from outside the offset range. */
+    /* For statistics: at least the number of those records. It may include others from outside the offset range,
+     * unless the query `counts` and at most about a million keys remain. */
     uint64_t remaining;
 };
 
@@ -37,6 +38,7 @@ struct due_query {
     int64_t offset_min;   /* inclusive; records below the log start offset are left out in any case */
     int64_t offset_max;   /* exclusive; not above the high watermark */
     size_t count_max;     /* at least 1 */
+    bool counts;          /* `remaining` is to be exact, which may cost a pass over the remaining keys */
     /* Called once, on the log's loop, never inside another call of the log. It may start the query again. */
     void (*done)(struct due_query *query, const struct due_result *result);
 

@@ -225,7 +225,7 @@ static void searched(struct due_query *query, const struct due_result *result)
     share_partition_wake(share);
 }
 
-static void search(struct share_partition *share, size_t count_max)
+static void search(struct share_partition *share, size_t count_max, bool counts)
 {
     struct share_window *window = &share->window;
     struct due_query *query = &share->query;
@@ -235,9 +235,18 @@ static void search(struct share_partition *share, size_t count_max)
     query->offset_min = window->schedule.floor;
     query->offset_max = window->end;
     query->count_max = count_max;
+    query->counts = counts;
     query->done = searched;
     window_begin_search(window);
     partition_log_find_due(share->partition->log, query);
+}
+
+static bool may_search(const struct share_partition *share, size_t room)
+{
+    const struct share_window *window = &share->window;
+
+    return room > 0 && window->schedule.floor >= 0 && !window->schedule.searching &&
+           window->end <= share->partition->high_watermark;
 }
 
 void read_ahead(struct share_partition *share)
@@ -253,9 +262,8 @@ void read_ahead(struct share_partition *share)
         (share->members.count == 0 && list_empty(&share->waiting))) {
         return;
     }
-    if (room > 0 && schedule->floor >= 0 && !schedule->searching && schedule->next_due_ms <= share->time.wall_ms &&
-        window->end <= share->partition->high_watermark) {
-        search(share, room);
+    if (may_search(share, room) && schedule->next_due_ms <= share->time.wall_ms) {
+        search(share, room, false);
     }
     if (share->scanning) {
         return;
@@ -266,6 +274,14 @@ void read_ahead(struct share_partition *share)
         inspect(share, unread[0].first, unread[count - 1].last, (size_t)FOUND_MAX);
     } else if (room > 0 && share_partition_inspects(share)) {
         inspect(share, window->end, INT64_MAX, room);
+    }
+    /* An ordinary search also counts deleted records, and those beyond the window's end, which are counted again when
+     * they are inspected. While no record is unread, the index has exactly the pending ones below that end. */
+    if (share->recount && count == 0 && !share->scanning && may_search(share, room)) {
+        share->recount = false;
+        if (schedule->pending > 0) {
+            search(share, room, true);
+        }
     }
 }
 

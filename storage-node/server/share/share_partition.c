@@ -574,6 +574,7 @@ void share_item_wait(struct shard *shard, struct share_item *item)
         return;
     }
     list_append(&share->waiting, &item->waiting_link);
+    share->recount |= item->demand->describes;
     if (item->fetches) {
         member_touch(share, item->demand->session);
         share_serve(share);

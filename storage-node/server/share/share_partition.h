@@ -106,6 +106,7 @@ struct share_partition {
     bool prefetching;
     /* read_ahead.c */
     bool scanning;
+    bool recount;       /* a request for the counts has arrived since the pending records were last counted */
     int64_t reset_from; /* for a start by time: no record below it qualifies */
     struct due_query query;
     uint64_t read_pause_ns; /* after an error, nothing is read ahead before this time */

@@ -316,6 +316,23 @@ static void catch_up(struct world *world)
     world_work(world);
 }
 
+static void a_search_that_counts_leaves_out_other_offsets(void **state)
+{
+    struct world *world = *state;
+    struct search search;
+    struct due_query query;
+
+    open_log(world, 10000);
+    append(world, (const int64_t[]){90, 10, 80, 70, 0, 60, 50}, 7, COMPRESSION_NONE);
+    assert_true(world_sync(world));
+    query = (struct due_query){.until_ms = 20, .offset_min = 1, .offset_max = 6, .count_max = 10, .counts = true};
+    assert_int_equal(search_all(world).count, 6);
+    search_start(world, &search, query);
+    world_work(world);
+    assert_int_equal(search.result.count, 1);
+    assert_int_equal(search.result.remaining, 3);
+}
+
 static void time_retention_counts_from_the_latest_due_time(void **state)
 {
     struct world *world = *state;
@@ -385,6 +402,7 @@ int main(void)
         TEST(many_keys_take_few_files_without_names),
         TEST(a_disk_error_fails_one_search_and_loses_no_key),
         TEST(the_index_survives_a_truncation_of_uncommitted_records_on_a_worker),
+        TEST(a_search_that_counts_leaves_out_other_offsets),
         TEST(time_retention_counts_from_the_latest_due_time),
         TEST(size_retention_does_not_wait_and_says_so),
         TEST(time_retention_works_on_a_full_disk),
