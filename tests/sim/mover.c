@@ -19,6 +19,8 @@ struct mover {
     struct controller *controller; /* of the present move */
     int32_t from;                  /* these two: of mover_hand_over; otherwise 0 */
     int32_t to;
+    const struct uuid *topic_id; /* with `index`, the one partition to hand over; NULL: all */
+    int32_t index;
 };
 
 struct move {
@@ -141,7 +143,10 @@ static void mover_decide_all(void *context)
         struct partition_next next;
 
         for (int32_t j = 0; topic_image_partition(topic, j, &partition); j++) {
-            if (mover_change(mover, sim_prng(mover->world), image, &partition, &next)) {
+            const bool meant =
+                mover->topic_id == NULL || (uuid_equal(*mover->topic_id, topic_image_id(topic)) && mover->index == j);
+
+            if (meant && mover_change(mover, sim_prng(mover->world), image, &partition, &next)) {
                 any = partition_change_add(&decision, topic_image_id(topic), j, &partition, &next) || any;
             }
         }
@@ -171,6 +176,15 @@ static void mover_act(struct mover *mover, void (*decide)(void *context))
 void mover_hand_over(struct sim_world *world, struct cluster *cluster, int32_t from, int32_t to)
 {
     mover_act(&(struct mover){.world = world, .cluster = cluster, .from = from, .to = to}, mover_decide_all);
+}
+
+void mover_hand_over_partition(struct sim_world *world, struct cluster *cluster, struct uuid topic_id, int32_t index,
+                               int32_t from, int32_t to)
+{
+    struct mover mover = {
+        .world = world, .cluster = cluster, .from = from, .to = to, .topic_id = &topic_id, .index = index};
+
+    mover_act(&mover, mover_decide_all);
 }
 
 static void mover_move(void *context)

@@ -4,6 +4,7 @@
 #ifndef SIM_MOVER_H
 #define SIM_MOVER_H
 
+#include "common/base/uuid.h"
 #include "tests/sim/cluster.h"
 
 struct mover;
@@ -18,6 +19,9 @@ struct mover_options {
 struct mover *mover_create(struct sim_world *world, struct cluster *cluster, const struct mover_options *options);
 /* Once, now: node `to` leads every partition that node `from` leads, where it is in sync. Both are node ids. */
 void mover_hand_over(struct sim_world *world, struct cluster *cluster, int32_t from, int32_t to);
+/* The same for one partition. */
+void mover_hand_over_partition(struct sim_world *world, struct cluster *cluster, struct uuid topic_id, int32_t index,
+                               int32_t from, int32_t to);
 /* Nothing more is decided. */
 void mover_rest(struct mover *mover);
 /* After the world is destroyed. */

@@ -19,6 +19,7 @@ PART(late)
 PART(refill)
 PART(full_disk)
 PART(file_system)
+PART(unsynced_tail)
 
 /* Logs and their clients. */
 PART(bulk)

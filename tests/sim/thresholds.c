@@ -10,6 +10,7 @@
 #include <string.h>
 
 #define DRAWN_MAX 256
+#define SHRUNK_MAX 16
 #define SLOTS 1024 /* a power of two */
 
 struct drawn {
@@ -21,6 +22,8 @@ struct drawn {
 static struct {
     uint64_t seed;
     const char *only;
+    const char *shrunk[SHRUNK_MAX];
+    size_t shrunk_count;
     struct drawn drawn[DRAWN_MAX]; /* in the order of their first use */
     size_t count;
     struct drawn slots[SLOTS]; /* a cache of `drawn` by the address of the name: hot paths ask, too */
@@ -38,6 +41,16 @@ static int64_t draw_between(struct prng *prng, int64_t least, int64_t most)
     return least + (int64_t)prng_below(prng, (span >> prng_below(prng, bits + 1)) + 1);
 }
 
+static bool is_shrunk(const char *name)
+{
+    for (size_t i = 0; i < run.shrunk_count; i++) {
+        if (strcmp(run.shrunk[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t most)
 {
     static const uint64_t eighths[] = {0, 1, 2, 4};
@@ -53,7 +66,7 @@ static struct drawn draw(const char *name, int64_t usual, int64_t least, int64_t
         mixed = (mixed ^ (uint8_t)*at) * UINT64_C(0x100000001b3) + run.seed;
     }
     prng_init(&prng, mixed);
-    small = prng_below(&prng, 8) < share;
+    small = prng_below(&prng, 8) < share || is_shrunk(name);
     if (run.only != NULL) {
         small = strstr(name, run.only) != NULL;
     }
@@ -86,6 +99,14 @@ void thresholds_begin(uint64_t seed, const char *only)
     run.seed = seed;
     run.only = only;
     threshold_source = thresholds_get;
+}
+
+void thresholds_shrink(const char *name)
+{
+    if (!is_shrunk(name)) {
+        ASSERT(run.shrunk_count < SHRUNK_MAX);
+        run.shrunk[run.shrunk_count++] = name;
+    }
 }
 
 void thresholds_end(void)

@@ -12,6 +12,9 @@
 /* From now on thresholds are those of `seed`. `only` is NULL, or a text: then exactly the thresholds whose names
  * contain it are small, in every seed. It is borrowed until thresholds_end. */
 void thresholds_begin(uint64_t seed, const char *only);
+/* The threshold of that name, which is static, is small in this run unless `only` was given. For a part that needs the
+ * code behind it; call it before the threshold's first use. */
+void thresholds_shrink(const char *name);
 /* Thresholds have their usual values again. */
 void thresholds_end(void);
 /* These two tell which thresholds were asked for and small since the last thresholds_begin: as rows "small: NAME", and
