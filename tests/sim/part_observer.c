@@ -1,6 +1,7 @@
 /* Part `observer`: a client that asks what consoles ask, and sends the group requests that a coordinator must refuse.
  * In the storm it draws from a table of questions, and a response has the expected code or a retriable one. In the calm
- * spell it asks each question once, and checks a group's lag in the metrics of its coordinator. */
+ * spell it asks each question once, and checks a group's lag in the metrics of its coordinator: that of each partition,
+ * their sum and their maximum. */
 #include "common/metadata/image.h"
 #include "common/wire/error.h"
 #include "tests/sim/caller.h"
@@ -36,6 +37,9 @@
 /* The metrics show a group's lag within this time. */
 #define LAG_NS (6 * NS_PER_SECOND)
 #define LINE_SIZE 128
+#define LAG_LINES_MAX (2 * LEDGER_PARTITIONS_MAX + 3)
+#define PARTITION_LINE "{consumergroup=\"lagging\",topic=\"storm\",partition=\"%d\"} %" PRId64 "\n"
+#define GROUP_LINE "{group=\"lagging\"} %" PRId64 "\n"
 #define GROUP "observed"
 /* STRING for static initializers. */
 #define TEXT(literal) {literal, sizeof(literal) - 1}
@@ -269,54 +273,97 @@ static unsigned observer_coordinator(const struct observer *observer)
     return node;
 }
 
+/* What the metrics must show of the group "lagging", which has committed an offset for each partition of "storm". */
+struct lag_model {
+    int32_t partition_count;
+    int64_t offsets[LEDGER_PARTITIONS_MAX];
+    int64_t ends[LEDGER_PARTITIONS_MAX];
+    char texts[LAG_LINES_MAX][LINE_SIZE];
+    const char *lines[LAG_LINES_MAX + 1]; /* NULL at the end */
+};
+
+static void lag_model_write(struct lag_model *model)
+{
+    int64_t sum = 0;
+    int64_t most = 0;
+    int count = 0;
+
+    for (int32_t i = 0; i < model->partition_count; i++) {
+        const int64_t lag = model->ends[i] - model->offsets[i];
+
+        snprintf(model->texts[count++], LINE_SIZE, "_current_offset" PARTITION_LINE, i, model->offsets[i]);
+        snprintf(model->texts[count++], LINE_SIZE, "_lag" PARTITION_LINE, i, lag);
+        sum += lag;
+        most = lag > most ? lag : most;
+    }
+    snprintf(model->texts[count++], LINE_SIZE, "_group_sum_lag" GROUP_LINE, sum);
+    snprintf(model->texts[count++], LINE_SIZE, "_group_max_lag" GROUP_LINE, most);
+    snprintf(model->texts[count++], LINE_SIZE, "kafka_server_replicamanager_leadercount ");
+    for (int i = 0; i < count; i++) {
+        model->lines[i] = model->texts[i];
+    }
+}
+
+/* Returns whether a partition has grown beyond the model's end. */
+static bool lag_model_follow_ends(struct lag_model *model, const struct scene *scene, const struct ledger_topic *storm)
+{
+    bool grown = false;
+
+    for (int32_t i = 0; i < model->partition_count; i++) {
+        const int64_t end = peek_high_watermark(scene->cluster, storm->id, i);
+
+        if (end > model->ends[i]) {
+            model->ends[i] = end;
+            grown = true;
+        }
+    }
+    return grown;
+}
+
 /* Only a group's coordinator has its metrics. An election of preferred leaders may move the coordinator in the calm
  * spell too; then the next coordinator must show the lines. So must a scrape after a delayed Produce request has moved
- * the end of the partition. The lag in seconds has no bound here: it needs several reads in a row from the page cache,
+ * the end of a partition. The lag in seconds has no bound here: it needs several reads in a row from the page cache,
  * and the simulated cache misses at random. */
-static bool observer_scrape(struct observer *observer, const struct ledger_topic *storm, int64_t offset)
+static bool observer_scrape(struct observer *observer, const struct ledger_topic *storm, struct lag_model *model)
 {
     struct scene *scene = observer->scene;
-    char texts[2][LINE_SIZE];
-    const char *const lines[] = {texts[0], texts[1], "kafka_server_replicamanager_leadercount ", NULL};
-    int64_t end = storm->partitions[0].high_watermark;
     const char *missing = NULL;
 
-    snprintf(texts[0], LINE_SIZE, "_current_offset{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64
-             "\n", offset);
     for (;;) {
         const unsigned node = observer_coordinator(observer);
 
-        snprintf(texts[1], LINE_SIZE, "_lag{consumergroup=\"lagging\",topic=\"storm\",partition=\"0\"} %" PRId64 "\n",
-                 end - offset);
-        if (!scrape_until(scene, node, lines, LAG_NS, &missing)) {
+        lag_model_write(model);
+        if (!scrape_until(scene, node, model->lines, LAG_NS, &missing)) {
             return false;
         }
         if (missing == NULL) {
             return true;
         }
-        if (peek_high_watermark(scene->cluster, storm->id, 0) > end) {
-            end = peek_high_watermark(scene->cluster, storm->id, 0);
-        } else if (caller_ask_coordinator(
-                       &observer->caller, API_OFFSET_FETCH, OFFSET_VERSION_MAX,
-                       offset_batch_fetch(&observer->batch, observer->caller.group, OFFSET_VERSION_MAX),
-                       offset_fetch_error) == NULL ||
-                   observer_coordinator(observer) == node) {
+        if (!lag_model_follow_ends(model, scene, storm) &&
+            (caller_ask_coordinator(&observer->caller, API_OFFSET_FETCH, OFFSET_VERSION_MAX,
+                                    offset_batch_fetch(&observer->batch, observer->caller.group, OFFSET_VERSION_MAX),
+                                    offset_fetch_error) == NULL ||
+             observer_coordinator(observer) == node)) {
             sim_fail(scene->world, "the metrics of %s lack %s", scene->hosts[node], missing);
             return false;
         }
     }
 }
 
-/* The ledger knows where storm-0 ends, because the consumer has read it to its end. */
+/* The ledger knows where the partitions of "storm" end, because the consumer has read them to their ends. */
 static bool observer_audit(struct scene *scene, void *state)
 {
     struct observer *observer = state;
     const struct ledger_topic *storm = ledger_find_name(&scene->ledger, "storm");
-    const int64_t offset = caller_draw(&observer->caller, 0, (int32_t)storm->partitions[0].high_watermark);
+    struct lag_model model = {.partition_count = storm->partition_count};
     const void *response;
 
     caller_set_group(&observer->caller, "lagging");
-    offset_batch_add(&observer->batch, storm, 0, offset);
+    for (int32_t i = 0; i < model.partition_count; i++) {
+        model.ends[i] = storm->partitions[i].high_watermark;
+        model.offsets[i] = caller_draw(&observer->caller, 0, (int32_t)model.ends[i]);
+        offset_batch_add(&observer->batch, storm, i, model.offsets[i]);
+    }
     response = caller_ask_coordinator(&observer->caller, API_OFFSET_COMMIT, OFFSET_VERSION_MAX,
                                       offset_batch_commit(&observer->batch, observer->caller.group),
                                       offset_commit_error);
@@ -324,7 +371,7 @@ static bool observer_audit(struct scene *scene, void *state)
         return false;
     }
     sim_reached(scene->world, "lag of a group checked in the metrics");
-    return observer_scrape(observer, storm, offset);
+    return observer_scrape(observer, storm, &model);
 }
 
 static void observer_open(struct scene *scene, void *state)
