@@ -22,6 +22,7 @@ target_sources(sim_cluster PRIVATE library_objects.c)
 target_sources(sim_cluster PRIVATE stable_reader.c)
 target_sources(sim_cluster PRIVATE voter_ledger.c)
 target_sources(sim_cluster PRIVATE queue_admin.c queue_audit.c queue_consumer.c queue_model.c queue_producer.c)
+target_sources(sim_cluster PRIVATE queue_counts.c queue_meetings.c)
 # --undefined takes the wrappers from this archive, which the linker reads before those of their callers.
 foreach(name ZSTD_createDCtx ZSTD_freeDCtx ZSTD_createCCtx ZSTD_freeCCtx LZ4F_createDecompressionContext
         LZ4F_freeDecompressionContext pattern_create pattern_destroy)

@@ -151,6 +151,12 @@ void acl_history_stop(struct acl_history *history)
     sim_observer_set(history->scene->world, NULL, NULL);
 }
 
+bool acl_history_had_those_of(const struct acl_history *history, struct acl_window window, const struct image *image,
+                              const char *host)
+{
+    return acl_history_had(history, window, image_set(history, image, host));
+}
+
 void acl_history_deinit(struct acl_history *history)
 {
     free(history->sets);

@@ -11,6 +11,7 @@
 #ifndef SIM_ACL_HISTORY_H
 #define SIM_ACL_HISTORY_H
 
+#include "common/metadata/image.h"
 #include "tests/sim/acl_model.h"
 #include "tests/sim/scene.h"
 
@@ -62,6 +63,9 @@ void acl_history_answer(struct acl_history *history, bool creates, uint64_t acls
 struct acl_window acl_history_reached(const struct acl_history *history, unsigned server, unsigned count);
 /* Whether an image of the window has exactly these ACLs. */
 bool acl_history_had(const struct acl_history *history, struct acl_window window, uint64_t acls);
+/* The same for the ACLs of an image that the history has not seen. `host` has it. */
+bool acl_history_had_those_of(const struct acl_history *history, struct acl_window window, const struct image *image,
+                              const char *host);
 /* H3. Fails the world if it is broken; `what` names the evidence. */
 void acl_history_judge(const struct acl_history *history, struct acl_window window, const struct model_client *client,
                        const struct model_verdict *verdicts, size_t count, const char *what);

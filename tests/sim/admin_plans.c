@@ -39,13 +39,27 @@ struct candidate {
     struct partition_image row;
 };
 
+/* The index of a random topic; in half of the cases that of the scene's favoured topic. */
+static size_t draw_topic(const struct scene *scene, const struct image *image)
+{
+    const size_t count = image_topic_count(image);
+    const bool favours = scene->favoured_topic != NULL && draw(scene, 2) == 0;
+
+    for (size_t i = 0; favours && i < count; i++) {
+        if (string_is(topic_image_name(image_topic_at(image, i)), scene->favoured_topic)) {
+            return i;
+        }
+    }
+    return count > 0 ? draw(scene, count) : 0;
+}
+
 /* Offers all partitions to `consider`, beginning with a random topic, until the order has `most` moves. */
 static bool plan_partitions(struct scene *scene, const struct image *image, int32_t most, struct admin_order *order,
                             void (*consider)(struct scene *scene, const struct candidate *candidate,
                                              struct admin_order *order))
 {
     const size_t count = image_topic_count(image);
-    const size_t first = count > 0 ? draw(scene, count) : 0;
+    const size_t first = draw_topic(scene, image);
 
     for (size_t i = 0; i < count; i++) {
         struct candidate candidate = {.topic = image_topic_at(image, (first + i) % count)};

@@ -28,6 +28,7 @@ struct agent {
     const char *const *hosts; /* nodes to ask first, NULL at the end */
     uint16_t port;
     const struct sasl_identity *identity; /* may be set right after agent_init; NULL: it does not authenticate */
+    const char *client_id;                /* static; may be replaced right after agent_init */
     struct agent_link links[AGENT_LINKS_MAX];
     size_t link_count;
     unsigned next_host;

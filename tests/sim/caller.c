@@ -175,6 +175,9 @@ static enum status caller_start(struct sim_process *process, void *context)
     agent_init(&caller->agent, process, &scene->ledger, scene->hosts,
                caller->options.identity != NULL ? CLUSTER_TENANT_PORT : CLUSTER_NODE_PORT, caller_step, caller);
     caller->agent.identity = caller->options.identity;
+    if (caller->options.client_id != NULL) {
+        caller->agent.client_id = caller->options.client_id;
+    }
     if (caller->pending && caller->done != NULL) {
         caller->done(caller->options.context, NULL); /* of the request that the crash interrupted */
     }

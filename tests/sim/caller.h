@@ -20,6 +20,7 @@ struct caller_options {
     struct scene *scene;
     uint64_t pace_most_ns;        /* between two calls of `act` */
     const struct sasl_identity *identity; /* for CLUSTER_TENANT_PORT, borrowed; NULL: it uses the plaintext listeners */
+    const char *client_id;        /* static; NULL: that of all other clients */
     void (*begin)(void *context); /* the process has started; may be NULL */
     void (*act)(void *context);   /* no request is under way */
     bool (*gives_up)(void *context); /* caller_ask returns NULL without failing the world; may be NULL */

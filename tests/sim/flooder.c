@@ -38,6 +38,7 @@ static void flood_done(void *context, const void *message)
     connection->correlation_id = flooder->caller.call.correlation_id;
     connection->bytes += flooder->size;
     if (response->throttle_time_ms > 0) {
+        flooder->throttled = true;
         sim_reached(scene->world, "flooder is throttled");
     }
 }

@@ -14,6 +14,7 @@ struct flooder {
     struct caller caller;
     int32_t rate; /* its producer_byte_rate, which the owner sets in the cluster before the storm */
     bool resting; /* set by the owner: it sends nothing more */
+    bool throttled; /* a response has had a throttle time; the owner may clear it */
     unsigned node; /* of the request under way */
     int32_t size;
     struct flooded_connection {

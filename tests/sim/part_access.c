@@ -5,10 +5,12 @@
  *     A1 a tenant's record is in a log, and its offset in a group, only if the write was allowed
  *     A2 in the calm spell every server gets the newest ACLs, lists them, and decides by them
  *     A3 in the calm spell, a change is in a controller's audit log when its response arrives
+ *     A4 after a restore every node has ACLs that the cluster had before, and enforces the flooder's quota
  *
  * A flooder (flooder.h) checks its quota meanwhile. In half of the runs the servers write audit logs. */
 #include "common/base/memory.h"
 #include "common/env/disk.h"
+#include "storage-node/node/node_private.h"
 #include "tests/sim/acl_admin.h"
 #include "tests/sim/flooder.h"
 #include "tests/sim/situations.h"
@@ -20,11 +22,13 @@
 #define LISTENER "listener.name.tenants."
 #define USER(name) " user_" name "=\"" TENANT_PASSWORD "\""
 #define PLACE_SIZE 48
+#define LOOK_NS (200 * NS_PER_MS)
 #define AUDIT_FILE "/audit"
 #define AUDITED_USER "last-change"
 
 SITUATIONS("other workloads run under ACLs", "resources without an ACL are open", "tenant's record is in a log",
-           "every server enforces the final ACLs", "change is in an audit log");
+           "every server enforces the final ACLs", "change is in an audit log",
+           "ACL change reaches a node with a full disk", "ACLs outlast a restore", "quota outlasts a restore");
 
 struct access_part {
     struct tenancy tenancy;
@@ -32,6 +36,8 @@ struct access_part {
     struct tenant tenants[MODEL_CLIENTS];
     struct flooder flooder;
     bool audited;
+    int64_t prepared_offset;                /* of the metadata, when the first ACLs had been created */
+    int64_t full_offsets[CLUSTER_NODES_MAX]; /* that each node had at the last look, if its disk was full; else 0 */
     char place[PLACE_SIZE]; /* the replica that is being read */
 };
 
@@ -105,7 +111,34 @@ static bool access_prepare(struct scene *scene, void *state)
         part->tenancy.topic_ids[i] =
             topic_image_id(image_topic_by_name(peek_image(scene->cluster), string_of(model_topics[i])));
     }
+    part->prepared_offset = part->tenancy.history.newest;
     return true;
+}
+
+/* Counts the nodes whose ACLs have changed between two looks that both found their disk full. */
+static void access_look(void *context)
+{
+    struct access_part *part = context;
+    const struct acl_history *history = &part->tenancy.history;
+
+    for (unsigned i = 0; i < history->scene->shape.nodes; i++) {
+        const int64_t before = part->full_offsets[i];
+        const int64_t now = scene_disk_is_full(history->scene, i) ? acl_history_reached(history, i, 1).first : 0;
+
+        if (before > 0 && now > 0 && history->sets[before] != history->sets[now]) {
+            sim_reached(history->scene->world, "ACL change reaches a node with a full disk");
+        }
+        part->full_offsets[i] = now;
+    }
+    if (!part->admin.resting) {
+        sim_at(history->scene->world, LOOK_NS, access_look, part);
+    }
+}
+
+static void access_storm(struct scene *scene, void *state, struct nemesis_options *faults)
+{
+    (void)faults;
+    sim_at(scene->world, LOOK_NS, access_look, state);
 }
 
 static void access_rest(struct scene *scene, void *state)
@@ -199,6 +232,42 @@ static bool access_audit(struct scene *scene, void *state)
     return sim_failure(scene->world) == NULL;
 }
 
+static bool flooder_is_throttled(void *flooder)
+{
+    return ((const struct flooder *)flooder)->throttled;
+}
+
+/* A4. */
+static bool access_end(struct scene *scene, void *state)
+{
+    struct access_part *part = state;
+    const struct acl_window window = {part->prepared_offset, part->tenancy.history.newest};
+
+    if (!scene_is_restored(scene)) {
+        return true;
+    }
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
+        const struct node *node = cluster_node_running(scene->cluster, i);
+
+        if (node != NULL && !acl_history_had_those_of(&part->tenancy.history, window, node->image, scene->hosts[i])) {
+            sim_fail(scene->world, "after the restore %s has a set of ACLs that the cluster never had",
+                     scene->hosts[i]);
+            return false;
+        }
+    }
+    sim_reached(scene->world, "ACLs outlast a restore");
+    part->flooder.throttled = false;
+    part->flooder.resting = false;
+    sim_process_crash(part->flooder.caller.process, SIM_KILL);
+    sim_process_start(part->flooder.caller.process);
+    if (!scene_wait(scene, flooder_is_throttled, &part->flooder, "the flooder is throttled after the restore")) {
+        return false;
+    }
+    part->flooder.resting = true;
+    sim_reached(scene->world, "quota outlasts a restore");
+    return true;
+}
+
 static void access_close(void *state)
 {
     struct access_part *part = state;
@@ -212,7 +281,9 @@ const struct scene_part part_access = {.name = "access",
                                        .configure = access_configure,
                                        .open = access_open,
                                        .prepare = access_prepare,
+                                       .storm = access_storm,
                                        .rest = access_rest,
                                        .recover = access_recover,
                                        .audit = access_audit,
+                                       .end = access_end,
                                        .close = access_close};

@@ -1,11 +1,19 @@
 /* Part `queues`: two share groups consume one topic (queue_clients.h), and queue_model.h checks what they get. Each
- * seed draws the groups' settings. After the storm the queue must drain. Then one record at a time must reach consumers
- * that wait in long polls: at once, when it is due, after a back-off, or after its lock has expired. */
+ * seed draws the groups' settings, and which other features the topic meets (queue_meetings.h).
+ *
+ * After the storm the queue must drain. Then one record at a time must reach consumers that wait in long polls: at
+ * once, when it is due, after a back-off, or after its lock has expired. When the consumers have left, the queue gets a
+ * backlog, which its counts must show. If the seed ends with a restore, the backlog and an open transaction outlast it,
+ * and the queue must drain once more. */
+#include "common/metadata/restore.h"
+#include "controller/controller.h"
 #include "storage-node/replica/replica_set.h"
 #include "tests/sim/mover.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/queue_clients.h"
+#include "tests/sim/queue_meetings.h"
 #include "tests/sim/situations.h"
+#include "tests/sim/thresholds.h"
 
 #define PRODUCERS 2
 #define CONSUMERS_MAX 6
@@ -17,8 +25,26 @@
 #define PROBE_DELAY_MOST_MS 1000
 /* What a delivery and its acknowledgement may take in an idle cluster. */
 #define PROBE_SLACK_MS 1500
+#define FILL_GAP_MOST_NS (8 * NS_PER_SECOND)
+#define FULL_NS (3 * NS_PER_SECOND)
+/* Fewer records than the smallest window admits. */
+#define BACKLOG_MAX 10
+/* Longer than any ending takes. */
+#define BACKLOG_DELAY_MS 3600000
+#define COUNTS_NS (10 * NS_PER_SECOND)
+/* The topics that hold the queue's state. */
+#define STATE_TOPICS 5
 
 SITUATIONS("queue: idle queue delivers", "queue: idle queue delivers when due", "queue: idle queue delivers again");
+
+static const char *const state_topics[STATE_TOPICS] = {QUEUE_TOPIC, QUEUE_DEAD_TOPIC, "__share_group_state",
+                                                       "__consumer_offsets", "__transaction_state"};
+
+/* How far a topic reaches. */
+struct extent {
+    struct uuid id;
+    int64_t ends[QUEUE_PARTITIONS_MAX]; /* high watermarks; -1: there is no such partition, or it has no leader */
+};
 
 struct queues_part {
     struct queue queue;
@@ -29,6 +55,11 @@ struct queues_part {
     struct mover *mover; /* may be NULL */
     int probe;           /* the number of the record that the calm spell waits for */
     bool probe_held;     /* an open transaction has held its partition back */
+    struct queue_meetings meetings;
+    struct extent drained;                  /* of the queue, when its counts were 0 */
+    int backlog;                            /* the number of its first record */
+    bool awaits_restore;                    /* the backlog is complete, and the transaction is open */
+    struct extent backlogged[STATE_TOPICS]; /* at that time */
 };
 
 static int32_t draw(const struct scene *scene, int32_t least, int32_t most)
@@ -45,6 +76,13 @@ static bool queues_configure(struct scene *scene, void *state)
     queue->scene = scene;
     queue->partition_count = draw(scene, 1, QUEUE_PARTITIONS_MAX);
     queue->scheduled = draw(scene, 0, 2) > 0;
+    queue->compacted = !queue->scheduled && draw(scene, 0, 3) > 0;
+    queue->retention_bytes = draw(scene, 0, 3) == 0 ? draw(scene, 1500, 5000) : -1;
+    scene->favoured_topic = QUEUE_TOPIC;
+    /* Otherwise the due index of so small a topic is one run in memory. */
+    if (queue->scheduled && draw(scene, 0, 1) == 0) {
+        thresholds_shrink("due.tail_keys");
+    }
     for (int i = 0; i < QUEUE_GROUPS; i++) {
         struct queue_group *group = &queue->groups[i];
 
@@ -95,7 +133,25 @@ static void workers_delay(const struct scene *scene, uint64_t most_ns)
 {
     for (unsigned i = 0; i < cluster_node_count(scene->cluster); i++) {
         sim_lane_delay(cluster_node(scene->cluster, i), ENV_LANE_READ, most_ns);
+        sim_lane_delay(cluster_node(scene->cluster, i), ENV_LANE_BACKGROUND, most_ns);
     }
+}
+
+/* The nemesis alone seldom fills a disk that has a replica of the queue. */
+static void fill_leader(void *context)
+{
+    const struct queue *queue = context;
+    const struct scene *scene = queue->scene;
+    const int32_t leader = queue_leader(queue, draw(scene, 0, queue->partition_count - 1));
+
+    if (queue->calm) {
+        return;
+    }
+    if (leader > 0) {
+        (void)nemesis_hold(scene->nemesis, cluster_node(scene->cluster, (unsigned)(leader - CLUSTER_NODE_ID_FIRST)),
+                           NEMESIS_FULL_DISK, FULL_NS);
+    }
+    sim_at(scene->world, FULL_NS + prng_below(sim_prng(scene->world), FILL_GAP_MOST_NS), fill_leader, context);
 }
 
 static void queues_storm(struct scene *scene, void *state, struct nemesis_options *faults)
@@ -103,12 +159,16 @@ static void queues_storm(struct scene *scene, void *state, struct nemesis_option
     struct queues_part *part = state;
     const struct mover_options moves = {.pace_most_ns = MOVE_PACE_NS, .replicas_min = scene->replicas_min};
 
-    (void)faults;
-    /* Alone in its workload, it has leaders change more often, and workers read the log while the state moves on. */
+    queue_meetings_start(&part->meetings, &part->queue);
+    if (faults->may[NEMESIS_FULL_DISK]) {
+        sim_at(scene->world, prng_below(sim_prng(scene->world), FILL_GAP_MOST_NS), fill_leader, &part->queue);
+    }
+    /* In its own workload it has leaders change more often. */
     if (scene->only_parts != NULL && scene->replicas > 1 && draw(scene, 0, 1) == 0) {
         part->mover = mover_create(scene->world, scene->cluster, &moves);
     }
-    if (scene->only_parts != NULL && draw(scene, 0, 2) == 0) {
+    /* Workers read the log and merge the due index while the state moves on. */
+    if (draw(scene, 0, 2) == 0) {
         workers_delay(scene, WORKER_DELAY_NS);
     }
 }
@@ -124,9 +184,7 @@ static void queues_rest(struct scene *scene, void *state)
     if (part->mover != NULL) {
         mover_rest(part->mover);
     }
-    if (scene->only_parts != NULL) {
-        workers_delay(scene, 0);
-    }
+    workers_delay(scene, 0);
     /* Records would wait for a clock that has jumped back. */
     for (unsigned i = 0; jumped && i < cluster_node_count(scene->cluster); i++) {
         const int64_t own_ms = queue_wall_ms(&part->queue, CLUSTER_NODE_ID_FIRST + (int32_t)i);
@@ -182,7 +240,8 @@ static bool queues_recover(struct scene *scene, void *state)
 {
     struct queues_part *part = state;
 
-    if (!scene_wait(scene, reset_has_ended, &part->queue, "a share group is reset") || !queue_drains(scene, part)) {
+    if (!queue_admin_lift_quota(&part->admin) ||
+        !scene_wait(scene, reset_has_ended, &part->queue, "a share group is reset") || !queue_drains(scene, part)) {
         return false;
     }
     if (part->queue.groups[QUEUE_GROUPS - 1].doubtful) {
@@ -254,7 +313,7 @@ static bool idle_queue_delivers(struct scene *scene, struct queues_part *part)
     sim_run_for(scene->world, FOCUS_NS);
     leader = queue_leader(&part->queue, record.partition);
     record.times.due_ms = delay_ms > 0 && leader > 0 ? queue_wall_ms(&part->queue, leader) + delay_ms : 0;
-    part->probe = queue_producer_send_one(&part->producers[0], &record);
+    part->probe = queue_producer_send(&part->producers[0], &record, 1);
     if (part->probe >= 0 && sim_run_until(scene->world, probe_is_accepted, part, (uint64_t)bound_ms * NS_PER_MS)) {
         sim_reached(scene->world, record.habit != QUEUE_NO_ACK ? "queue: idle queue delivers again"
                                   : delay_ms > 0               ? "queue: idle queue delivers when due"
@@ -268,17 +327,161 @@ static bool idle_queue_delivers(struct scene *scene, struct queues_part *part)
     return sim_failure(scene->world) == NULL;
 }
 
+static struct extent extent_of(const struct scene *scene, const char *name)
+{
+    const struct image *image = peek_image(scene->cluster);
+    const struct topic_image *topic = image != NULL ? image_topic_by_name(image, string_of(name)) : NULL;
+    struct extent extent = {.id = topic != NULL ? topic_image_id(topic) : UUID_ZERO};
+
+    for (int32_t i = 0; i < QUEUE_PARTITIONS_MAX; i++) {
+        extent.ends[i] = peek_high_watermark(scene->cluster, extent.id, i);
+    }
+    return extent;
+}
+
+/* The final audit, and Q8 of a queue without unfinished records. */
+static bool queue_ends_empty(struct scene *scene, struct queues_part *part)
+{
+    if (!queue_drains(scene, part) || !queue_counts_agree(&part->admin, part->queue.record_count, SCENE_PATIENCE_NS)) {
+        return false;
+    }
+    part->drained = extent_of(scene, QUEUE_TOPIC);
+    (void)queue_audit(&part->queue, true);
+    if (sim_failure(scene->world) == NULL) {
+        queue_meetings_count(&part->queue);
+    }
+    return sim_failure(scene->world) == NULL;
+}
+
 static bool queues_quiet(struct scene *scene, void *state)
 {
     struct queues_part *part = state;
-    const bool well = idle_queue_delivers(scene, part) && queue_drains(scene, part);
+    const bool well = idle_queue_delivers(scene, part) && queue_ends_empty(scene, part);
 
-    if (well) {
-        (void)queue_audit(&part->queue, true);
-    }
     /* Later audits compare replicas that must stand still, and advance the clocks. */
     part->queue.retired = true;
+    return well;
+}
+
+/* --- the backlog --- */
+
+static bool consumers_have_left(void *context)
+{
+    const struct queues_part *part = context;
+    bool left = true;
+
+    for (unsigned i = 0; i < part->consumer_count; i++) {
+        left = left && !part->consumers[i].caller.pending;
+    }
+    return left;
+}
+
+/* False also if a request that a fault had delayed has written to the queue since it drained. */
+static bool backlog_send(struct scene *scene, struct queues_part *part)
+{
+    const int32_t partition = draw(scene, 0, part->queue.partition_count - 1);
+    const int count = draw(scene, 2, BACKLOG_MAX);
+    struct queue_record records[BACKLOG_MAX];
+    struct extent extent;
+
+    for (int i = 0; i < count; i++) {
+        const int64_t due_ms = queue_peak_ms(&part->queue) + BACKLOG_DELAY_MS + draw(scene, 0, 1);
+        const bool scheduled = part->queue.scheduled && draw(scene, 0, 1) == 0;
+
+        records[i] = (struct queue_record){.partition = partition,
+                                           .key = draw(scene, -1, QUEUE_KEYS - 1),
+                                           .times = {scheduled ? due_ms : DELIVERY_AT_ONCE, DELIVERY_NEVER},
+                                           .habit = QUEUE_NO_ACK};
+    }
+    part->backlog = queue_producer_send(&part->producers[0], records, count);
+    extent = extent_of(scene, QUEUE_TOPIC);
+    extent.ends[partition] -= count;
+    return part->backlog >= 0 && memcmp(extent.ends, part->drained.ends, sizeof(extent.ends)) == 0;
+}
+
+static bool queues_before_end(struct scene *scene, void *state)
+{
+    struct queues_part *part = state;
+
+    if (scene_wait(scene, consumers_have_left, part, "the last long poll ends") && backlog_send(scene, part) &&
+        queue_counts_agree(&part->admin, part->backlog, COUNTS_NS) && scene_state(scene, "restore") != NULL) {
+        const struct queue_record last = {.partition = part->queue.records[part->backlog].partition,
+                                          .key = -1,
+                                          .times = {DELIVERY_AT_ONCE, DELIVERY_NEVER},
+                                          .habit = QUEUE_NO_ACK};
+
+        part->awaits_restore = queue_producer_send(&part->producers[1], &last, 1) >= 0;
+        for (size_t i = 0; i < STATE_TOPICS; i++) {
+            part->backlogged[i] = extent_of(scene, state_topics[i]);
+        }
+    }
     return sim_failure(scene->world) == NULL;
+}
+
+/* --- after a restore --- */
+
+/* A restore may forget the topics that are newer than the backup, and set aside the records of a node that the backup
+ * lacks. Part `restore` checks that it loses nothing else. */
+static bool state_is_complete(const struct scene *scene, const struct queues_part *part)
+{
+    bool complete = true;
+
+    for (size_t i = 0; i < STATE_TOPICS; i++) {
+        const struct extent extent = extent_of(scene, state_topics[i]);
+
+        complete = complete && uuid_equal(extent.id, part->backlogged[i].id);
+        for (int32_t j = 0; j < QUEUE_PARTITIONS_MAX; j++) {
+            complete = complete && extent.ends[j] >= part->backlogged[i].ends[j];
+        }
+    }
+    return complete;
+}
+
+/* The clients find leaders in the metadata of any active controller. */
+static void old_controllers_stop(const struct scene *scene)
+{
+    for (unsigned i = 0; i < scene->shape.controllers; i++) {
+        const struct controller *controller = cluster_controller_running(scene->cluster, i);
+
+        if (controller != NULL && image_restored_offset(controller_image(controller)) < 0) {
+            sim_process_crash(cluster_controller(scene->cluster, i), SIM_KILL);
+        }
+    }
+}
+
+static void client_restart(const struct caller *caller)
+{
+    sim_process_crash(caller->process, SIM_KILL);
+    sim_process_start(caller->process);
+}
+
+static bool queues_end(struct scene *scene, void *state)
+{
+    struct queues_part *part = state;
+
+    if (!part->awaits_restore || !scene_is_restored(scene)) {
+        return true;
+    }
+    old_controllers_stop(scene);
+    sim_run_for(scene->world, COUNTS_NS / 2); /* a node has just restarted, and its partitions' leaders are new */
+    if (!state_is_complete(scene, part)) {
+        return sim_failure(scene->world) == NULL;
+    }
+    client_restart(&part->admin.caller);
+    client_restart(&part->producers[1].caller);
+    queue_meetings_restored(&part->queue, part->queue.records[part->backlog].partition);
+    if (!queue_counts_agree(&part->admin, part->backlog, COUNTS_NS) || !queue_producer_commit(&part->producers[1])) {
+        return false;
+    }
+    for (unsigned i = 0; i < scene->shape.nodes; i++) {
+        sim_clock_jump(cluster_node(scene->cluster, i), 2 * BACKLOG_DELAY_MS);
+        part->queue.own_jumps++;
+    }
+    part->queue.retired = false;
+    for (unsigned i = 0; i < part->consumer_count; i++) {
+        client_restart(&part->consumers[i].caller);
+    }
+    return queue_ends_empty(scene, part);
 }
 
 static void queues_close(void *state)
@@ -290,10 +493,12 @@ static void queues_close(void *state)
     }
 }
 
+static const char *const companions[] = {"admin", "directories", "restore", "access", "late", NULL};
+
 const struct scene_part part_queues = {.name = "queues",
-                                       .percent = 25,
+                                       .percent = 30,
                                        .size = sizeof(struct queues_part),
-                                       .companion = "late",
+                                       .companions = companions,
                                        .configure = queues_configure,
                                        .open = queues_open,
                                        .prepare = queues_prepare,
@@ -301,4 +506,6 @@ const struct scene_part part_queues = {.name = "queues",
                                        .rest = queues_rest,
                                        .recover = queues_recover,
                                        .quiet = queues_quiet,
+                                       .before_end = queues_before_end,
+                                       .end = queues_end,
                                        .close = queues_close};

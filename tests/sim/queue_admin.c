@@ -5,6 +5,7 @@
 #include "tests/sim/peek.h"
 #include "tests/sim/situations.h"
 #include "tests/sim/watch.h"
+#include "wire/alter_client_quotas.h"
 #include "wire/alter_share_group_offsets.h"
 #include "wire/create_topics.h"
 #include "wire/delete_groups.h"
@@ -30,10 +31,21 @@ static struct queue_group *reset_group(const struct queue_admin *admin)
 
 /* --- before the storm --- */
 
+static struct string number_text(char text[NUMBER_SIZE], int32_t number)
+{
+    snprintf(text, NUMBER_SIZE, "%d", number);
+    return string_of(text);
+}
+
 static bool admin_create_topics(struct queue_admin *admin)
 {
     const struct queue *queue = admin->queue;
+    const bool cleaned = queue->compacted || queue->retention_bytes >= 0;
+    char retention[NUMBER_SIZE];
     struct create_topics_request_topics_configs own[] = {
+        {STRING("cleanup.policy"), string_of(queue->compacted ? "compact,delete" : "delete")},
+        {STRING("segment.ms"), string_of(cleaned ? "500" : "2000")},
+        {STRING("retention.bytes"), number_text(retention, queue->retention_bytes)},
         {STRING("retention.ms"), STRING("-1")},
         {STRING("delivery.headers.enable"), string_of(queue->scheduled ? "true" : "false")}};
     struct create_topics_request_topics_configs dead[] = {
@@ -45,9 +57,10 @@ static bool admin_create_topics(struct queue_admin *admin)
         .topics = topics, .topics_count = ARRAY_COUNT(topics), .timeout_ms = AGENT_TIMEOUT_MS};
     const struct create_topics_response *response;
 
+    topics[0].configs_count = ARRAY_COUNT(own);
+    topics[1].configs_count = ARRAY_COUNT(dead);
     for (size_t i = 0; i < ARRAY_COUNT(topics); i++) {
         topics[i].replication_factor = queue->scene->replicas;
-        topics[i].configs_count = ARRAY_COUNT(own);
     }
     response =
         caller_ask(&admin->caller, queue->scene->hosts[0], CLUSTER_NODE_PORT, API_CREATE_TOPICS, 7, &request, NULL);
@@ -60,12 +73,6 @@ static bool admin_create_topics(struct queue_admin *admin)
         }
     }
     return sim_failure(queue->scene->world) == NULL;
-}
-
-static struct string number_text(char text[NUMBER_SIZE], int32_t number)
-{
-    snprintf(text, NUMBER_SIZE, "%d", number);
-    return string_of(text);
 }
 
 static bool admin_configure_group(struct queue_admin *admin, const struct queue_group *group)
@@ -99,6 +106,29 @@ static bool admin_configure_group(struct queue_admin *admin, const struct queue_
     return sim_failure(scene->world) == NULL;
 }
 
+/* Makes caller_ask repeat the request until it succeeds. */
+static int16_t quota_error(const void *response)
+{
+    const int16_t error = ((const struct alter_client_quotas_response *)response)->entries[0].error_code;
+
+    return error == ERROR_NONE ? ERROR_NONE : CALLER_NO_RESPONSE;
+}
+
+/* `rate` is in bytes per second, mostly less than the producers send to a node; 0 removes the quota. */
+static bool admin_set_quota(struct queue_admin *admin, int32_t rate)
+{
+    struct alter_client_quotas_request_entries_entity entity = {STRING("client-id"), STRING(QUEUE_CLIENT_ID)};
+    struct alter_client_quotas_request_entries_ops changes[] = {
+        {.key = STRING("producer_byte_rate"), .value = rate, .remove = rate == 0},
+        {.key = STRING("consumer_byte_rate"), .value = 3 * rate, .remove = rate == 0}};
+    struct alter_client_quotas_request_entries entry = {
+        .entity = &entity, .entity_count = 1, .ops = changes, .ops_count = ARRAY_COUNT(changes)};
+    const struct alter_client_quotas_request request = {.entries = &entry, .entries_count = 1};
+
+    return caller_ask(&admin->caller, admin->queue->scene->hosts[0], CLUSTER_NODE_PORT, API_ALTER_CLIENT_QUOTAS, 1,
+                      &request, quota_error) != NULL;
+}
+
 static void admin_plan_reset(struct queue_admin *admin)
 {
     admin->next_reset_ns = sim_now_ns(admin->queue->scene->world) +
@@ -115,11 +145,32 @@ bool queue_admin_install(struct queue_admin *admin)
     for (int i = 0; well && i < QUEUE_GROUPS; i++) {
         well = admin_configure_group(admin, &admin->queue->groups[i]);
     }
+    well = well && (!admin->throttles || admin_set_quota(admin, caller_draw(&admin->caller, 200, 800)));
     /* The storm starts it again, with all other clients. */
     sim_process_crash(admin->caller.process, SIM_KILL);
     admin->caller.driven = false;
     admin_plan_reset(admin);
     return well && scene_wait(scene, watch_images_agree, scene->watch, "all nodes know the queue");
+}
+
+static void admin_resume(void *context)
+{
+    struct caller *caller = context;
+
+    caller->driven = false;
+    env_timer_start(caller->agent.env, &caller->timer, 0);
+}
+
+bool queue_admin_lift_quota(struct queue_admin *admin)
+{
+    if (!admin->throttles) {
+        return true;
+    }
+    if (!caller_take_over(&admin->caller) || !admin_set_quota(admin, 0)) {
+        return false;
+    }
+    sim_process_run(admin->caller.process, 0, admin_resume, &admin->caller);
+    return true;
 }
 
 /* --- resets --- */
@@ -267,6 +318,7 @@ void queue_admin_add(struct queue_admin *admin, struct queue *queue)
     caller_add(&admin->caller, "queue-admin", 1, &options);
     caller_set_group(&admin->caller, "%s", reset_group(admin)->name);
     admin->trims = caller_chance(&admin->caller, 4);
+    admin->throttles = caller_chance(&admin->caller, 3);
 }
 
 /* --- lag --- */

@@ -2,6 +2,7 @@
  * consumers have done. */
 #include "tests/sim/queue_model.h"
 
+#include "common/base/assert.h"
 #include "common/base/endian.h"
 #include "common/batch/control_record.h"
 #include "tests/sim/situations.h"
@@ -11,6 +12,8 @@
 #include <stdio.h>
 
 #define NUMBER_SIZE 24
+/* Of a partition, with its markers. */
+#define OFFSETS_MAX (4 * QUEUE_RECORDS_MAX)
 
 SITUATIONS("queue: rejected record dead-lettered", "queue: expired record dead-lettered",
            "queue: exhausted record dead-lettered", "queue: record archived", "queue: aborted record skipped");
@@ -23,6 +26,8 @@ struct audit {
     bool aborted[QUEUE_RECORDS_MAX];
     int64_t open[QUEUE_RECORDS_MAX]; /* the producer id plus 1, while its transaction has no marker */
     bool dead[QUEUE_GROUPS][QUEUE_RECORDS_MAX];
+    int32_t counted;            /* for queue_audit_dead: the partition, ... */
+    bool lettered[OFFSETS_MAX]; /* ... and its offsets that have a dead letter of the first group */
 };
 
 static void audit_take_marker(struct audit *audit, int64_t producer_id, const struct record *record)
@@ -195,4 +200,65 @@ bool queue_audit(struct queue *queue, bool final)
         }
     }
     return ended;
+}
+
+/* Also takes the letters without a value, of deleted records and of markers. */
+static void audit_mark_lettered(void *context, const struct batch_header *header, struct record_iterator *records)
+{
+    struct audit *audit = context;
+    struct record letter;
+    struct bytes text;
+
+    while (header->base_offset < audit->end && record_next(records, &letter) == STATUS_OK) {
+        int offset = 0;
+
+        if (!header_is(&letter, "__dlq.errors.group", audit->queue->groups[0].name) ||
+            !header_is_number(&letter, "__dlq.errors.partition", audit->counted) ||
+            record_header_find(&letter, "__dlq.errors.offset", &text) != STATUS_OK) {
+            continue;
+        }
+        for (size_t i = 0; i < text.size; i++) {
+            offset = offset * 10 + (text.data[i] - '0');
+            ASSERT(offset >= 0 && offset < OFFSETS_MAX);
+        }
+        audit->lettered[offset] = true;
+    }
+}
+
+/* Without dead letters, no client learns what became of a record whose accept got no response, or of a marker. */
+static struct queue_bounds archived_bounds(const struct queue *queue, int32_t partition)
+{
+    const struct queue_group *group = &queue->groups[0];
+    struct queue_bounds dead = {0, peek_high_watermark(queue->scene->cluster, queue->topic_id, partition)};
+
+    for (int i = 0; i < queue->record_count; i++) {
+        const struct queue_fate *fate = &group->fates[i];
+        const bool given_up =
+            fate->first_received_ns != 0 && (fate->sent & 1U << QUEUE_ACCEPT) == 0 && queue_tracks(queue, group, i);
+
+        if (queue->records[i].partition == partition) {
+            dead.least += fate->ending == QUEUE_REJECT || given_up ? 1 : 0;
+            dead.most -= fate->ending == QUEUE_ACCEPT ? 1 : 0;
+        }
+    }
+    return dead;
+}
+
+bool queue_audit_dead(struct queue *queue, int32_t partition, struct queue_bounds *dead)
+{
+    struct audit audit = {.queue = queue, .counted = partition};
+
+    if (!queue->groups[0].dead_letters) {
+        *dead = archived_bounds(queue, partition);
+        return true;
+    }
+    if (!audit_read(&audit, QUEUE_DEAD_TOPIC, audit_mark_lettered)) {
+        return false;
+    }
+    *dead = (struct queue_bounds){0, 0};
+    for (int i = 0; i < OFFSETS_MAX; i++) {
+        dead->least += audit.lettered[i] ? 1 : 0;
+    }
+    dead->most = dead->least;
+    return true;
 }

@@ -25,11 +25,15 @@ struct queue_producer {
     int16_t epoch;
     int32_t sequences[QUEUE_PARTITIONS_MAX];
     int open_from; /* the first number of the open transaction; -1: none is open */
+    int committing_end; /* after the last number of the transaction that the EndTxn in flight commits; 0: it aborts */
 };
 
 void queue_producer_add(struct queue_producer *producer, struct queue *queue, unsigned number, bool transactional);
-/* In the calm spell: stores one record like `record`. Returns its number, or -1 if that failed. */
-int queue_producer_send_one(struct queue_producer *producer, const struct queue_record *record);
+/* In the calm spell: stores one batch of records like these, which are of one partition. Returns the number of the
+ * first, or -1 if that failed. A transactional producer begins a transaction for them, with a timeout of minutes. */
+int queue_producer_send(struct queue_producer *producer, const struct queue_record *records, int count);
+/* In the calm spell: commits that transaction, or fails the world. */
+bool queue_producer_commit(struct queue_producer *producer);
 
 /* --- queue_consumer.c: a member of a share group --- */
 
@@ -71,12 +75,13 @@ struct queue_consumer {
 void queue_consumer_add(struct queue_consumer *consumer, struct queue *queue, struct queue_group *group,
                         unsigned number);
 
-/* --- queue_admin.c: creates the queue, deletes records, and resets the second group --- */
+/* --- queue_admin.c: creates the queue, sets its quota, deletes records, and resets the second group --- */
 
 struct queue_admin {
     struct caller caller;
     struct queue *queue;
     bool trims;
+    bool throttles; /* the producers and consumers have a quota in the storm */
     uint64_t next_reset_ns;
     int16_t reset_key; /* the API of the reset in progress */
     int64_t floors[QUEUE_PARTITIONS_MAX];
@@ -85,9 +90,17 @@ struct queue_admin {
 void queue_admin_add(struct queue_admin *admin, struct queue *queue);
 /* Before the storm: creates the topics and configures the groups. */
 bool queue_admin_install(struct queue_admin *admin);
+/* In the calm spell. Takes the admin over for the request, and hands it back. */
+bool queue_admin_lift_quota(struct queue_admin *admin);
 /* In the calm spell, when no request can be late any more: has the second group reset once more. */
 void queue_admin_reset_again(struct queue_admin *admin);
 /* In the calm spell: the sum of the group's lag, or -1 if some of it is not known. Takes the admin over. */
 int64_t queue_admin_lag(struct queue_admin *admin, const struct queue_group *group);
+
+/* --- queue_counts.c --- */
+
+/* Q8. Waits until both groups show the records from the number `backlog` on as waiting or scheduled, and all others as
+ * finished. Fails the world if a group takes longer than `limit_ns`. Takes the admin over. */
+bool queue_counts_agree(struct queue_admin *admin, int backlog, uint64_t limit_ns);
 
 #endif

@@ -3,6 +3,7 @@
 #include "tests/sim/queue_clients.h"
 
 #include "common/wire/error.h"
+#include "tests/sim/queue_meetings.h"
 #include "tests/sim/situations.h"
 #include "wire/share_acknowledge.h"
 #include "wire/share_fetch.h"
@@ -422,6 +423,9 @@ static void fetch_done(void *context, const void *body)
 
         consumer->group->fetching[i] -= consumer->fetched >> i & 1;
         consumer->group->unseen[i] += seen && complete ? 0 : 1;
+        if (seen && rows[i] != NULL && response->throttle_time_ms > 0) {
+            queue_feature_acts(consumer->queue, i, QUEUE_QUOTAS);
+        }
         if (seen && rows[i] != NULL) {
             partition_take(consumer, rows[i]);
         }
@@ -572,6 +576,7 @@ void queue_consumer_add(struct queue_consumer *consumer, struct queue *queue, st
 {
     const struct caller_options options = {.scene = queue->scene,
                                            .pace_most_ns = PACE_MOST_NS,
+                                           .client_id = QUEUE_CLIENT_ID,
                                            .begin = consumer_begin,
                                            .act = consumer_act,
                                            .context = consumer};

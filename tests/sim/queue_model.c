@@ -5,6 +5,7 @@
 #include "common/base/endian.h"
 #include "tests/sim/peek.h"
 #include "tests/sim/process.h"
+#include "tests/sim/queue_meetings.h"
 #include "tests/sim/situations.h"
 
 #include <inttypes.h>
@@ -109,12 +110,35 @@ int queue_identify(struct queue *queue, int32_t partition, const struct record *
     return number;
 }
 
+/* Whether compaction or retention by size may have taken the record. A record without a known offset may be anywhere
+ * in the log. Retention leaves at least retention.bytes after the segments that it deletes. */
+static bool may_be_cleaned(const struct queue *queue, const struct queue_record *record)
+{
+    int64_t bytes_after = 0;
+
+    if (queue->compacted && record->transactional && !record->committed) {
+        return true;
+    }
+    for (int i = 0; (queue->compacted || queue->retention_bytes >= 0) && i < queue->record_count; i++) {
+        const struct queue_record *other = &queue->records[i];
+
+        if (other->partition != record->partition || (other->offset >= 0 && other->offset <= record->offset)) {
+            continue;
+        }
+        if (queue->compacted && other->key == record->key) {
+            return true;
+        }
+        bytes_after += other->size;
+    }
+    return queue->retention_bytes >= 0 && bytes_after + QUEUE_MARKERS_BYTES >= queue->retention_bytes;
+}
+
 bool queue_tracks(const struct queue *queue, const struct queue_group *group, int number)
 {
     const struct queue_record *record = &queue->records[number];
 
     return !queue->scene->ledger.rot && !group->doubtful && !group->resetting &&
-           record->offset >= queue->trimmed[record->partition];
+           record->offset >= queue->trimmed[record->partition] && !may_be_cleaned(queue, record);
 }
 
 bool queue_may_give_up(const struct queue *queue, const struct queue_group *group, int number)
@@ -330,6 +354,8 @@ struct queue_delivery queue_delivered(struct queue *queue, struct queue_group *g
                                             .count = count};
     struct queue_fate *fate = &group->fates[number];
 
+    queue_feature_acts(queue, partition, QUEUE_QUEUES);
+    queue_feature_acts(queue, partition, QUEUE_ACLS);
     if (!queue->scene->ledger.rot) {
         check_deliverable(queue, group, request, number);
     }

@@ -8,8 +8,9 @@
  *     Q5 with share.ordering=key one record of a key is out at a time, and unscheduled ones come in offset order
  *     Q6 with read_committed only records of committed transactions are delivered
  *     Q7 delivery counts rise with every answered release, and stay within the limit
+ *     Q8 once the cluster is quiet, the counts of waiting, scheduled and dead records and the lag are the model's
  *
- * Records that DeleteRecords may have taken are exempt from all but Q4 and Q6. */
+ * Records that DeleteRecords, retention or compaction may have taken are exempt from all but Q4, Q6 and Q8. */
 #ifndef SIM_QUEUE_MODEL_H
 #define SIM_QUEUE_MODEL_H
 
@@ -18,11 +19,16 @@
 
 #define QUEUE_TOPIC LEDGER_FOREIGN_PREFIX "queue"
 #define QUEUE_DEAD_TOPIC LEDGER_FOREIGN_PREFIX "dead"
+#define QUEUE_CLIENT_ID "queue" /* of producers and consumers, for their quota */
 #define QUEUE_PARTITIONS_MAX 3
 #define QUEUE_RECORDS_MAX 1024
 #define QUEUE_KEYS 6
 #define QUEUE_GROUPS 2 /* the offsets of the second are reset from time to time */
 #define QUEUE_SUSPICIONS_MAX 16
+/* What may end a transaction in one partition: its marker, and a few copies that a coordinator has sent again. */
+#define QUEUE_MARKERS_BYTES 320
+
+struct queue_meetings;
 
 enum queue_ack { QUEUE_GAP, QUEUE_ACCEPT, QUEUE_RELEASE, QUEUE_REJECT, QUEUE_RENEW, QUEUE_NO_ACK };
 
@@ -31,9 +37,11 @@ struct queue_record {
     int32_t partition;
     int64_t offset; /* -1: not known */
     int key;        /* -1: null */
+    int32_t size;   /* of its batch, and of the markers that the batch may cause, if it is the batch's first; else 0 */
     struct delivery_times times;
     bool transactional;
     bool undecided;         /* in a transaction whose commit was not requested */
+    bool committed;         /* in a transaction whose commit was answered */
     enum queue_ack habit;   /* what consumers do with it in the storm; QUEUE_NO_ACK: they draw. In a long poll of
                                the calm spell it applies to the first attempt, and QUEUE_RENEW lets that lock expire. */
     uint32_t unseen_before[QUEUE_GROUPS]; /* each group's `unseen` when it was sent */
@@ -98,7 +106,10 @@ struct queue {
     struct scene *scene;
     struct uuid topic_id;
     int32_t partition_count;
-    bool scheduled; /* delivery.headers.enable */
+    bool scheduled;          /* delivery.headers.enable */
+    bool compacted;          /* then it is not `scheduled`, and every record has a key */
+    int32_t retention_bytes; /* -1: no limit */
+    struct queue_meetings *meetings;
     int64_t ends[QUEUE_PARTITIONS_MAX];    /* after the last record that was acknowledged to a producer */
     int64_t trimmed[QUEUE_PARTITIONS_MAX]; /* the highest offset of any DeleteRecords */
     struct queue_record records[QUEUE_RECORDS_MAX];
@@ -160,5 +171,14 @@ bool queue_may_give_up(const struct queue *queue, const struct queue_group *grou
 
 /* Q3, by the leaders' logs. Returns whether every record has ended; if not, and `final`, it fails the world. */
 bool queue_audit(struct queue *queue, bool final);
+
+struct queue_bounds {
+    int64_t least;
+    int64_t most;
+};
+
+/* How many offsets of a partition the first group has given up. It is one number if the group has dead letters. False:
+ * a partition has no leader at the moment. */
+bool queue_audit_dead(struct queue *queue, int32_t partition, struct queue_bounds *dead);
 
 #endif

@@ -5,6 +5,7 @@
 #include "common/base/endian.h"
 #include "common/batch/batch_builder.h"
 #include "common/wire/error.h"
+#include "tests/sim/queue_meetings.h"
 #include "wire/end_txn.h"
 #include "wire/find_coordinator.h"
 #include "wire/init_producer_id.h"
@@ -15,18 +16,26 @@
 
 #define TRANSACTIONAL_ID "queue-producer"
 #define TRANSACTION_TIMEOUT_MS 3000
+#define LAST_TRANSACTION_TIMEOUT_MS 600000
+#define DRIVE_PAUSE_NS (10 * NS_PER_MS)
 #define PACE_MOST_NS (400 * NS_PER_MS)
 #define BATCH_RECORDS_MAX 24
 #define DELAY_MOST_MS 6000
 #define VALUE_SIZE_MAX 60
 #define NUMBER_SIZE 24
 /* The rest is for the calm spell. */
-#define STORM_RECORDS_MAX (QUEUE_RECORDS_MAX - 2 * BATCH_RECORDS_MAX)
+#define STORM_RECORDS_MAX (QUEUE_RECORDS_MAX - 3 * BATCH_RECORDS_MAX)
 /* With these versions a partition joins a transaction by itself, and each transaction has an epoch of its own. */
 #define PRODUCE_VERSION 12
 #define END_TXN_VERSION 5
 #define INIT_VERSION 5
 #define FIND_VERSION 3
+
+/* For the record that is added next. Compaction never removes a committed record with such a key. */
+static int unique_key(const struct queue *queue)
+{
+    return QUEUE_KEYS + queue->record_count;
+}
 
 static struct queue_record record_draw(const struct queue_producer *producer, int32_t partition, int64_t now_ms)
 {
@@ -38,6 +47,9 @@ static struct queue_record record_draw(const struct queue_producer *producer, in
                                   .undecided = producer->transactional,
                                   .habit = QUEUE_NO_ACK};
 
+    if (producer->queue->compacted && (record.key < 0 || caller_chance(caller, 3))) {
+        record.key = unique_key(producer->queue);
+    }
     if (caller_chance(caller, 16)) {
         record.habit = caller_chance(caller, 2) ? QUEUE_RELEASE : QUEUE_REJECT;
     }
@@ -64,15 +76,16 @@ static struct record_header time_header(const char *absolute, const char *relati
 
 static void batch_add(struct batch_builder *builder, const struct queue_record *record, int number, int64_t now_ms)
 {
-    const uint8_t key = (uint8_t)record->key;
+    uint8_t key[sizeof(int16_t)];
     uint8_t value[VALUE_SIZE_MAX] = {0};
     struct record_header headers[2];
     char texts[2][NUMBER_SIZE];
     struct record_draft draft = {.timestamp = now_ms,
-                                 .key = record->key >= 0 ? bytes_of(&key, 1) : BYTES_NULL,
+                                 .key = record->key >= 0 ? bytes_of(key, sizeof(key)) : BYTES_NULL,
                                  .value = bytes_of(value, sizeof(number) + (size_t)number % (VALUE_SIZE_MAX - 4)),
                                  .headers = headers};
 
+    store_i16(key, (int16_t)record->key);
     store_i32(value, number);
     if (record->times.due_ms != DELIVERY_AT_ONCE) {
         headers[draft.header_count++] =
@@ -102,6 +115,9 @@ static void produce_done(void *context, const void *body)
         producer->producer_id = -1;
         return;
     }
+    if (response->throttle_time_ms > 0) {
+        queue_feature_acts(queue, partition, QUEUE_QUOTAS);
+    }
     for (int i = 0; i < producer->count; i++) {
         queue_place(queue, producer->first + i, answer->base_offset + i);
     }
@@ -114,7 +130,7 @@ static void produce_done(void *context, const void *body)
 /* Sends the records [first, first + count). */
 static void produce(struct queue_producer *producer, struct rpc_client *rpc, int64_t now_ms)
 {
-    const struct queue *queue = producer->queue;
+    struct queue *queue = producer->queue;
     struct produce_request_topic_data_partition_data data = {.index = queue->records[producer->first].partition};
     struct produce_request_topic_data topic = {
         .name = STRING(QUEUE_TOPIC), .partition_data = &data, .partition_data_count = 1};
@@ -137,6 +153,7 @@ static void produce(struct queue_producer *producer, struct rpc_client *rpc, int
         batch_add(&builder, &queue->records[number], number, now_ms);
     }
     batch = batch_builder_finish(&builder);
+    queue->records[producer->first].size = (int32_t)batch.size + (producer->transactional ? QUEUE_MARKERS_BYTES : 0);
     data.records = (struct records){.data = batch.data, .size = batch.size};
     caller_send(&producer->caller, rpc, API_PRODUCE, PRODUCE_VERSION, &request, produce_done);
     batch_builder_deinit(&builder);
@@ -224,41 +241,55 @@ static void end_done(void *context, const void *body)
 {
     const struct end_txn_response none = {.error_code = CALLER_NO_RESPONSE};
     const struct end_txn_response *response = body != NULL ? body : &none;
+    struct queue_producer *producer = context;
 
-    producer_take_epoch(context, response->error_code, response->producer_id, response->producer_epoch);
+    for (int i = producer->open_from; response->error_code == ERROR_NONE && i < producer->committing_end; i++) {
+        producer->queue->records[i].committed = true;
+    }
+    producer_take_epoch(producer, response->error_code, response->producer_id, response->producer_epoch);
 }
 
-static void transaction_end(struct queue_producer *producer, struct rpc_client *rpc)
+static void transaction_end(struct queue_producer *producer, struct rpc_client *rpc, bool commits, caller_done *done)
 {
     const struct end_txn_request request = {.transactional_id = STRING(TRANSACTIONAL_ID),
                                             .producer_id = producer->producer_id,
                                             .producer_epoch = producer->epoch,
-                                            .committed = !caller_chance(&producer->caller, 3)};
+                                            .committed = commits};
 
-    for (int i = producer->open_from; request.committed && i < producer->queue->record_count; i++) {
+    producer->committing_end = commits ? producer->queue->record_count : 0;
+    for (int i = producer->open_from; i < producer->committing_end; i++) {
         producer->queue->records[i].undecided = false;
     }
-    caller_send(&producer->caller, rpc, API_END_TXN, END_TXN_VERSION, &request, end_done);
+    caller_send(&producer->caller, rpc, API_END_TXN, END_TXN_VERSION, &request, done);
+}
+
+static void producer_init_id(struct queue_producer *producer, int32_t timeout_ms)
+{
+    const struct init_producer_id_request init = {.transactional_id = STRING(TRANSACTIONAL_ID),
+                                                  .transaction_timeout_ms = timeout_ms,
+                                                  .producer_id = -1,
+                                                  .producer_epoch = -1};
+    struct rpc_client *rpc = producer_coordinator(producer);
+
+    if (rpc != NULL) {
+        caller_send(&producer->caller, rpc, API_INIT_PRODUCER_ID, INIT_VERSION, &init, init_done);
+    }
 }
 
 static void producer_act(void *context)
 {
-    const struct init_producer_id_request init = {.transactional_id = STRING(TRANSACTIONAL_ID),
-                                                  .transaction_timeout_ms = TRANSACTION_TIMEOUT_MS,
-                                                  .producer_id = -1,
-                                                  .producer_epoch = -1};
     struct queue_producer *producer = context;
     const bool finished = producer->queue->calm || producer->queue->record_count > STORM_RECORDS_MAX;
     struct rpc_client *rpc;
 
     if (producer->transactional && producer->producer_id < 0) {
-        if (!finished && (rpc = producer_coordinator(producer)) != NULL) {
-            caller_send(&producer->caller, rpc, API_INIT_PRODUCER_ID, INIT_VERSION, &init, init_done);
+        if (!finished) {
+            producer_init_id(producer, TRANSACTION_TIMEOUT_MS);
         }
     } else if (producer->transactional && producer->open_from >= 0 &&
                (finished || caller_chance(&producer->caller, 3))) {
         if ((rpc = producer_coordinator(producer)) != NULL) {
-            transaction_end(producer, rpc);
+            transaction_end(producer, rpc, !caller_chance(&producer->caller, 3), end_done);
         }
     } else if (!finished) {
         produce_some(producer);
@@ -267,8 +298,11 @@ static void producer_act(void *context)
 
 void queue_producer_add(struct queue_producer *producer, struct queue *queue, unsigned number, bool transactional)
 {
-    const struct caller_options options = {
-        .scene = queue->scene, .pace_most_ns = PACE_MOST_NS, .act = producer_act, .context = producer};
+    const struct caller_options options = {.scene = queue->scene,
+                                           .pace_most_ns = PACE_MOST_NS,
+                                           .client_id = QUEUE_CLIENT_ID,
+                                           .act = producer_act,
+                                           .context = producer};
 
     *producer =
         (struct queue_producer){.queue = queue, .transactional = transactional, .producer_id = -1, .open_from = -1};
@@ -277,30 +311,114 @@ void queue_producer_add(struct queue_producer *producer, struct queue *queue, un
 
 /* --- the calm spell --- */
 
-static void send_last(void *context)
+/* Runs `step` in the producer's process until it has nothing more to do, one request at a time. */
+static bool producer_drive(struct queue_producer *producer, void (*step)(void *context),
+                           bool (*done)(const struct queue_producer *producer))
+{
+    struct sim_world *world = producer->queue->scene->world;
+    const uint64_t end_ns = sim_now_ns(world) + CALLER_PATIENCE_NS;
+    uint64_t pause_ns = 0;
+
+    while (caller_take_over(&producer->caller) && sim_now_ns(world) < end_ns) {
+        if (done(producer) || sim_failure(world) != NULL) {
+            return sim_failure(world) == NULL;
+        }
+        sim_run_for(world, pause_ns);
+        sim_process_run(producer->caller.process, 0, step, producer);
+        pause_ns = DRIVE_PAUSE_NS;
+    }
+    return false;
+}
+
+static void begin_step(void *context)
+{
+    producer_init_id(context, LAST_TRANSACTION_TIMEOUT_MS);
+}
+
+static bool has_id(const struct queue_producer *producer)
+{
+    return producer->producer_id >= 0;
+}
+
+static void send_step(void *context)
 {
     struct queue_producer *producer = context;
     const int32_t partition = producer->queue->records[producer->first].partition;
     struct rpc_client *rpc = producer_reach(producer, queue_leader(producer->queue, partition));
 
     if (rpc != NULL) {
-        producer->count = 1;
+        producer->count = producer->queue->record_count - producer->first;
         produce(producer, rpc, world_wall_ms(producer->queue));
     }
 }
 
-int queue_producer_send_one(struct queue_producer *producer, const struct queue_record *record)
+static bool has_sent(const struct queue_producer *producer)
+{
+    return producer->count > 0;
+}
+
+int queue_producer_send(struct queue_producer *producer, const struct queue_record *records, int count)
 {
     struct queue *queue = producer->queue;
 
     if (!caller_take_over(&producer->caller)) {
         return -1;
     }
-    producer->first = queue_add(queue, record);
-    producer->count = 0;
-    for (int i = 0; i < 10 && producer->count == 0; i++) {
-        sim_run_for(queue->scene->world, i > 0 ? 10 * NS_PER_MS : 0);
-        sim_process_run(producer->caller.process, 0, send_last, producer);
+    producer->producer_id = -1;
+    if (producer->transactional && !producer_drive(producer, begin_step, has_id)) {
+        return -1;
     }
-    return caller_take_over(&producer->caller) && queue->records[producer->first].offset >= 0 ? producer->first : -1;
+    producer->first = queue->record_count;
+    producer->open_from = producer->first;
+    producer->count = 0;
+    for (int i = 0; i < count; i++) {
+        struct queue_record record = records[i];
+
+        record.transactional = producer->transactional;
+        record.undecided = producer->transactional;
+        record.key = queue->compacted ? unique_key(queue) : record.key;
+        (void)queue_add(queue, &record);
+    }
+    return producer_drive(producer, send_step, has_sent) && queue->records[producer->first].offset >= 0
+               ? producer->first
+               : -1;
+}
+
+/* Unlike in the storm, the request is repeated. */
+static void commit_done(void *context, const void *body)
+{
+    struct queue_producer *producer = context;
+    const struct end_txn_response *response = body;
+    const int16_t error = (int16_t)(response != NULL ? response->error_code : CALLER_NO_RESPONSE);
+
+    if (caller_retries(&producer->caller, error) || error == ERROR_CONCURRENT_TRANSACTIONS) {
+        producer->coordinator = 0;
+    } else if (error != ERROR_NONE) {
+        sim_fail(producer->queue->scene->world, "a transaction cannot be committed within its timeout: %s",
+                 kafka_error_name(error));
+    } else {
+        end_done(producer, response);
+    }
+}
+
+static void commit_step(void *context)
+{
+    struct rpc_client *rpc = producer_coordinator(context);
+
+    if (rpc != NULL) {
+        transaction_end(context, rpc, true, commit_done);
+    }
+}
+
+static bool has_ended(const struct queue_producer *producer)
+{
+    return producer->open_from < 0;
+}
+
+bool queue_producer_commit(struct queue_producer *producer)
+{
+    if (!producer_drive(producer, commit_step, has_ended)) {
+        sim_fail(producer->queue->scene->world, "the commit of a transaction is not answered in the calm spell");
+    }
+    return sim_failure(producer->queue->scene->world) == NULL;
 }

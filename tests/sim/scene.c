@@ -2,6 +2,10 @@
 #include "tests/sim/scene.h"
 
 #include "common/base/assert.h"
+#include "common/metadata/restore.h"
+#include "storage-node/node/node_private.h"
+#include "tests/sim/disk.h"
+#include "tests/sim/process.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,6 +13,9 @@
 #include <string.h>
 
 #define NAME_SIZE 24
+/* What a part adds to the percentage of each of its companions. */
+#define COMPANION_PERCENT 20
+#define SMALL_BATCH_BYTES 200
 
 #define PART(name) extern const struct scene_part part_##name;
 #include "tests/sim/parts.inc"
@@ -79,25 +86,50 @@ bool scene_wait(struct scene *scene, bool (*reached)(void *context), void *conte
     return scene_wait_within(scene, SCENE_PATIENCE_NS, reached, context, what);
 }
 
+bool scene_is_restored(const struct scene *scene)
+{
+    const struct node *node = cluster_node_running(scene->cluster, 0);
+
+    return node != NULL && node->image != NULL && image_restored_offset(node->image) >= 0;
+}
+
+bool scene_disk_is_full(const struct scene *scene, unsigned index)
+{
+    return disk_free_bytes(cluster_node(scene->cluster, index)->disk) < SMALL_BATCH_BYTES;
+}
+
+static bool names_have(const char *const *names, const char *name)
+{
+    while (names != NULL && *names != NULL && strcmp(*names, name) != 0) {
+        names++;
+    }
+    return names != NULL && *names != NULL;
+}
+
 /* Depends on the seed and the part's name alone: a new part does not change which seeds have the others. */
-static bool part_is_drawn(const struct scene_part *part, uint64_t seed)
+static bool part_is_drawn(const struct scene_part *part, uint64_t seed, bool as_companion)
 {
     for (const char *at = part->name; *at != '\0'; at++) {
         seed = prng_splitmix(&seed) + (uint8_t)*at;
     }
-    return prng_splitmix(&seed) % 100 < part->percent;
+    return prng_splitmix(&seed) % 100 < part->percent + (as_companion ? COMPANION_PERCENT : 0);
 }
 
 bool scene_draws(uint64_t seed, const char *name)
 {
+    bool companion = false;
+
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
-        if (parts[i]->alone && part_is_drawn(parts[i], seed)) {
+        const bool drawn = part_is_drawn(parts[i], seed, false);
+
+        if (drawn && parts[i]->alone) {
             return strcmp(parts[i]->name, name) == 0;
         }
+        companion = companion || (drawn && names_have(parts[i]->companions, name));
     }
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
         if (strcmp(parts[i]->name, name) == 0) {
-            return part_is_drawn(parts[i], seed);
+            return part_is_drawn(parts[i], seed, companion);
         }
     }
     return false;
@@ -127,28 +159,18 @@ static void scene_parts_shape(struct scene *scene)
     }
 }
 
-static bool scene_names(const struct scene *scene, const struct scene_part *part)
-{
-    const char *const *name = scene->only_parts;
-
-    while (*name != NULL && strcmp(*name, part->name) != 0) {
-        name++;
-    }
-    return *name != NULL;
-}
-
 static bool scene_has(const struct scene *scene, const struct scene_part *part)
 {
     if (scene->only_parts == NULL) {
         return scene_draws(scene->seed, part->name);
     }
     for (size_t i = 0; i < ARRAY_COUNT(parts); i++) {
-        if (scene_names(scene, parts[i]) && parts[i]->companion != NULL &&
-            strcmp(parts[i]->companion, part->name) == 0) {
-            return part_is_drawn(part, scene->seed);
+        if (names_have(scene->only_parts, parts[i]->name) && names_have(parts[i]->companions, part->name) &&
+            part_is_drawn(part, scene->seed, true)) {
+            return true;
         }
     }
-    return scene_names(scene, part);
+    return names_have(scene->only_parts, part->name);
 }
 
 void scene_parts_draw(struct scene *scene)
@@ -235,6 +257,13 @@ bool scene_parts_audit(struct scene *scene)
 
 bool scene_parts_end(struct scene *scene)
 {
+    for (unsigned i = 0; i < scene->role_count && sim_failure(scene->world) == NULL; i++) {
+        const struct scene_role *role = &scene->roles[i];
+
+        if (role->part->before_end != NULL && !role->part->before_end(scene, role->state)) {
+            return false;
+        }
+    }
     for (unsigned i = 0; i < scene->role_count && sim_failure(scene->world) == NULL; i++) {
         if (scene->roles[i].part->end != NULL && !scene->roles[i].part->end(scene, scene->roles[i].state)) {
             return false;

@@ -2,8 +2,8 @@
  * the seed has drawn. A part is one feature with its clients, faults and checks. Each seed has a few of them, so that
  * features meet each other and a seed stays cheap.
  *
- *     shape -> configure -> open -> prepare -> storm -> rest -> recover -> quiet -> audit -> end -> tally -> close
- *                                                       '------------- calm spell --------'
+ *     shape -> configure -> open -> prepare -> storm -> rest -> recover -> quiet -> audit -> before_end -> end -> tally
+ *                                                       '-------------------- calm spell ---------------'
  *
  * To add a part, define `const struct scene_part part_NAME` in part_NAME.c and list it in parts.inc. With
  * SIM_WITH=NAME in the environment, millrace-sim skips the seeds that lack that part. */
@@ -24,13 +24,15 @@
 struct scene;
 
 /* Every hook may be NULL. Hooks run outside all processes, in the order of parts.inc. A hook that returns false has
- * failed the world. In seeds whose disks rot (ledger.rot), recover, quiet, audit and end are not called. */
+ * failed the world. In seeds whose disks rot (ledger.rot), the hooks from recover to end are not called. */
 struct scene_part {
     const char *name;
     unsigned percent; /* of the seeds have this part, independently of the other parts */
     bool alone;       /* a seed that draws it has no other part */
     size_t size;      /* of `state`: zeroed at first, outside all processes, freed after close */
-    const char *companion; /* the one other part that a seed of this part's own workload may draw; may be NULL */
+    /* The names of parts that this one is to meet, up to NULL; may be NULL. A seed with this part draws them more
+     * often, and this part's own workload draws no others. */
+    const char *const *companions;
     /* May change scene->shape, scene->replicas and scene->replicas_min. */
     void (*shape)(struct scene *scene, void *state);
     /* The shape is final and no process exists: adds settings. False: the part does not fit this seed, and no other
@@ -50,6 +52,8 @@ struct scene_part {
     bool (*quiet)(struct scene *scene, void *state);
     /* The ledger's topics have been read to their ends: the final check. May run the world. */
     bool (*audit)(struct scene *scene, void *state);
+    /* Every audit has passed, and no `end` has run: may leave work unfinished, for an ending to meet. */
+    bool (*before_end)(struct scene *scene, void *state);
     /* Every audit has passed and no process is restarted any more: may destroy what the other checks rely on. */
     bool (*end)(struct scene *scene, void *state);
     void (*tally)(const struct scene *scene, const void *state, struct tally *tally);
@@ -81,6 +85,7 @@ struct scene {
     struct watch *watch;
     struct sim_process *clients[SIM_PROCESSES_MAX];
     unsigned client_count;
+    const char *favoured_topic; /* orders of part `admin` prefer it; static, may be NULL */
     struct nemesis *nemesis; /* NULL until the `storm` hooks have run */
 
     struct scene_role {
@@ -102,6 +107,10 @@ bool scene_wait_within(struct scene *scene, uint64_t limit_ns, bool (*reached)(v
                        const char *what);
 /* The same within SCENE_PATIENCE_NS. */
 bool scene_wait(struct scene *scene, bool (*reached)(void *context), void *context, const char *what);
+/* Whether an ending has restored the metadata, and a node follows the restored controller. */
+bool scene_is_restored(const struct scene *scene);
+/* Whether the disk of node `index` has no room even for a small batch. */
+bool scene_disk_is_full(const struct scene *scene, unsigned index);
 /* For an ending: the producers, which have finished, write again. */
 void scene_write_again(struct scene *scene);
 
@@ -118,6 +127,7 @@ void scene_parts_rest(struct scene *scene);
 bool scene_parts_recover(struct scene *scene);
 bool scene_parts_quiet(struct scene *scene);
 bool scene_parts_audit(struct scene *scene);
+/* Calls every `before_end`, then every `end`. */
 bool scene_parts_end(struct scene *scene);
 void scene_parts_tally(const struct scene *scene, struct tally *tally);
 void scene_parts_close(struct scene *scene);

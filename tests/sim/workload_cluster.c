@@ -4,7 +4,7 @@
  *
  * Workload `replicas` is the same in small: three nodes and a controller that nobody disturbs, which has partitions led
  * by others all the time. The other workloads of this file have the same parts in every seed, and no other but a
- * part's companion. */
+ * part's companions. */
 #include "tests/sim/consumer.h"
 #include "tests/sim/copies.h"
 #include "tests/sim/keyed.h"
