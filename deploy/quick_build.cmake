@@ -42,7 +42,7 @@ set_source_files_properties(${source} TARGET_DIRECTORY wire PROPERTIES COMPILE_O
 get_property(libraries GLOBAL PROPERTY MILLRACE_LIBRARIES)
 # Tests replace functions of the runtime with the linker's --wrap, which sees only calls between translation units, and
 # each test takes only some files of the libraries that it shares with others.
-list(FILTER libraries EXCLUDE REGEX "^(runtime|test_.*|.*_world)$")
+list(FILTER libraries EXCLUDE REGEX "^(runtime|sim.*|test_.*|.*_world)$")
 set(listing "")
 foreach(library ${libraries})
     get_target_property(folder ${library} SOURCE_DIR)
